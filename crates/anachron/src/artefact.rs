@@ -49,7 +49,6 @@ use anachron_sorted::SortedMap;
 use serde::{Deserialize, Serialize};
 
 use crate::output::{self, display_path};
-pub(crate) use checksum::sha256;
 use command::Command;
 pub use command::Executable;
 pub use compare::Differences;

@@ -33,26 +33,23 @@ mod search;
 mod shrink;
 mod trace;
 
-use std::fs;
-use std::io;
 use std::path::{Path, PathBuf};
-
 use std::sync::atomic::AtomicBool;
 use std::time::Duration;
+use std::{fs, io};
 
 use anachron_cluster::HostSpec;
 use anachron_cluster::description::ClusterFile;
 use anachron_scenario::{Scenario, ScenarioError};
 
+use crate::check::{Guarantee, Limits};
+use crate::output::display_path;
+use crate::sha256::sha256;
+use crate::sweeps::{self, Programs, Repeatability, Sweep};
 pub use coverage::Coverage;
 pub use run::ClusterRun;
 pub use search::GuidedRuns;
 pub use shrink::Shrunk;
-
-use crate::artefact::sha256;
-use crate::check::{Guarantee, Limits};
-use crate::output::display_path;
-use crate::sweeps::{self, Programs, Repeatability, Sweep};
 
 /// An error that prevents a cluster from being tested. A failed test is a [`ClusterRun`], not an error.
 #[derive(Debug, thiserror::Error)]

@@ -107,6 +107,10 @@ pub mod artefact;
 #[cfg(feature = "clusters")]
 pub mod cluster;
 #[cfg(feature = "simulation")]
+mod coverage_text;
+#[cfg(feature = "simulation")]
+mod evaluator;
+#[cfg(feature = "simulation")]
 pub mod output;
 #[cfg(feature = "programs")]
 pub mod programs;
@@ -118,6 +122,8 @@ mod renamed;
 pub mod runs;
 #[cfg(feature = "simulation")]
 pub mod scenarios;
+#[cfg(feature = "simulation")]
+mod sha256;
 #[cfg(feature = "simulation")]
 mod simulation;
 #[cfg(feature = "site")]

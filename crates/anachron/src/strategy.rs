@@ -145,9 +145,8 @@
 
 pub(crate) mod assertion;
 mod campaign;
-pub(crate) mod findings;
+mod findings;
 mod initial_values;
-pub(crate) mod operation_coverage;
 
 pub use anachron_experiment::campaign::{Cause, Coverage, Generator};
 pub use anachron_experiment::strategy::description;

@@ -9,13 +9,18 @@
 //! This module is shared between Anachron's crates, and is not a stable interface.
 
 mod assessor;
-pub(crate) mod convergence;
+mod checked_run;
+mod convergence;
 mod driver;
 mod evidence;
+pub(crate) mod failures;
+mod members;
+mod observer;
 mod policy;
 mod promised;
-mod requirements;
+mod recovery;
 mod simulation;
+mod states;
 
 use anachron_checker::VerdictKind;
 use anachron_checker::explain::AnomalyKind;
@@ -25,13 +30,14 @@ use serde::{Deserialize, Serialize};
 
 use crate::watch::invariant_title;
 
+pub use crate::requirements::{Promised, Requirements};
 pub use assessor::{AssessedRun, Assessor, Explain, Observed, Recording, Variants};
 pub use driver::{Retry, SeedSearch, Subject, assess_with_retry};
 pub use evidence::Evidence;
+pub(crate) use members::{removed_nodes, removes};
 pub use policy::{Policy, UNANSWERED};
-pub(crate) use promised::{Backlog, Review, SeparateTests, failed_drill, may_lose_synced_data};
-pub use promised::{DRILL, Promised};
-pub use requirements::Requirements;
+pub use promised::DRILL;
+pub(crate) use promised::{Backlog, failed_drill};
 pub(crate) use simulation::Checked;
 
 /// The rule of a finding about the linearizability verdict.

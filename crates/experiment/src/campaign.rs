@@ -12,13 +12,11 @@
 mod behavior;
 mod chaos;
 mod check;
-mod coverage;
 mod digest;
 mod focus;
 mod generator;
 mod id;
 mod program;
-mod recovery;
 mod restarts;
 mod runner;
 mod scenario;
@@ -28,28 +26,27 @@ mod workload;
 
 use anachron_scenario::{Scenario, Variant};
 
-use crate::strategy::{Mode, OptionError, StrategyEntry, built_in_strategies, configure};
-use crate::{Experiment, ExperimentError};
-
 pub use crate::Coverage;
 #[doc(hidden)]
 pub use crate::coverage::NamedSubjects;
 pub use crate::released::campaign::*;
+#[doc(hidden)]
+pub use crate::released::checks::with_stated_checks;
 pub use crate::released::tally::*;
 pub use crate::renamed::campaign::*;
+pub use crate::requirements::incomplete_after_healing;
+use crate::strategy::mode::options;
+use crate::strategy::{Mode, OptionError, StrategyEntry, built_in_strategies, configure};
+use crate::{Experiment, ExperimentError};
 pub use chaos::{CHAOS_VERSION, WITHOUT_STANDBY};
-pub(crate) use check::is_probe_client;
-pub use check::{Cause, incomplete_after_healing};
-pub(crate) use coverage::CoverageObserver;
+pub use check::Cause;
 #[doc(hidden)]
 pub use digest::Digest;
 pub use generator::Generator;
-pub(crate) use generator::removes;
-pub use id::{builtin_scenario_text, scenario_text, with_stated_checks};
-pub(crate) use recovery::with_longer_deadlines;
+pub(crate) use id::CaseId;
+pub use id::{builtin_scenario_text, scenario_text};
 pub use runner::{Case, Runner};
 pub use scenario::{ClusterConfig, cluster_configs, cluster_scenario_id, find, find_mode, scenarios};
-pub(crate) use scenario::{options, with_value};
 #[doc(hidden)]
 pub use trial::ProgramTrial;
 

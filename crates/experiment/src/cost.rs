@@ -11,10 +11,9 @@ use anachron_trace::{Endpoint, Event, EventKind, MessageId};
 use anachron_vocabulary::{NodeId, VirtualDuration, VirtualTime};
 use serde_json::json;
 
-use crate::campaign::{options, with_value};
 pub use crate::renamed::cost::*;
 use crate::run::with_storm_limit;
-use crate::strategy::mode::Cluster;
+use crate::strategy::mode::{Cluster, options, with_value};
 use crate::strategy::{Mode, StrategyEntry};
 use crate::{Experiment, ExperimentError};
 

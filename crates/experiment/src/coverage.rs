@@ -14,7 +14,6 @@ mod faults;
 mod limitations;
 mod named;
 mod notes;
-mod observer;
 mod programs;
 mod report;
 mod shortfall;
@@ -37,7 +36,6 @@ pub(crate) use faults::FaultClasses;
 pub use named::NamedSubjects;
 pub use notes::CUT_SHORT;
 pub(crate) use notes::SearchNote;
-pub(crate) use observer::ActivityObserver;
 pub use programs::{Miss, Request};
 pub use warnings::CoverageWarning;
 

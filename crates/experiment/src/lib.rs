@@ -25,7 +25,6 @@
 
 #[doc(hidden)]
 pub mod assess;
-mod built_in;
 pub mod campaign;
 pub mod catalogue;
 pub mod cost;
@@ -33,11 +32,14 @@ mod coverage;
 pub mod determinism;
 pub mod explore;
 pub mod matrix;
+mod measurement;
 pub mod metrics;
 pub mod mutants;
+mod prepare;
 mod released;
 mod renamed;
 pub mod reproduce;
+mod requirements;
 mod rerun;
 mod run;
 pub mod run_failure;
@@ -46,6 +48,7 @@ pub mod strategy;
 pub mod strategy_overview;
 pub mod swarm;
 pub mod sweep;
+mod workload;
 
 #[doc(hidden)]
 pub use anachron_check_runner::clock;

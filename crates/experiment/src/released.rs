@@ -7,6 +7,7 @@
 
 pub(crate) mod campaign;
 pub(crate) mod catalogue;
+pub(crate) mod checks;
 pub(crate) mod mutants;
 pub(crate) mod run_failure;
 pub(crate) mod run_result;

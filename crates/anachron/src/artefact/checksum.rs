@@ -1,23 +1,14 @@
 //! File checksums: SHA-256, and the legacy 128-bit hash found in older artefacts.
 
 use std::collections::BTreeMap;
-use std::fmt::Write as _;
 use std::fs;
 use std::hash::Hasher as _;
 use std::path::Path;
 
 use anachron_trace::FingerprintHasher;
-use sha2::{Digest as _, Sha256};
 
 use super::Error;
-
-/// Returns the SHA-256 hash in hexadecimal.
-pub(crate) fn sha256(bytes: &[u8]) -> String {
-    Sha256::digest(bytes).iter().fold(String::new(), |mut hex, byte| {
-        write!(hex, "{byte:02x}").expect("writing to a string succeeds");
-        hex
-    })
-}
+use crate::sha256::sha256;
 
 /// Returns whether `bytes` matches a recorded checksum, whose length identifies the algorithm.
 pub(super) fn matches(recorded: &str, bytes: &[u8]) -> bool {

@@ -13,6 +13,7 @@ use super::command::Command;
 use super::sandbox::{Sandbox, read_inside};
 use super::{Artefact, Error, Executable, Figure, MANIFEST, Manifest, TEXT_FORMAT, checksum};
 use crate::output::{self, OutputFile};
+use crate::sha256::sha256;
 
 const BINARY: &str = if cfg!(windows) { "bin/anachron.exe" } else { "bin/anachron" };
 /// Whether a container can run this platform's executable.
@@ -84,7 +85,7 @@ impl Artefact {
             for name in entry.command.inputs(root)? {
                 let bytes = read_inside(root, &name)?;
                 sandbox.write(&name, &bytes)?;
-                inputs.insert(name, checksum::sha256(&bytes));
+                inputs.insert(name, sha256(&bytes));
             }
         }
         let mut figures = Vec::new();

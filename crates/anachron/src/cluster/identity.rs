@@ -6,7 +6,7 @@ use std::sync::atomic::AtomicBool;
 use anachron_trace::Fingerprint;
 
 use super::{ClusterRun, Error};
-use crate::artefact::sha256;
+use crate::sha256::sha256;
 use crate::sweeps::{FileHashes, RunIdentity, hash_file, is_script};
 
 /// The result of running a seed more than once.

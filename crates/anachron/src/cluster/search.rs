@@ -12,8 +12,8 @@ use anachron_cluster::guide::{Case, Guide, lookahead};
 use anachron_sorted::SortedMap;
 
 use super::{Cluster, ClusterRun, Error, RunOptions};
-use crate::artefact::sha256;
 use crate::output::{OutputFile, display_path};
+use crate::sha256::sha256;
 use crate::sweeps::{self, Repeat, Results, SavedCase, Sweep};
 
 /// The notable runs of a [guided sweep](Cluster::guided_sweep). Their seeds only number them, so a replay needs their files.

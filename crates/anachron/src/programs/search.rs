@@ -1,18 +1,17 @@
 //! Runs a test with many seeds.
 
-use std::env;
-use std::fs;
 use std::num::NonZeroUsize;
 use std::ops::{ControlFlow, Range};
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Mutex, OnceLock, PoisonError};
+use std::{env, fs};
 
 use anachron_report::Style;
 
 use super::{Error, Generator, Test, TestRun};
-use crate::artefact::sha256;
 use crate::runs::Status;
+use crate::sha256::sha256;
 use crate::sweeps::{
     self, Entry, FileHashes, Options, Programs, Repeatability, Results, Row, RunIdentity, StopAt, Sweep,
 };

@@ -156,7 +156,7 @@ impl Report<'_> {
                 .any(|endpoint| matches!(endpoint, Endpoint::Client(_)))
         });
 
-        (entry.routing() == crate::strategy::description::Routing::Coordinator && has_client_link).then(|| {
+        (entry.routing() == anachron_experiment::strategy::description::Routing::Coordinator && has_client_link).then(|| {
             "A client talks to one node, its coordinator, which contacts the other replicas. To name the replicas that an \
              operation reaches, write a script of steps such as `W writes x=1 at n1 reaching n2`."
                 .to_owned()

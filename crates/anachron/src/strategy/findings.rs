@@ -1,13 +1,15 @@
 //! The results of a campaign.
 
 use std::collections::BTreeMap;
-use std::fmt::{self, Write as _};
+use std::fmt;
 
 use anachron_experiment::assess::{Assessment, Kind};
 use anachron_experiment::campaign::{Cause, Coverage};
 use anachron_report::number::{count, thousands};
 
-use super::{Model, operation_coverage};
+use super::Model;
+use crate::coverage_text;
+use crate::coverage_text::coverage_lines;
 
 /// The results of a campaign.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
@@ -61,31 +63,14 @@ impl fmt::Display for Findings {
         f.write_str(&coverage_lines(
             self.coverage.states().map(|(state, runs)| (state, runs, self.coverage.runs())),
         ))?;
-        f.write_str(&operation_coverage::text(&self.coverage))?;
-        for gap in operation_coverage::gaps(&self.coverage, &self.untested_models) {
+        f.write_str(&coverage_text::operation_lines(&self.coverage))?;
+        for gap in coverage_text::gaps(&self.coverage, &self.untested_models) {
             writeln!(f, "warning: {gap}")?;
         }
         for note in self.coverage.notes() {
             writeln!(f, "note: {note}")?;
         }
         self.coverage.unreached().try_for_each(|state| writeln!(f, "warning: no run reached: {state}"))
-    }
-}
-
-/// Formats each state with the share of runs that reached it. Each item is `(state, runs that reached it, total runs)`.
-pub(crate) fn coverage_lines(states: impl Iterator<Item = (&'static str, u64, u64)>) -> String {
-    let mut lines = String::new();
-    for (state, runs, total) in states {
-        let _ = writeln!(lines, "  {:>5}  {state} ({})", percentage(runs, total), count(runs, "run"));
-    }
-    if lines.is_empty() { lines } else { format!("States reached:\n{lines}") }
-}
-
-/// Formats a fraction as a whole percentage. A nonzero fraction below 1% is shown as `<1%`.
-pub(crate) fn percentage(part: u64, total: u64) -> String {
-    match part * 100 / total.max(1) {
-        0 if part > 0 => "<1%".to_owned(),
-        percent => format!("{percent}%"),
     }
 }
 

@@ -17,8 +17,8 @@ use super::modes::{self, ModeSettings};
 use super::rows::{RunSettings, SmallCase};
 use super::tally::BROKEN_GUARANTEE;
 use super::{Entry, Error, Row};
+use crate::evaluator::StrategyMode;
 use crate::scenarios::{self, undrawable};
-use crate::studies::StrategyMode;
 
 /// The number of seeds that are drawn in search of a scenario in which an injected bug can act.
 const SAMPLED_SEEDS: u64 = 300;
@@ -51,7 +51,7 @@ impl DrawnRow {
         let strategy = strategy.expect("the runner has found the strategy");
         let names_faults =
             runner.case(0).scenario.checks().is_some_and(|checks| checks.require.contains(&Check::FaultsAct));
-        let named = NamedSubjects::new(experiment, names_faults, &|bug| {
+        let named = experiment.named_subjects(names_faults, &|bug| {
             let mut cases = (0..SAMPLED_SEEDS).map(|seed| runner.case(seed));
             let declared = experiment.strategy.declared();
             cases.any(|case| {

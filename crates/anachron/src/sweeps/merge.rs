@@ -15,9 +15,9 @@ use super::plan::finished_seeds;
 use super::report::SeedMap;
 use super::saved::{CONFIRMATION_TIME, Loaded, describe_build};
 use super::{Criterion, Error, MergeProblem, Mismatch, Results, Sweep};
+use crate::evaluator::Evaluator;
 use crate::output::Outputs;
 use crate::scenarios::Source;
-use crate::studies::Evaluator;
 
 /// A set of sweep files that have been validated and are ready to be merged into one.
 pub struct Merge {

@@ -8,9 +8,9 @@ use super::entry::Ending;
 use super::header::Header;
 use super::tally::{BROKEN_GUARANTEE, Tally};
 use super::{Entry, Row};
+use crate::coverage_text;
 use crate::released::ModeRun;
 use crate::runs::Coverage;
-use crate::strategy::operation_coverage;
 
 /// The name of a sweep of modes.
 pub(super) const CAMPAIGN: &str = "campaign";
@@ -133,7 +133,7 @@ impl Entry {
 /// Adds to the entry of a case what the generator could not test.
 pub(super) fn add_gaps(entry: &mut Entry, runner: &Runner<'_>, case: &Case<'_>) {
     entry.counts.push((FALLBACKS, runner.is_fallback(case).into()));
-    let untested = runner.untested_models().into_iter().map(operation_coverage::describe_untested);
+    let untested = runner.untested_models().into_iter().map(coverage_text::describe_untested);
     warn_about_models(&mut entry.coverage, &untested.collect::<Vec<_>>());
 }
 

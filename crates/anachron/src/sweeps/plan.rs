@@ -28,9 +28,9 @@ use super::{
     Criterion, Error, FileHashes, HOST_SIMULATION, Limits, Mismatch, Options, Results, StopAt, Storage,
     Sweep, identity,
 };
+use crate::evaluator::{Evaluator, StrategyMode};
 use crate::output::{Outputs, display_path};
 use crate::scenarios::{Delays, PROGRAM_STRATEGY, Source, ensure_memory};
-use crate::studies::{Evaluator, StrategyMode};
 
 impl Sweep {
     /// Plans a sweep, and loads any results that its file already holds.
@@ -130,8 +130,8 @@ impl Sweep {
             )
             .ok();
         };
-        let names: Vec<&str> = header.cases.iter().map(|case| case.variant.as_str()).collect();
-        let modes = evaluator.modes_named(&names).ok().filter(|modes| modes.len() == names.len())?;
+        let modes =
+            header.cases.iter().map(|case| evaluator.find_mode(&case.variant)).collect::<Option<Vec<_>>>()?;
         let sweep = Self::from_header(header.clone(), Outputs::new(&[]), evaluator.limits).ok()?;
         Some(Self { rows: mode_rows(&modes, settings).ok()?, ..sweep })
     }

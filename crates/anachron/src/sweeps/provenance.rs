@@ -14,19 +14,18 @@
 #![cfg_attr(not(all(feature = "programs", feature = "clusters")), allow(dead_code))]
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::fmt;
-use std::fs;
 use std::path::{Path, PathBuf};
 use std::str::FromStr;
 use std::sync::{Mutex, PoisonError};
 use std::time::SystemTime;
+use std::{fmt, fs};
 
 use anachron_experiment::ENGINE;
 use anachron_sorted::{SortedMap, SortedSet};
 use anachron_trace::Fingerprint;
 use serde::{Deserialize, Serialize};
 
-use crate::artefact::sha256;
+use crate::sha256::sha256;
 
 /// The version of the simulation in which node programs and clusters run. It increases whenever a seed may give another run or
 /// another result for an unchanged program.

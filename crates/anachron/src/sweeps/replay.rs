@@ -3,6 +3,7 @@
 use std::path::Path;
 use std::sync::Arc;
 
+use anachron_experiment::strategy::StrategyEntry;
 use anachron_report::Style;
 use anachron_scenario::canonical_json;
 use serde::{Deserialize, Serialize};
@@ -13,9 +14,8 @@ use super::fixed::FixedRow;
 use super::saved::with_earlier_rule;
 use super::selection::pick;
 use super::{Error, ModeSettings, Results, Row};
+use crate::evaluator::Evaluator;
 use crate::scenarios::{Delays, FlagList, Flags, Source, quote, split_quoted};
-use crate::strategy::StrategyEntry;
-use crate::studies::Evaluator;
 
 /// The options that a replay may have, besides the [`Flags`] that set one field. A sweep file may be untrusted, so
 /// it must not be able to suggest one that runs a program or writes a file.
@@ -191,7 +191,7 @@ impl Row<'_> {
     /// Returns the name under which `anachron run` finds the scenario of a seed, if the row is a mode that `evaluator` has.
     #[doc(hidden)]
     pub fn case_name(self, seed: u64, evaluator: &Evaluator<'_>) -> Option<String> {
-        let mode = *evaluator.modes_named(&[self.variant()]).ok()?.first()?;
+        let mode = evaluator.find_mode(self.variant())?;
         Some(DrawnRow::of_mode(mode, self.header().modes()?).ok()?.runner.case(seed).name())
     }
 

@@ -9,8 +9,8 @@ use anachron_experiment::strategy::StrategyEntry;
 use super::drawn::DrawnRow;
 use super::fixed::FixedRow;
 use super::{Entry, Limits};
+use crate::evaluator::is_custom;
 use crate::scenarios::PROGRAM_STRATEGY;
-use crate::studies::is_custom;
 
 /// The maximum number of runs for shrinking one failure.
 const MAX_SHRINK_RUNS: u64 = 10_000;

@@ -10,7 +10,7 @@ use anachron_report::notice::{Level, Notice};
 use anachron_report::number::{count, thousands};
 
 use super::Row;
-use crate::strategy::operation_coverage;
+use crate::coverage_text;
 
 impl Row<'_> {
     /// Returns the reasons to doubt a pass.
@@ -39,7 +39,7 @@ impl Row<'_> {
         warnings.extend(self.unrecorded_warning());
 
         if self.header().modes().is_some() && self.severity() < Severity::Failure {
-            for (name, text) in operation_coverage::failed_operations(coverage) {
+            for (name, text) in coverage_text::failed_operations(coverage) {
                 if let Some(mut warning) =
                     self.named_warning(name, &text, "check that the strategy serves it")
                 {

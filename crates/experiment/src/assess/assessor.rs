@@ -11,9 +11,9 @@ use anachron_trace::{Trace, TraceLimits};
 use anachron_watch::metrics::TraceDetails;
 
 use super::{Assessment, Checked, Evidence, Finding, Kind, Requirements};
+use crate::assess::failures::Unanswered;
 use crate::check::Limits;
-use crate::run_failure::Unanswered;
-use crate::shrink::Prepare;
+use crate::run::Prepare;
 use crate::{Coverage, Experiment, RunResult, determinism};
 
 /// What to observe during a simulation. This affects neither the run nor its findings.

@@ -6,7 +6,7 @@ use anachron_sim::{PANIC_INVARIANT, Panic};
 use anachron_vocabulary::{Value, VirtualTime};
 
 use super::{Finding, Kind, UNANSWERED};
-use crate::run_failure::Unanswered;
+use crate::assess::failures::Unanswered;
 use crate::watch::InvariantViolation;
 
 /// The observation behind a [`Finding`], for code that must tell such findings apart or show their details.

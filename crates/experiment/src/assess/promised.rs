@@ -1,4 +1,4 @@
-//! Derives the checks of a scenario that is checked against its options.
+//! Applies the checks of a scenario that is checked against its options.
 
 mod background;
 mod drills;
@@ -6,65 +6,13 @@ mod history;
 mod progress;
 mod review;
 
-use anachron_checker::explain::AnomalyKind;
-use anachron_scenario::{Check, Checks, Model, Scenario, Variant};
-use anachron_sim::{AfterTimeout, ClientPlan, NodeChoice, Values, Workload};
-use anachron_vocabulary::Operation;
-
-use super::{Kind, Requirements};
-use crate::strategy::mode::{Consistency, Convergence, Level, Retries, Violation};
-use crate::strategy::{Declared, Mode, Promises, Purpose};
+use super::Kind;
+use crate::requirements::Promised;
 pub(crate) use background::Backlog;
 pub use drills::DRILL;
-pub(crate) use drills::{SeparateTests, failed_drill};
-pub(crate) use history::may_lose_synced_data;
-pub(crate) use review::Review;
-
-/// What a configuration promises beyond the guarantee of its mode.
-#[derive(Clone, Copy, Debug)]
-#[allow(clippy::struct_excessive_bools)] // the checks are independent
-pub struct Promised {
-    /// The promises about operations. A custom strategy declares none, and a client that repeats its updates voids them.
-    operations: Option<Promises>,
-    has_log: bool,
-    /// Whether replicas are repaired by random peers, which may miss each other for any given time.
-    gossips: bool,
-    pub(crate) completion: bool,
-    stable_leader: bool,
-    catch_up: bool,
-    pub(crate) membership: bool,
-    /// The factor by which deadlines are longer than usual.
-    pub(crate) time_scale: u8,
-    is_outside_fault_model: bool,
-    /// Whether operations must finish again after the faults.
-    recovers: bool,
-    /// Whether the timeouts leave the replicas a chance to converge.
-    has_workable_timing: bool,
-}
+pub(crate) use drills::failed_drill;
 
 impl Promised {
-    /// Returns the promise to pass one check of progress.
-    fn only(check: Check, checks: &Checks) -> Self {
-        Self {
-            operations: None,
-            has_log: false,
-            gossips: false,
-            completion: check == Check::Completion,
-            stable_leader: check == Check::StableLeader,
-            catch_up: check == Check::CatchUp,
-            membership: check == Check::Membership,
-            time_scale: time_scale(checks),
-            is_outside_fault_model: false,
-            recovers: true,
-            has_workable_timing: true,
-        }
-    }
-
-    /// Returns whether only the mode says what is promised, because the strategy does not derive that from its options.
-    pub(crate) fn is_derived_from_mode(self) -> bool {
-        self.operations.is_none()
-    }
-
     /// Returns whether a finding of this kind breaks a promise. No fault or option excuses a panic.
     pub(crate) fn forbids(self, kind: Kind) -> bool {
         match kind {
@@ -84,111 +32,4 @@ impl Promised {
             _ => self.has_log && !self.stable_leader && !self.catch_up,
         }
     }
-}
-
-impl Requirements {
-    /// Returns the requirements of a variant that resembles `mode`, but may have other options and clients.
-    pub(super) fn of_checks(
-        mode: &Mode,
-        declared: Declared,
-        checks: &Checks,
-        scenario: &Scenario,
-        variant: &Variant,
-    ) -> Self {
-        let requires = |check| checks.require.contains(&check);
-        let has_probes = requires(Check::Probes);
-        let promises = declared.promises(scenario, variant);
-        let clients = scenario.clients_for(variant);
-        // A probe retries only after a failure of liveness.
-        let workers =
-            clients.iter().filter(|client| !(has_probes && crate::campaign::is_probe_client(&client.name)));
-        let repeats_updates = workers.clone().any(|client| match client.retry.after_timeout {
-            AfterTimeout::GiveUp => false,
-            AfterTimeout::SameRequest => promises.is_some_and(|promises| !promises.deduplicates),
-            AfterTimeout::NewRequest => true,
-        });
-        let has_sessions = workers.clone().all(|client| home(client).is_some())
-            && scenario.model == Model::Register
-            && has_unique_values(&clients);
-        let mut mode = *mode;
-        mode.at_rest = match mode.at_rest {
-            Convergence::MajorityAgrees if !has_probes => Convergence::MayDiffer,
-            Convergence::AllAgree if promises.is_some_and(|promises| !promises.converges_when_idle()) => {
-                Convergence::MayDiffer
-            }
-            convergence => convergence,
-        };
-        let is_kept = match mode.promise {
-            Consistency::Linearizable => promises.is_none_or(|promises| promises.linearizable),
-            Consistency::Less { level: Level::Sequential, .. } => {
-                has_sessions && promises.is_none_or(|promises| promises.causal && promises.ordered_updates)
-            }
-            Consistency::Less { level: Level::Causal, .. } => {
-                has_sessions && promises.is_none_or(|promises| promises.causal)
-            }
-            Consistency::Less { .. } => true,
-        };
-        if repeats_updates || !is_kept || checks.outside_fault_model.is_some() {
-            let level = if mode.at_rest == Convergence::AllAgree { Level::Eventual } else { Level::Nothing };
-            mode.promise = Consistency::Less {
-                level,
-                shown_by: Violation { seed: variant.seed, kind: AnomalyKind::StaleRead },
-            };
-        } else if promises.is_some_and(|promises| promises.linearizable) {
-            mode.promise = Consistency::Linearizable;
-        }
-        Self {
-            mode,
-            meets_timing_assumptions: requires(Check::Timing),
-            faults_end: Some(checks.faults_end()),
-            has_probes,
-            serves_every_client: true,
-            rejects_weak_histories: requires(Check::Linearizable),
-            promised: Some(Promised {
-                operations: if repeats_updates { None } else { promises },
-                has_log: has_log(&mode, declared),
-                gossips: declared
-                    .option_for(Purpose::GossipInterval)
-                    .is_some_and(|name| variant.strategy.options.contains_key(name)),
-                completion: requires(Check::Completion),
-                stable_leader: requires(Check::StableLeader),
-                catch_up: requires(Check::CatchUp),
-                membership: requires(Check::Membership),
-                time_scale: time_scale(checks),
-                is_outside_fault_model: checks.outside_fault_model.is_some(),
-                recovers: promises.is_none_or(|promises| promises.recovers),
-                has_workable_timing: promises.is_none_or(|promises| promises.has_workable_timing),
-            }),
-        }
-    }
-}
-
-/// Returns whether a strategy has a replicated log, which is where its modes deduplicate requests, even if an option turns that off.
-fn has_log(mode: &Mode, declared: Declared) -> bool {
-    let modes = declared.protocol.map_or(&[][..], |description| description.entry.modes);
-    modes.iter().chain([mode]).any(|mode| mode.retries == Retries::SameRequest)
-}
-
-fn time_scale(checks: &Checks) -> u8 {
-    u8::try_from(checks.time_scale.unwrap_or(1)).unwrap_or(u8::MAX).max(1)
-}
-
-/// Returns the node that receives all of a client's requests, if there is one.
-fn home(client: &ClientPlan) -> Option<anachron_vocabulary::NodeId> {
-    let NodeChoice::Fixed(node) = client.choice else { return None };
-    let Workload::Script(script) = &client.workload else { return Some(node) };
-    script.iter().all(|scripted| scripted.node.is_none_or(|first| first == node)).then_some(node)
-}
-
-fn has_unique_values(clients: &[ClientPlan]) -> bool {
-    let mut written = Vec::new();
-    clients.iter().all(|client| match &client.workload {
-        Workload::Generated(workload) => workload.values == Values::Unique,
-        Workload::Script(script) => script.iter().all(|scripted| {
-            let Operation::Write(value) = &scripted.operation else { return true };
-            let is_new = !written.contains(&(scripted.key, value));
-            written.push((scripted.key, value));
-            is_new
-        }),
-    })
 }

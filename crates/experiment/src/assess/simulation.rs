@@ -16,8 +16,8 @@ use super::{
     Assessment, Evidence, Finding, Kind, LINEARIZABILITY, Observed, Requirements, Retry, Subject,
     assess_with_retry,
 };
-use crate::campaign::{incomplete_after_healing, is_probe_client};
 use crate::check::Limits;
+use crate::requirements::{incomplete_after_healing, is_probe_client};
 use crate::strategy::mode::Convergence;
 use crate::{Experiment, RunResult};
 

@@ -26,15 +26,17 @@ use anachron_vocabulary::{NodeId, OperatorCommand, VirtualDuration, VirtualTime}
 
 use super::behavior::Behavior;
 use super::focus::Focus;
-use super::generator::{Profile, Shape, SwarmScenarios, mix, removed_nodes, restore_membership};
+use super::generator::{Profile, Shape, SwarmScenarios, mix, restore_membership};
 use super::support::{Prepare, Support};
 use super::workload::probe_every_key;
+use crate::assess::removed_nodes;
 use crate::strategy::feature::FeatureDraw;
 use crate::strategy::mode::{Cluster, Convergence, Retries};
 use crate::strategy::{Preserve, Purpose};
 use crate::swarm::{Kind, Rng, Stream, Swarm};
-pub(super) use fault_model::find_excess;
 use given::Assumption;
+
+pub(super) use fault_model::find_excess;
 pub(super) use given::Given;
 pub use standby::WITHOUT_STANDBY;
 pub(super) use standby::promote_one_standby;

@@ -3,10 +3,7 @@
 use std::fmt;
 
 use anachron_checker::explain::AnomalyKind;
-use anachron_history::History;
-use anachron_vocabulary::Outcome;
 
-use super::scenario::PROBE_CLIENTS;
 use crate::RunResult;
 use crate::assess::{Assessment, Finding, Kind, LINEARIZABILITY};
 use crate::watch::invariant_title;
@@ -79,18 +76,4 @@ impl fmt::Display for Cause {
             Self::Undecided => f.write_str("undecided"),
         }
     }
-}
-
-pub(crate) fn is_probe_client(name: &str) -> bool {
-    PROBE_CLIENTS.iter().any(|prefix| name.starts_with(prefix))
-}
-
-/// Describes each unsuccessful operation of the probe clients, which send their requests after healing.
-pub fn incomplete_after_healing(history: &History) -> Vec<String> {
-    let incomplete = history.records.iter().filter(|record| {
-        is_probe_client(history.client_name(record.client)) && !matches!(record.outcome, Outcome::Ok(_))
-    });
-    incomplete
-        .map(|record| format!("{} by {}", record.operation.name(), history.client_name(record.client)))
-        .collect()
 }

@@ -7,13 +7,14 @@ use anachron_scenario::{Check, Checks, Expectation, ExpectedVerdict, Model, Scen
 use anachron_sim::{
     Distribution, Fault, NodeChoice, OperationKind, OperatorAction, ScheduledFault, Workload,
 };
-use anachron_vocabulary::{Endpoint, NodeId, OperatorCommand, VirtualDuration, VirtualTime};
+use anachron_vocabulary::{Endpoint, OperatorCommand, VirtualDuration, VirtualTime};
 
 use super::behavior::{Behavior, message_types, recovery_messages};
 use super::focus::Focus;
 use super::support::{Prepare, Support};
 use super::trial::{ProgramTrial, Trial};
 use super::{CampaignScenario, workload};
+use crate::assess::removed_nodes;
 use crate::strategy::feature::FeatureDraw;
 use crate::strategy::mode::{Clocks, Cluster, Consistency, Convergence, Level, Retries};
 use crate::strategy::{Declared, Mode};
@@ -528,19 +529,6 @@ fn to_short_template(template: &Scenario) -> Scenario {
     // Keep only the first fault, which delays the boot of all nodes by 1 ms.
     scenario.faults.truncate(1);
     scenario
-}
-
-pub(crate) fn removes(action: &OperatorAction, node: NodeId) -> bool {
-    match &action.command {
-        OperatorCommand::RemoveNode { node: other } => *other == node,
-        OperatorCommand::SetVoters { voters } => !voters.contains(&node),
-        _ => false,
-    }
-}
-
-/// Returns the nodes that an operator action removes from the cluster.
-pub(super) fn removed_nodes(scenario: &Scenario) -> Vec<NodeId> {
-    scenario.node_ids().filter(|&node| scenario.operator.iter().any(|action| removes(action, node))).collect()
 }
 
 /// Makes every node a voter again after the faults, if the operator has removed any.

@@ -10,9 +10,9 @@ use anachron_sim::{AfterTimeout, ClientPlan, FaultView, NodeChoice, Workload};
 use anachron_vocabulary::{NodeId, Operation, VirtualTime};
 use serde_json::{Map, Value as Json};
 
-use super::is_probe_client;
 use super::trial::{ProgramTrial, Restart};
 use crate::coverage::SearchNote;
+use crate::requirements::is_probe_client;
 use crate::swarm::Kind;
 
 pub(super) const CLOCK_SPEED: &str = "clock_speed";

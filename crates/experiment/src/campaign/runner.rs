@@ -11,10 +11,11 @@ use super::generator::{Cache, SwarmScenarios, without_bugs};
 use super::program::{self, CLOCK_SPEED};
 use super::trial::{ProgramTrial, Trial};
 use super::{CampaignScenario, ClusterConfig, Generator, cluster_configs, scenario, scenario_index};
-use crate::assess::{AssessedRun, Assessment, Assessor, Recording, Requirements, may_lose_synced_data};
+use crate::assess::{AssessedRun, Assessment, Assessor, Recording, Requirements};
 use crate::check::Limits;
 use crate::coverage::Agenda;
 use crate::shrink::{Settings, ShrinkError, Shrinker, Shrunk, Size};
+use crate::strategy::obligations::may_lose_synced_data;
 use crate::strategy::{Declared, Mode, StrategyEntry, configure};
 use crate::{Experiment, ExperimentError};
 

@@ -22,8 +22,9 @@ use anachron_scenario::{Check, Checks, Model, Scenario};
 use serde_json::{Value as Json, json};
 
 use crate::ExperimentError;
+use crate::requirements::PROBE_CLIENTS;
 use crate::strategy::mode::{
-    Clocks, Cluster, Consistency, Convergence, Crashes, Mode, Object, RequiredLinks, Retries,
+    Clocks, Cluster, Consistency, Convergence, Crashes, Mode, Object, RequiredLinks, Retries, options,
 };
 use crate::strategy::{
     Declared, Purpose, StrategyEntry, built_in_strategies, configure, is_built_in, modes_in,
@@ -38,7 +39,7 @@ pub struct ClusterConfig {
     /// The number of nodes. For a lock service, this counts only the lock servers.
     pub nodes: u16,
     /// The suffix of the scenario ID.
-    pub(super) suffix: &'static str,
+    pub(crate) suffix: &'static str,
     /// The number of nodes that are learners.
     learners: u16,
     /// Whether an operator transfers leadership during the faults and, for Raft, changes the membership.
@@ -108,9 +109,6 @@ pub(super) fn accepted_clusters(entry: &StrategyEntry, with_learners: bool) -> &
     usual.iter().chain(&FALLBACK_CLUSTERS).find(accepts).map_or(usual, std::slice::from_ref)
 }
 
-/// The name prefixes of the clients that send requests after healing. Each name ends with a number.
-pub(super) const PROBE_CLIENTS: [&str; 3] = ["late", "last", "still"];
-
 /// The number of sequential clients that run during the faults. One more client runs concurrent operations.
 const CLIENTS: usize = 4;
 
@@ -178,17 +176,6 @@ pub(super) fn parse_template(text: &str, mode: &Mode) -> Result<Scenario, Experi
     let require = vec![Check::Linearizable, Check::Probes, Check::Promises];
     scenario.set_checks(Some(Checks::of_mode(mode.name, None, require)));
     Ok(scenario)
-}
-
-/// Returns a mode's strategy options for a cluster of `nodes` nodes.
-pub(crate) fn options(mode: &Mode, nodes: u16) -> Json {
-    let minority = nodes / 2;
-    let text = mode
-        .options
-        .replace("$minority", &minority.to_string())
-        .replace("$majority", &(minority + 1).to_string())
-        .replace("$nodes", &nodes.to_string());
-    serde_json::from_str(&text).expect("a mode's options are JSON")
 }
 
 /// Returns a mode's classic scenario for one cluster, as JSON.
@@ -567,14 +554,6 @@ fn query_operation(model: Model, at: usize) -> Json {
         Model::Queue => json!({"at": ms(at), "f": "dequeue", "key": model.default_key()}),
         _ => json!({"at": ms(at), "f": "read", "key": model.default_key()}),
     }
-}
-
-/// Adds `value` as the argument of an update. Lock operations take no argument.
-pub(crate) fn with_value(object: Object, mut operation: Json, value: Json) -> Json {
-    if object != Object::Lock {
-        operation["arg"] = value;
-    }
-    operation
 }
 
 /// Returns the kinds and rates of random faults, with clock faults limited to those that `clocks` allows.

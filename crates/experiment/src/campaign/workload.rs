@@ -6,7 +6,7 @@ use anachron_scenario::{Model, Scenario};
 use anachron_sim::{Generated, OperationKind, ScriptedOperation, Values, Workload};
 use anachron_vocabulary::{Clause, Interactive, Key, Operation, Step, Value, VirtualDuration};
 
-use super::scenario::PROBE_CLIENTS;
+use crate::requirements::PROBE_CLIENTS;
 use crate::swarm::Rng;
 
 /// The number of operations to which a run is limited if the checker must search for their order.

@@ -13,11 +13,12 @@ use anachron_scenario::{
 use anachron_vocabulary::VirtualDuration;
 
 use super::{Case, INVARIANTS_FIELD, Mismatch, VACUOUS_FIELD};
+use crate::assess::failures::{count_completed, silent_since};
 use crate::assess::{AssessedRun, Assessment, Kind, Severity};
 use crate::check::Limits;
 use crate::metrics::bounds::to_number;
 use crate::metrics::{Metrics, Sums, Unit};
-use crate::run_failure::{count_completed, silent_since};
+use crate::strategy::obligations::lists_invariant;
 use crate::watch::invariant_title;
 use crate::{Experiment, RunResult, find_anomaly};
 
@@ -150,11 +151,6 @@ pub fn check_expectations(variant: &Variant, experiment: &Experiment, result: &R
         }
     }
     collector.unmet
-}
-
-/// Returns whether `expect` lists an invariant, by its name or by the title under which the output shows it.
-pub(crate) fn lists_invariant(expect: &Expectation, invariant: &str) -> bool {
-    expect.breaks.iter().any(|name| invariant_title(name) == invariant_title(invariant))
 }
 
 /// Verifies the certificate and tests the expected consistency levels. This is done only for the variant's

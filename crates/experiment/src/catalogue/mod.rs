@@ -36,7 +36,6 @@ pub use crate::released::catalogue::Warning;
 pub use crate::renamed::catalogue::*;
 #[doc(hidden)]
 pub use expectation::check_expectations;
-pub(crate) use expectation::lists_invariant;
 pub use outcome::{Outcome, outcome};
 pub use parallel::verify;
 pub(crate) use parallel::verify_default_seed;

@@ -7,11 +7,12 @@ use anachron_checker::explain::AnomalyKind;
 use anachron_scenario::{Occurs, SeedRange};
 use anachron_sorted::SortedSet;
 
-use super::expectation::{check_certificate_and_levels, check_result, lists_invariant};
+use super::expectation::{check_certificate_and_levels, check_result};
 use super::{Case, INVARIANTS_FIELD, Mismatch, Plan, Verification, Warning};
 use crate::RunResult;
 use crate::assess::{Assessment, Assessor};
 use crate::check::Limits;
+use crate::strategy::obligations::lists_invariant;
 use crate::sweep::in_batches;
 use crate::watch::invariant_title;
 

@@ -14,7 +14,7 @@ use anachron_scenario::{Check, Scenario};
 use serde::{Deserialize, Serialize};
 
 use super::{Coverage, SearchNote};
-use crate::assess::SeparateTests;
+use crate::strategy::separate_tests::SeparateTests;
 use crate::strategy::{Declared, Promises, Survives};
 
 // The names of the notes on what the options rule out.

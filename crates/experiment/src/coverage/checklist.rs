@@ -97,7 +97,7 @@ pub(crate) struct Checklist {
     /// Whether the variant has expectations of the values that the nodes store in the end.
     needs_contents: bool,
     allowed: BTreeMap<String, String>,
-    pub(super) steps: Option<StepChecklist>,
+    pub(crate) steps: Option<StepChecklist>,
 }
 
 /// Returns why a subject of a drawn scenario may be idle, unless the user has chosen it.

@@ -1,17 +1,16 @@
 //! The account of what the user has named in a chaos sweep, whose other subjects differ from seed to seed.
 
-use super::checklist::{Kind, Subject};
+use super::checklist::{Checklist, Kind, Subject};
 use super::{Counts, Coverage};
-use crate::Experiment;
 
 /// The user's faults, commands and injected bugs.
 #[doc(hidden)]
 pub struct NamedSubjects(std::sync::Arc<[Subject]>);
 
 impl NamedSubjects {
-    /// Selects them from the user's `own` experiment. A bug has no effect only if it `can_act` in no drawn scenario.
-    pub fn new(own: &Experiment, names_faults: bool, can_act: &dyn Fn(&str) -> bool) -> Self {
-        let subjects = own.checklist.subjects.iter().filter(|subject| match subject.kind {
+    /// Selects them from the checklist of the user's `own` experiment. A bug has no effect only if it `can_act` in no drawn scenario.
+    pub(crate) fn new(own: &Checklist, names_faults: bool, can_act: &dyn Fn(&str) -> bool) -> Self {
+        let subjects = own.subjects.iter().filter(|subject| match subject.kind {
             Kind::Fault | Kind::RandomFault | Kind::Command => names_faults,
             Kind::Bug => subject.defect.is_some() && !can_act(&subject.name),
             _ => false,

@@ -8,7 +8,6 @@ use serde::{Deserialize, Serialize};
 
 use super::checklist::{Kind, Subject};
 use super::{Coverage, CoverageWarning};
-use crate::Experiment;
 
 /// A warning about one line of a script.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
@@ -61,7 +60,7 @@ pub(crate) struct StepChecklist {
     script: Script,
     allowed: BTreeMap<String, String>,
     /// Whether the run has the strategy whose outcomes the script states.
-    has_own_strategy: bool,
+    pub(crate) has_own_strategy: bool,
 }
 
 /// Returns the name by which `allow_idle` accepts the warnings about a step.
@@ -152,16 +151,6 @@ impl StepChecklist {
             }
             // A run that is cut short has a warning of its own.
             StepProblem::Differs { .. } | StepProblem::Stopped => None,
-        }
-    }
-}
-
-impl Experiment {
-    /// Declares that this is not the strategy whose outcomes a script states, so that a difference is no warning.
-    #[doc(hidden)]
-    pub fn waive_stated_outcomes(&mut self) {
-        if let Some(steps) = &mut self.checklist.steps {
-            steps.has_own_strategy = false;
         }
     }
 }

@@ -24,22 +24,20 @@ use anachron_sim::Workload;
 use anachron_sorted::SortedSet;
 use anachron_vocabulary::{ClientId, NodeId, Operation, OperatorCommand, Reply, Value};
 
-use crate::assess::Promised;
-use crate::campaign::options;
 use crate::check::Limits;
+pub use crate::renamed::explore::*;
 use crate::run::check_options;
 use crate::shrink::Failure;
 use crate::strategy::StrategyEntry;
-use crate::strategy::mode::{self, Consistency, Level, Mode};
+use crate::strategy::mode::{self, Consistency, Level, Mode, options};
+use crate::strategy::obligations::includes_obligations;
 use crate::{Experiment, ExperimentError};
+pub use anachron_explore::{Clocks, Outcome, PathStep, Progress, Report, Violation};
 use checker::IncrementalChecker;
 use invariants::InvariantScope;
 use panics::CatchPanics;
 use schedule::{Path, schedule_path};
 use simplify::simplify_scenario;
-
-pub use crate::renamed::explore::*;
-pub use anachron_explore::{Clocks, Outcome, PathStep, Progress, Report, Violation};
 
 /// The number of states after which a search with delayed syncs stops, unless crashes are allowed.
 const DELAYED_SYNC_STATES: usize = 50_000;
@@ -341,7 +339,7 @@ fn explore_within(
         search.take_all_steps();
     }
     invariants.duties = strategy.declared().duties;
-    invariants.has_obligations = Promised::includes_obligations(scenario);
+    invariants.has_obligations = includes_obligations(scenario);
     if invariants.has_obligations {
         search.require_obligations();
     }

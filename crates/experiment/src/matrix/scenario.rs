@@ -17,8 +17,7 @@
 use anachron_scenario::Scenario;
 use serde_json::{Value as Json, json};
 
-use crate::campaign::{options, with_value};
-use crate::strategy::mode::{Clocks, Cluster, Crashes, Object};
+use crate::strategy::mode::{Clocks, Cluster, Crashes, Object, options, with_value};
 use crate::strategy::{Mode, StrategyEntry, built_in_strategies, is_built_in, modes, modes_in};
 use crate::{Experiment, ExperimentError};
 

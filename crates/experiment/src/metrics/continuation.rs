@@ -10,7 +10,7 @@ use anachron_vocabulary::{NodeId, VirtualDuration};
 use anachron_watch::metrics::Attempt;
 
 use super::observed::Requests;
-use crate::run_failure::workload_records;
+use crate::workload::workload_records;
 use crate::{Experiment, RunResult};
 
 /// Each attempt adds this many times as much time as the previous one.

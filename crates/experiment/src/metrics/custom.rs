@@ -8,7 +8,6 @@
 //! ```
 
 pub(super) mod events;
-mod expression;
 mod literals;
 
 use anachron_trace::{Event, EventKind, EventView};
@@ -18,32 +17,8 @@ use super::clients::{OperationSet, outcome_name};
 use super::observed::{MeasuredOperation, Observed};
 use super::{METRICS, MetricValue};
 use crate::Experiment;
-use expression::{Expression, Field, Kind, Parser, Value, tokenize};
-
-/// A user-defined metric.
-#[derive(Clone, PartialEq, Debug)]
-pub struct CustomMetric {
-    /// The definition, as the user wrote it.
-    pub text: String,
-    /// The name.
-    pub name: String,
-    /// Whether the metric is defined over trace events instead of operations.
-    pub of_events: bool,
-    /// How the values of one run are combined.
-    aggregation: Aggregation,
-    value: Expression,
-    kind: Kind,
-    condition: Option<Expression>,
-}
-
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-enum Aggregation {
-    None,
-    Count,
-    Sum,
-    First,
-    Last,
-}
+use crate::measurement::expression::{Expression, Field, Kind, Parser, Value, tokenize};
+use crate::measurement::{Aggregation, CustomMetric};
 
 const AGGREGATIONS: [(&str, Aggregation); 4] = [
     ("count", Aggregation::Count),

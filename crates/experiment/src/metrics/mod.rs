@@ -38,7 +38,6 @@ use anachron_sim::{OperationKind, Workload};
 use anachron_sorted::SortedSet;
 
 pub use anachron_watch::metrics::TraceMetrics;
-pub use custom::CustomMetric;
 pub use distortions::Distortion;
 pub use scope::{expand_groups, split_window};
 #[doc(hidden)]
@@ -49,6 +48,7 @@ pub use table::{METRICS, MetricDoc, built_in_metrics};
 use clients::OUTCOMES;
 use scope::{Group, Scope, split_prefix};
 
+pub use crate::measurement::CustomMetric;
 pub use crate::renamed::metrics::*;
 use crate::{Experiment, RunResult};
 

@@ -2,71 +2,18 @@
 
 use std::cell::OnceCell;
 use std::ops::Range;
-use std::sync::OnceLock;
 use std::sync::atomic::AtomicBool;
 
 use anachron_checker::Model;
 use anachron_history::staleness::{self, DataType, Staleness};
 use anachron_history::{History, Record};
-use anachron_scenario::{Scenario, Variant};
-use anachron_sim::{Arrivals, SimulationSettings};
-use anachron_vocabulary::{ClientId, Endpoint, NodeId, Outcome, VirtualDuration, VirtualTime};
-use anachron_watch::metrics::{Attempt, CollectorOptions, TraceDetails};
+use anachron_sim::Arrivals;
+use anachron_vocabulary::{ClientId, NodeId, Outcome};
+use anachron_watch::metrics::{Attempt, TraceDetails};
 
 use super::versions::Samples;
-use crate::run_failure::workload_records;
+use crate::workload::{end_of, workload_end, workload_records};
 use crate::{Experiment, RunResult};
-
-/// The parts of a scenario that only metrics need.
-pub(crate) struct Setup {
-    pub(crate) collector: CollectorOptions,
-    pub(super) settings: SimulationSettings,
-    pub(super) max_wait: Option<VirtualDuration>,
-    /// The calibrated threshold for all clients together, once it has been needed.
-    pub(super) default_max_wait: OnceLock<u64>,
-    /// Whether a caller may read [`RunResult::events`].
-    pub(crate) keeps_events: bool,
-    /// Whether requests are followed beyond the end of the run.
-    pub(crate) follows_requests: bool,
-}
-
-impl Setup {
-    pub(crate) fn new(declared: crate::strategy::Declared, scenario: &Scenario, variant: &Variant) -> Self {
-        let mut collector = CollectorOptions::default();
-        collector.start = VirtualTime::ZERO + scenario.warm_up();
-        collector.servers = declared.lock_servers(scenario, variant);
-        for (ends, link) in &scenario.cluster.network.exceptions {
-            if let (Endpoint::Node(from), Endpoint::Node(to)) = *ends
-                && link.drop.happens(u64::MAX)
-            {
-                collector.dead_links.push((from, to));
-            }
-        }
-        Self {
-            collector,
-            settings: scenario.simulation_settings(),
-            max_wait: scenario.max_wait(),
-            default_max_wait: OnceLock::new(),
-            keeps_events: true,
-            follows_requests: true,
-        }
-    }
-
-    pub(super) fn has_rate(&self) -> bool {
-        self.settings.clients.values().any(|client| client.rate.is_some())
-    }
-}
-
-/// Returns the time of the last response, or the end of the run if an operation is still pending then.
-pub(crate) fn workload_end(history: &History, duration: VirtualDuration) -> VirtualTime {
-    let records = workload_records(history, duration).iter();
-    let requests = records.filter(|record| !anachron_sim::is_expiry(history, record));
-    VirtualTime(requests.map(|record| end_of(record, duration)).max().unwrap_or(0))
-}
-
-fn end_of(record: &Record, duration: VirtualDuration) -> u64 {
-    record.end.map_or(duration.0, |end| end.0.unsigned_abs())
-}
 
 /// An operation of a workload. Times are in nanoseconds.
 #[derive(Clone)]

@@ -7,8 +7,9 @@ use anachron_trace::Event;
 
 use crate::assess::Finding;
 use crate::metrics::TraceMetrics;
-use crate::run_failure::{RunFailure, to_virtual_time};
+use crate::run_failure::RunFailure;
 use crate::watch::InvariantViolation;
+use crate::workload::to_virtual_time;
 
 /// The result of running one variant with one seed.
 #[derive(Clone, Debug)]

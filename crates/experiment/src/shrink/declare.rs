@@ -6,9 +6,10 @@ use anachron_scenario::{ExpectedVerdict, Scenario};
 
 use crate::Experiment;
 use crate::assess::{Assessment, Assessor};
-use crate::catalogue::{Case, lists_invariant, verify_default_seed};
+use crate::catalogue::{Case, verify_default_seed};
 use crate::check::Limits;
 use crate::strategy::StrategyEntry;
+use crate::strategy::obligations::lists_invariant;
 use crate::watch::invariant_title;
 
 /// Adds the `known_failures` and `allow_idle` that a shrunk scenario needs. Neither keeps `run` from failing.

@@ -44,6 +44,7 @@ pub use strategy::Constraints;
 use crate::assess::{Assessment, LINEARIZABILITY, Severity};
 use crate::check::Limits;
 pub use crate::renamed::shrink::*;
+pub use crate::run::Prepare;
 use crate::strategy::{StrategyEntry, built_in_strategies};
 use crate::{Experiment, ExperimentError};
 use search::Search;
@@ -230,9 +231,6 @@ pub fn shrink_with(
     Shrinker { prepare, is_slow: target.is_slow, settings, interrupted, observe }
         .shrink(scenario, variant, seed)
 }
-
-/// A function that prepares a variant to run. The shrinker skips candidates for which it fails.
-pub type Prepare<'a> = &'a (dyn Fn(&Scenario, &Variant) -> Result<Experiment, ExperimentError> + Sync);
 
 /// A shrinker whose experiments are built by a closure, so that the strategy need not be in a table.
 #[derive(Clone, Copy)]

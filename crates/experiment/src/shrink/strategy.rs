@@ -15,8 +15,8 @@ use super::{
 use crate::assess::{
     AssessedRun, Assessment, Assessor, Checked, DRILL, Kind, Requirements, Severity, failed_drill,
 };
-use crate::campaign::with_stated_checks;
 use crate::check::Limits;
+use crate::released::checks::with_stated_checks;
 use crate::rerun::STEPS_PER_OPERATION;
 use crate::strategy::Mode;
 use crate::{Experiment, ExperimentError};

@@ -3,6 +3,7 @@
 //! The simulator is generic over the replica type. [`Strategy`] erases that type, at the cost of one dynamic call per run.
 
 pub(crate) mod benchmark;
+mod built_in;
 pub(crate) mod conventions;
 mod declared;
 pub mod description;
@@ -14,6 +15,7 @@ pub(crate) mod lists;
 pub mod mode;
 #[doc(hidden)]
 pub mod names;
+pub(crate) mod obligations;
 pub(crate) mod operations;
 mod option_row;
 mod option_values;
@@ -21,6 +23,7 @@ mod options;
 pub(crate) mod prerequisites;
 pub(crate) mod promises;
 mod rules;
+pub(crate) mod separate_tests;
 mod settings;
 mod signature;
 mod situation;
@@ -39,8 +42,10 @@ use anachron_sim::{Environment, Run, simulate_catching};
 use anachron_simulators::Simulated;
 use anachron_trace::{Event, EventKind, Observer, Recorder, TraceLevel};
 
-use crate::built_in::ENTRIES;
+// The built-in strategies name this module as a plug-in would, which lets a test compile them in another crate.
+use crate::strategy;
 use crate::watch::InvariantMonitor;
+use built_in::ENTRIES;
 
 pub use crate::renamed::strategy::*;
 pub use declared::Declared;

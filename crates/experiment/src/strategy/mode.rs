@@ -495,3 +495,26 @@ impl Retries {
         }
     }
 }
+
+/// Returns a mode's strategy options for a cluster of `nodes` nodes, as they appear in a scenario.
+pub(crate) fn options(mode: &Mode, nodes: u16) -> serde_json::Value {
+    let minority = nodes / 2;
+    let text = mode
+        .options
+        .replace("$minority", &minority.to_string())
+        .replace("$majority", &(minority + 1).to_string())
+        .replace("$nodes", &nodes.to_string());
+    serde_json::from_str(&text).expect("a mode's options are JSON")
+}
+
+/// Adds `value` as the argument of an update. Lock operations take no argument.
+pub(crate) fn with_value(
+    object: Object,
+    mut operation: serde_json::Value,
+    value: serde_json::Value,
+) -> serde_json::Value {
+    if object != Object::Lock {
+        operation["arg"] = value;
+    }
+    operation
+}

@@ -3,9 +3,9 @@
 use anachron_scenario::Strategy;
 use serde_json::Value as Json;
 
+use super::mode;
 use super::mode::Cluster;
 use super::{Mode, OptionType, Purpose, StrategyEntry, modes_in};
-use crate::campaign::mode_options;
 
 /// The strategy or mode that other common names stand for.
 pub const ALIASES: &[(&[&str], &str)] = &[
@@ -61,7 +61,7 @@ pub fn resolve(table: &[StrategyEntry], written: &Strategy, nodes: &[String]) ->
 /// operator.
 pub fn typical_mode(entry: &StrategyEntry) -> &'static Mode {
     let changed = |mode: &&Mode| {
-        let options = mode_options(mode, 3);
+        let options = mode::options(mode, 3);
         let differs = |value: &Json, default| value.to_string().trim_matches('"') != default;
         let choices = entry.options.iter().filter(|doc| entry.is_choice(doc.name));
         choices.filter(|doc| options.get(doc.name).is_some_and(|value| differs(value, doc.default))).count()
@@ -80,7 +80,7 @@ pub fn mode_size(mode: &Mode, lock_nodes: Option<&Json>, nodes: &[String]) -> u1
 
 /// Returns the options of a mode, on `size` replicas or lock servers.
 pub fn options(entry: &StrategyEntry, mode: &Mode, size: u16, nodes: &[String]) -> Json {
-    let mut options = rename_nodes(mode_options(mode, size), nodes);
+    let mut options = rename_nodes(mode::options(mode, size), nodes);
     // A sweep may vary the number of nodes.
     if mode.options.contains("$majority") {
         for (name, value) in options.as_object_mut().into_iter().flatten() {

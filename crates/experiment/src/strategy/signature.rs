@@ -11,9 +11,9 @@ use anachron_sim::catch_panic;
 use serde_json::json;
 
 use super::description::Routing;
+use super::mode;
 use super::operations::DataType;
 use super::{Declared, Mode, Options, Promises, StrategyEntry, conventions};
-use crate::campaign::mode_options;
 
 /// The numbers of nodes that are tried, because a strategy may reject some.
 const CLUSTER_SIZES: [u16; 5] = [5, 3, 4, 2, 1];
@@ -104,7 +104,7 @@ fn smallest_scenario(mode: &Mode, size: u16) -> Option<Scenario> {
     let file = json!({
         "model": mode.object.model(),
         "cluster": {"nodes": mode.cluster.names(size)},
-        "strategy": {"name": "any", "options": mode_options(mode, size)},
+        "strategy": {"name": "any", "options": mode::options(mode, size)},
         "clients": [{"name": "c", "workload": {"operations": 1}}],
     });
     Scenario::parse(&file.to_string()).ok()

@@ -8,9 +8,9 @@ use std::cmp::Reverse;
 use anachron_scenario::{Change, Scenario, Strategy, Variant};
 use serde_json::Value as Json;
 
+use super::mode;
 use super::mode::{Clocks, Retries};
 use super::{Declared, Mode, Purpose, StrategyEntry};
-use crate::campaign::mode_options;
 
 /// The number of nodes for which a mode's choices are read. Only its numbers depend on that.
 const ANY_SIZE: u16 = 3;
@@ -46,7 +46,7 @@ impl StrategyEntry {
 
     /// Returns the options for which a variant chooses another alternative than a mode.
     pub(crate) fn other_choices(&self, mode: &Mode, strategy: &Strategy) -> Vec<&'static str> {
-        let own = mode_options(mode, ANY_SIZE);
+        let own = mode::options(mode, ANY_SIZE);
         let mut names: Vec<&str> = self.options.iter().map(|option| option.name).collect();
         names.retain(|name| {
             let usual = own.get(name).cloned().or_else(|| self.default_value(name));
@@ -66,7 +66,7 @@ impl StrategyEntry {
 
     /// Returns the choices between named alternatives that a mode spells out.
     fn choices(&self, mode: &Mode) -> Vec<(&'static str, Json)> {
-        let options = mode_options(mode, ANY_SIZE);
+        let options = mode::options(mode, ANY_SIZE);
         let names = self.options.iter().map(|option| option.name).filter(|name| self.is_choice(name));
         names.filter_map(|name| Some((name, options.get(name)?.clone()))).collect()
     }
@@ -88,7 +88,7 @@ impl StrategyEntry {
     fn most_specific_mode(&self, scenario: &Scenario, strategy: &Strategy) -> Option<&'static Mode> {
         self.possible_modes(strategy).into_iter().min_by_key(|mode| {
             let servers = scenario.cluster.nodes.len().saturating_sub(mode.cluster.names(0).len()).max(1);
-            let own = mode_options(mode, u16::try_from(servers).unwrap_or(u16::MAX));
+            let own = mode::options(mode, u16::try_from(servers).unwrap_or(u16::MAX));
             let shared = self.options.iter().filter(|option| {
                 let usual = own.get(option.name).cloned().or_else(|| self.default_value(option.name));
                 self.value(strategy, option.name) == usual

@@ -12,8 +12,8 @@ use anachron_report::{Style, jsonl};
 use serde_json::{Value as Json, json};
 
 use super::{CampaignResults, FirstFailure, ModeResult};
+use crate::coverage_text::percentage;
 use crate::released::{ModeRun, markdown_report, totals_json};
-use crate::strategy::findings::percentage;
 use crate::studies::Render;
 use crate::sweeps::{FALLBACKS, Row, SmallCase, Summary, text};
 

@@ -7,8 +7,8 @@ use anachron_report::number::count;
 use anachron_report::text::paragraph;
 
 use super::tables::failed;
-use crate::strategy::findings::coverage_lines;
-use crate::strategy::operation_coverage;
+use crate::coverage_text;
+use crate::coverage_text::coverage_lines;
 use crate::sweeps::{Criterion, Results, Row};
 
 /// Returns a line for each passing row that says what it has exercised.
@@ -57,5 +57,5 @@ fn campaign_coverage(results: &Results) -> String {
         rows.filter(|row| row.states().any(|(other, _)| other == state)).map(Coverage::runs).sum()
     };
     coverage_lines(total.states().map(|(state, runs)| (state, runs, applicable_runs(state))))
-        + &operation_coverage::text(&total)
+        + &coverage_text::operation_lines(&total)
 }

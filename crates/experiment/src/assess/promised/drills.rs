@@ -1,16 +1,16 @@
-//! Chooses a run's [`Drill`], simulates it, and reports the first check that fails.
+//! Simulates a run's drill, and reports the first check that fails.
 //!
 //! ```text
 //! a drill on a new cluster with these options fails: isolate n1; isolate n2; then a write of 2 at n3 does not succeed
 //! ```
 
+mod delays;
 mod environment;
-mod general;
 
 use std::sync::atomic::AtomicBool;
 
 use anachron_history::{History, Record};
-use anachron_scenario::{Against, Scenario, Variant};
+use anachron_scenario::{Scenario, Variant};
 use anachron_sim::{Environment, PANIC_INVARIANT, Run};
 use anachron_trace::{Audit, Event, EventKind, Observer, TraceLevel};
 use anachron_vocabulary::{NodeId, Outcome, Reply, VirtualDuration, VirtualTime};
@@ -19,10 +19,7 @@ use super::progress::finding;
 use crate::Experiment;
 use crate::assess::Finding;
 use crate::run::with_storm_limit;
-use crate::strategy::Declared;
-use crate::strategy::description::Subject;
-use crate::strategy::drill::{Drill, DrillStep};
-use crate::swarm::{Rng, Stream};
+use crate::strategy::drill::DrillStep;
 
 /// The rule of a finding about a drill. Its time is zero, unless the run that has it is the drill's own.
 #[doc(hidden)]
@@ -31,59 +28,11 @@ pub const DRILL: &str = "drill";
 /// The factor by which the period grows before a failure counts, so that a series of split votes is no false alarm.
 const PATIENCE: u64 = 10;
 
-/// A longer period would take too many heartbeats to simulate.
-const MAX_PERIOD: VirtualDuration = VirtualDuration::secs(30);
-
-/// The share of seeds that test the answers of a built-in strategy, instead of running one of its own drills.
-const ANSWERS_PERCENT: u64 = 25;
-
-/// The tests that accompany the run of a seed, each on a new cluster.
-#[derive(Clone, Default)]
-pub(crate) struct SeparateTests {
-    pub(crate) drill: Option<Drill>,
-    /// Whether the rules in [`general`] apply.
-    has_general_rules: bool,
-}
-
-impl SeparateTests {
-    /// Returns the tests that a variant's seed selects. There are none unless its scenario is checked against its options.
-    pub(crate) fn choose(declared: Declared, scenario: &Scenario, variant: &Variant) -> Self {
-        // A drill that fails whatever happens in the run would hide the failure that an injected bug is meant to show.
-        let applies = variant.strategy.weakenings.is_empty()
-            && scenario.checked_against() == Against::Options
-            && !scenario.has_steps();
-        let Some(subject) = declared.subject(scenario, variant).filter(|_| applies) else {
-            return Self::default();
-        };
-
-        // Another protocol may rightly leave a lost request to its client's retry, and its modes may have only the default costs.
-        let has_general_rules = declared.built_in_name().is_some();
-        Self { drill: choose_drill(subject, has_general_rules), has_general_rules }
-    }
-}
-
-fn choose_drill(subject: Subject<'_>, has_general_rules: bool) -> Option<Drill> {
-    let mut rng = Rng::unscaled(subject.variant.seed, Stream::Drill);
-    let mut nodes: Vec<NodeId> = subject.scenario.node_ids().collect();
-    rng.shuffle(&mut nodes);
-    let mut drills = subject.description.drills.map_or_else(Vec::new, |list| list(subject, &nodes));
-    drills.retain(|drill| drill.period <= MAX_PERIOD);
-    let own = (!drills.is_empty()).then(|| rng.pick(&drills));
-
-    if has_general_rules && rng.percent(ANSWERS_PERCENT) {
-        let answers = general::answers_after_healing(subject, &nodes, &mut rng);
-        if answers.period <= MAX_PERIOD && subject.promises().answers_every_request {
-            return Some(answers);
-        }
-    }
-    own
-}
-
 /// Returns the failure of the tests that accompany a run.
 pub(super) fn check(experiment: &Experiment, seed: u64, run: &Run) -> Option<Finding> {
     let Some(failure) = confirmed_failure(experiment, seed) else {
         return if experiment.review.tests.has_general_rules {
-            general::check_delays(experiment, seed)
+            delays::check_delays(experiment, seed)
         } else {
             None
         };

@@ -4,20 +4,18 @@ use std::sync::atomic::AtomicBool;
 
 use anachron_checker::VerdictKind;
 use anachron_history::{History, Record};
-use anachron_scenario::{Against, Check, Scenario};
-use anachron_sim::plan::{FaultKind, RandomKind};
-use anachron_sim::{Environment, Fault, FaultView, FinalState, OBLIGATIONS, Run};
+use anachron_sim::{Environment, FinalState, Run};
 use anachron_sorted::SortedMap;
 use anachron_vocabulary::{Key, NodeId, Operation, OperationId, Outcome, Reply, Value};
 
-use super::{Promised, home};
+use super::Promised;
 use crate::Experiment;
-use crate::assess::{Finding, Kind};
-use crate::campaign::removes;
-use crate::catalogue::lists_invariant;
+use crate::assess::{Finding, Kind, removes};
 use crate::check::{Limits, check_history};
-use crate::run_failure::workload_records;
+use crate::requirements::home;
+use crate::strategy::obligations::loses_synced_data;
 use crate::strategy::{Promises, Survives};
+use crate::workload::workload_records;
 
 const UPDATE_ORDER: &str = "Update Order";
 const READ_VALIDITY: &str = "Read Validity";
@@ -25,18 +23,6 @@ const QUORUM_FRESHNESS: &str = "Quorum Freshness";
 const DURABILITY: &str = "Write Durability";
 
 impl Promised {
-    /// Returns whether a scenario's runs check the obligations that replicas declare.
-    pub(crate) fn includes_obligations(scenario: &Scenario) -> bool {
-        let is_required = scenario.stated_checks().is_some_and(|checks| {
-            // A chaos run lists the check only if its faults allow it. The others leave that to be decided here.
-            checks.require.contains(&Check::Promises)
-                && (checks.against() == Against::Options || !may_lose_synced_data(scenario))
-        });
-        let is_expected =
-            |invariant| scenario.variants.iter().any(|variant| lists_invariant(&variant.expect, invariant));
-        is_required || OBLIGATIONS.iter().copied().any(is_expected)
-    }
-
     /// Returns the first promise about operations that a run breaks.
     pub(in crate::assess) fn check_history(
         self,
@@ -132,24 +118,6 @@ fn siblings(result: &Value) -> &[Value] {
         Value::List(siblings) => siblings,
         value => std::slice::from_ref(value),
     }
-}
-
-/// Returns whether a scheduled or random fault may lose synced data, which excuses a broken promise.
-pub(crate) fn may_lose_synced_data(scenario: &Scenario) -> bool {
-    let is_lossy = |kind: &RandomKind| {
-        matches!(kind, RandomKind::Wipe | RandomKind::UnnoticedRot | RandomKind::Plain(FaultKind::LyingSync))
-    };
-    scenario.faults.iter().any(|scheduled| scheduled.fault.any_view(&loses_synced_data))
-        || scenario.random_faults().recurring().any(|fault| is_lossy(&fault.kind))
-}
-
-fn loses_synced_data(view: FaultView<'_>) -> bool {
-    matches!(
-        view,
-        FaultView::Plain(
-            Fault::Crash { wipe: true, .. } | Fault::Rot { unnoticed: true, .. } | Fault::LyingSync { .. }
-        )
-    )
 }
 
 /// The operations on one key.

@@ -9,7 +9,8 @@ use anachron_vocabulary::{Endpoint, NodeId, OperatorCommand, Outcome, VirtualDur
 use super::{Promised, background, drills};
 use crate::Experiment;
 use crate::assess::{Finding, Kind};
-use crate::run_failure::workload_records;
+use crate::requirements::home;
+use crate::workload::workload_records;
 
 /// The time for which a leader must have been in office, so that no rival's election is still under way.
 const TENURE: VirtualDuration = VirtualDuration::millis(300);
@@ -97,7 +98,7 @@ fn pending_operation(environment: &Environment, run: &Run, faults_end: VirtualTi
             && record.call.0.unsigned_abs() <= faults_end.0
             && !environment.faults.iter().any(|scheduled| scheduled.fault.parts().contains(&crash))
             // A client that stays with one node only waits until its attempts run out.
-            && environment.clients.get(record.client.index()).is_some_and(|client| super::home(client).is_none())
+            && environment.clients.get(record.client.index()).is_some_and(|client| home(client).is_none())
     })?;
     let client = run.history.client_name(pending.client);
     let call = VirtualTime(pending.call.0.unsigned_abs());

@@ -1,69 +1,18 @@
 //! Reports what a drawn run shows without failing: the checks that its strategy does not claim, and a broken fault model.
 
-use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
 
-use anachron_scenario::{Check, Checks, Scenario, Variant};
+use anachron_scenario::{Check, Checks};
 use anachron_sim::{Environment, Run};
 use anachron_trace::NoopObserver;
 
-use super::{Promised, SeparateTests, background};
+use super::{Promised, background};
 use crate::assess::{Assessment, Evidence, Finding, Kind};
-use crate::campaign::{incomplete_after_healing, with_longer_deadlines};
-use crate::coverage::{Agenda, Coverage, FaultClasses, SearchNote};
-use crate::strategy::Declared;
-use crate::watch::{InvariantMonitor, InvariantViolation};
+use crate::coverage::{Coverage, FaultClasses, SearchNote};
+use crate::requirements::{FAULT_MODEL, Review, incomplete_after_healing, with_longer_deadlines};
 use crate::{Experiment, RunResult};
 
-/// The name of the warning that a run has more faults than its strategy tolerates.
-const FAULT_MODEL: &str = "fault-model";
-
-/// The parts of a scenario's `checks` that concern every way of running it.
-#[derive(Clone, Default)]
-#[allow(clippy::struct_excessive_bools)] // they are independent
-pub(crate) struct Review {
-    checks: Option<Checks>,
-    includes_obligations: bool,
-    /// Whether the scenario accepts runs that are outside the fault model.
-    accepts_excess: bool,
-    /// Whether the options allow operations to stall for good.
-    may_stall: bool,
-    pub(super) tests: SeparateTests,
-    /// Whether a search has drawn the scenario.
-    pub(crate) is_drawn: bool,
-    /// The notes on the search that the run belongs to.
-    pub(crate) notes: Arc<[SearchNote]>,
-    /// The states that follow from how the scenario was drawn, and whether it reaches each.
-    pub(crate) states: Vec<(&'static str, bool)>,
-    /// The situations and checks of that search.
-    pub(crate) agenda: Option<Agenda>,
-}
-
 impl Review {
-    pub(crate) fn new(declared: Declared, scenario: &Scenario, variant: &Variant) -> Self {
-        let checks = scenario.checks();
-        let is_outside = checks.as_ref().is_some_and(|checks| checks.outside_fault_model.is_some());
-        let accepts_excess = is_outside && scenario.allowed_idle().contains_key(FAULT_MODEL);
-        let may_stall = checks.is_some()
-            && declared.promises(scenario, variant).is_some_and(|promises| !promises.recovers);
-        let includes_obligations = Promised::includes_obligations(scenario);
-        let tests = SeparateTests::choose(declared, scenario, variant);
-        Self { checks, includes_obligations, accepts_excess, may_stall, tests, ..Self::default() }
-    }
-
-    /// Returns the violations that count in this scenario.
-    pub(crate) fn violations(
-        &self,
-        monitor: InvariantMonitor,
-        keeps_commits: bool,
-    ) -> Vec<InvariantViolation> {
-        if self.includes_obligations {
-            monitor.into_violations_and_broken_promises(keeps_commits)
-        } else {
-            monitor.into_violations(keeps_commits)
-        }
-    }
-
     /// Adds the notes on a run and its search to its coverage.
     pub(crate) fn add_notes(
         &self,

@@ -9,13 +9,13 @@ use anachron_vocabulary::{VirtualDuration, VirtualTime};
 use serde_json::Value as Json;
 
 use super::{COMMANDS, Draft, Version, WITHOUT_STANDBY, clients, divide};
-use crate::campaign::options;
 use crate::campaign::workload::{Operations, max_think_time};
 use crate::coverage::SearchNote;
 use crate::strategy::description::Subject;
-use crate::strategy::mode::{Cluster, Crashes};
+use crate::strategy::mode::{Cluster, Crashes, options};
 use crate::strategy::{DataType, Declared, Mode, Purpose, StrategyEntry, conventions};
 use crate::swarm::{Kind, Rng, Stream, Swarm};
+
 pub(super) use assumptions::Assumption;
 
 /// The fields that describe a run, as opposed to its strategy, texts and expectations.

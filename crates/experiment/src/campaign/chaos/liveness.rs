@@ -13,7 +13,7 @@ use anachron_vocabulary::{
 };
 
 use super::{Chaos, Draft, clients, divide};
-use crate::campaign::scenario::PROBE_CLIENTS;
+use crate::requirements::PROBE_CLIENTS;
 use crate::strategy::mode::{Cluster, Crashes, RequiredLinks, Retries};
 use crate::strategy::{Mode, Promises, Roles};
 use crate::swarm::{Kind, Rng, Stream};

@@ -10,7 +10,7 @@ use anachron_vocabulary::{Endpoint, VirtualDuration, VirtualTime};
 
 use super::liveness::schedule;
 use super::{Chaos, Draft};
-use crate::campaign::is_probe_client;
+use crate::requirements::is_probe_client;
 
 /// A factor by which times are multiplied.
 #[derive(Clone, Copy)]

@@ -2,9 +2,9 @@
 
 use anachron_trace::{Event, EventKind, Observer};
 
-use super::expression::Expression;
 use super::{Accumulator, CustomMetric, event_fields};
 use crate::Experiment;
+use crate::measurement::expression::Expression;
 use crate::metrics::MetricValue;
 use crate::metrics::observed::Observed;
 

@@ -2,9 +2,9 @@
 
 use anachron_sim::OperationKind;
 
-use super::expression::{Expression, Operator};
 use super::{CustomMetric, EVENT_FIELDS, OPERATION_FIELDS};
 use crate::Experiment;
+use crate::measurement::expression::{Expression, Operator};
 use crate::metrics::clients::OUTCOMES;
 use crate::strategy::did_you_mean;
 

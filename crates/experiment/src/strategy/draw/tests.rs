@@ -38,7 +38,7 @@ fn scenario(entry: &StrategyEntry, mode: &Mode, has_crash: bool) -> Scenario {
     let file = json!({
         "model": "key-value",
         "cluster": {"nodes": mode.cluster.names(5)},
-        "strategy": {"name": entry.name, "options": crate::campaign::options(mode, 5)},
+        "strategy": {"name": entry.name, "options": crate::strategy::mode::options(mode, 5)},
         "clients": [{"name": "c", "workload": {"operations": 9, "mix": {"read": 1, "write": 1, "delete": 1}}}],
         "faults": faults,
         "operator": promotions,

@@ -9,20 +9,14 @@ use anachron_sorted::{SortedMap, SortedSet};
 use anachron_trace::{Event, EventKind, MessageId, Observer};
 use anachron_vocabulary::{NodeId, OperatorCommand, VirtualDuration, VirtualTime};
 
-use super::generator::removed_nodes;
-use super::scenario::PROBE_CLIENTS;
+use super::removed_nodes;
 use crate::Experiment;
 use crate::assess::{Kind, Promised, Requirements, Retry};
+use crate::requirements::{EXTRA_RECOVERY, PROBE_CLIENTS, PROBE_PERIOD, with_longer_recovery};
 use crate::strategy::mode::{Cluster, Convergence};
 
 /// The time after the faults by which every delayed message and sync has normally completed.
 const GRACE_PERIOD: VirtualDuration = VirtualDuration::secs(1);
-
-/// The additional time that [`with_longer_recovery`] gives a cluster.
-const EXTRA_RECOVERY: VirtualDuration = VirtualDuration::secs(10);
-
-/// The additional time that the last probes of a drawn scenario get.
-const PROBE_PERIOD: VirtualDuration = VirtualDuration::secs(5);
 
 /// The time that a follower needs for an operation if it receives one entry per heartbeat, and a retry has added another.
 const CATCH_UP_PER_OPERATION: VirtualDuration = VirtualDuration::millis(100);
@@ -133,17 +127,6 @@ impl Requirements {
     }
 }
 
-/// Returns an environment in which the probes and the pending operations have as long as in any retry.
-pub(crate) fn with_longer_deadlines(
-    environment: Environment,
-    faults_end: VirtualTime,
-    time_scale: u64,
-) -> Environment {
-    let mut longer = with_longer_recovery(environment, faults_end, EXTRA_RECOVERY.saturating_mul(time_scale));
-    longer.duration = longer.duration + PROBE_PERIOD.saturating_mul(time_scale);
-    longer
-}
-
 /// Reruns a seed, and returns whether a message or disk write that was issued by `faults_end` was delivered or
 /// synced more than [`GRACE_PERIOD`] after that time.
 fn has_late_completion(experiment: &Experiment, seed: u64, faults_end: VirtualTime) -> bool {
@@ -188,33 +171,4 @@ impl Observer for LateCompletions {
             _ => {}
         }
     }
-}
-
-/// Returns an environment that has the same faults until `faults_end`, but postpones all later probes, faults and
-/// operator actions by `extra`.
-fn with_longer_recovery(
-    mut environment: Environment,
-    faults_end: VirtualTime,
-    extra: VirtualDuration,
-) -> Environment {
-    environment.duration = VirtualDuration(environment.duration.0 + extra.0);
-    let postpone = |time: &mut VirtualTime| {
-        if *time > faults_end {
-            *time += extra;
-        }
-    };
-    for fault in environment.faults.iter_mut().filter(|fault| fault.at > faults_end) {
-        postpone(&mut fault.at);
-        fault.until.iter_mut().for_each(postpone);
-    }
-    for action in &mut environment.operator {
-        postpone(&mut action.at);
-    }
-    for client in &mut environment.clients {
-        let Workload::Script(operations) = &mut client.workload else { continue };
-        for operation in operations {
-            postpone(&mut operation.at);
-        }
-    }
-    environment
 }

@@ -1,16 +1,16 @@
-//! Formats the operations in a campaign's coverage.
+//! Formats the states and the operations in a campaign's coverage.
 
 use std::fmt::Write as _;
 
+use anachron_experiment::Coverage;
 use anachron_report::number::{count, thousands};
-
-use super::{Coverage, Model};
+use anachron_scenario::Model;
 
 /// The number of calls from which it is suspicious that none succeeded. Fewer may all be from one run that its faults blocked.
 const SIGNIFICANT_CALLS: u64 = 100;
 
 /// Lists how often each operation succeeded.
-pub(crate) fn text(coverage: &Coverage) -> String {
+pub(crate) fn operation_lines(coverage: &Coverage) -> String {
     let mut lines = String::new();
     for (name, called, succeeded) in coverage.operations() {
         let _ = writeln!(lines, "  {name:<9}  {} of {}", thousands(succeeded), thousands(called));
@@ -39,4 +39,21 @@ pub(crate) fn describe_untested(model: Model) -> String {
         "the `{model}` model was not tested, because the strategy accepts its operations but is not linearizable even \
          without faults; select that model to see the violation"
     )
+}
+
+/// Formats each state with the share of runs that reached it. Each item is `(state, runs that reached it, total runs)`.
+pub(crate) fn coverage_lines(states: impl Iterator<Item = (&'static str, u64, u64)>) -> String {
+    let mut lines = String::new();
+    for (state, runs, total) in states {
+        let _ = writeln!(lines, "  {:>5}  {state} ({})", percentage(runs, total), count(runs, "run"));
+    }
+    if lines.is_empty() { lines } else { format!("States reached:\n{lines}") }
+}
+
+/// Formats a fraction as a whole percentage. A nonzero fraction below 1% is shown as `<1%`.
+pub(crate) fn percentage(part: u64, total: u64) -> String {
+    match part * 100 / total.max(1) {
+        0 if part > 0 => "<1%".to_owned(),
+        percent => format!("{percent}%"),
+    }
 }

@@ -10,7 +10,7 @@ use anachron_scenario::{nearest, parse_duration};
 
 /// The type of a value.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(super) enum Kind {
+pub(crate) enum Kind {
     Bool,
     Time,
     Number,
@@ -29,11 +29,11 @@ impl Kind {
 }
 
 /// The name and type of a field.
-pub(super) type Field = (&'static str, Kind);
+pub(crate) type Field = (&'static str, Kind);
 
 /// The value of a field or expression. Times are in nanoseconds.
 #[derive(Clone, PartialEq, PartialOrd, Debug)]
-pub(super) enum Value<'r> {
+pub(crate) enum Value<'r> {
     Bool(bool),
     Time(i64),
     Number(i64),
@@ -42,7 +42,7 @@ pub(super) enum Value<'r> {
 
 /// A parsed expression.
 #[derive(Clone, PartialEq, Debug)]
-pub(super) enum Expression {
+pub(crate) enum Expression {
     Field(usize),
     Bool(bool),
     Time(i64),
@@ -53,7 +53,7 @@ pub(super) enum Expression {
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(super) enum Operator {
+pub(crate) enum Operator {
     Or,
     And,
     Equal,
@@ -85,7 +85,7 @@ const OPERATORS: [&[(&str, Operator)]; 4] = [
 impl Expression {
     /// Evaluates the expression over the fields of one operation or event. Returns `None` if a required field
     /// is missing.
-    pub(super) fn evaluate<'r>(&'r self, fields: &[Option<Value<'r>>]) -> Option<Value<'r>> {
+    pub(crate) fn evaluate<'r>(&'r self, fields: &[Option<Value<'r>>]) -> Option<Value<'r>> {
         Some(match self {
             Self::Field(index) => fields[*index].clone()?,
             Self::Bool(flag) => Value::Bool(*flag),
@@ -113,7 +113,7 @@ impl Expression {
     }
 
     /// Returns whether the expression evaluates to true.
-    pub(super) fn holds<'r>(&'r self, fields: &[Option<Value<'r>>]) -> bool {
+    pub(crate) fn holds<'r>(&'r self, fields: &[Option<Value<'r>>]) -> bool {
         self.evaluate(fields) == Some(Value::Bool(true))
     }
 }
@@ -131,7 +131,7 @@ fn add_or_subtract<'r>(operator: Operator, left: Value<'r>, right: Value<'r>) ->
 
 /// Splits `text` into words, operators and quoted strings. Strings keep their quotes, so they never match a
 /// field name.
-pub(super) fn tokenize(text: &str) -> Result<Vec<String>, String> {
+pub(crate) fn tokenize(text: &str) -> Result<Vec<String>, String> {
     let mut tokens = Vec::new();
     let mut rest = text.trim_start();
     while let Some(first) = rest.chars().next() {
@@ -148,14 +148,14 @@ pub(super) fn tokenize(text: &str) -> Result<Vec<String>, String> {
 }
 
 /// A recursive-descent parser for expressions.
-pub(super) struct Parser<'t> {
+pub(crate) struct Parser<'t> {
     pub tokens: &'t [String],
     pub fields: &'t [Field],
 }
 
 impl Parser<'_> {
     /// Consumes the next token if it equals `word`, and returns whether it did.
-    pub(super) fn eat(&mut self, word: &str) -> bool {
+    pub(crate) fn eat(&mut self, word: &str) -> bool {
         let is_next = self.tokens.first().is_some_and(|token| token == word);
         if is_next {
             self.tokens = &self.tokens[1..];
@@ -164,12 +164,12 @@ impl Parser<'_> {
     }
 
     /// Parses the longest possible expression and returns it with its type.
-    pub(super) fn expression(&mut self) -> Result<(Expression, Kind), String> {
+    pub(crate) fn expression(&mut self) -> Result<(Expression, Kind), String> {
         self.binary(0)
     }
 
     /// Parses a boolean expression.
-    pub(super) fn condition(&mut self) -> Result<Expression, String> {
+    pub(crate) fn condition(&mut self) -> Result<Expression, String> {
         let (expression, kind) = self.expression()?;
         if kind == Kind::Bool {
             Ok(expression)

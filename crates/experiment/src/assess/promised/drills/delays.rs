@@ -1,56 +1,23 @@
-//! Two rules of progress that need no script for each strategy.
+//! Checks that an operation without faults keeps to the number of message delays that its mode declares.
 //!
-//! A client's retry at another node hides a request that is stuck, and a timer that resends hides a broken main path.
+//! No other check notices a broken main path if a timer resends what is missing.
 //!
 //! ```text
-//! lose half of the messages; send a write and a read to each node; heal; then a request gets no response
 //! without faults, the operation `write` takes 4 message delays on 5 nodes, but the mode viewstamped declares 2
 //! ```
 
-use anachron_vocabulary::{NodeId, VirtualDuration, VirtualTime};
+use anachron_vocabulary::VirtualTime;
 
 use super::{DRILL, finding};
 use crate::assess::Finding;
-use crate::strategy::description::Subject;
-use crate::strategy::drill::{Drill, DrillStep};
 use crate::strategy::{Mode, StrategyEntry};
-use crate::swarm::Rng;
 use crate::{Experiment, cost};
-
-/// The probability of each optional step in the test of answers.
-const STEP_PERCENT: u64 = 60;
-
-/// The least period of that test, which leaves room for timers that no option sets.
-const MIN_PERIOD: VirtualDuration = VirtualDuration::millis(500);
 
 /// One in this many seeds measures the delays, starting with seed 0. The result is the same for each.
 const SEEDS_PER_MEASUREMENT: u64 = 128;
 
 /// The size of the measured cluster. With three nodes, a majority is the same as any one other node.
 const MEASURED_NODES: u16 = 5;
-
-/// Returns a test that a node which was asked gives some answer after healing, even a refusal. No client retries, and no node
-/// crashes. `nodes` are in a random order.
-pub(super) fn answers_after_healing(subject: Subject<'_>, nodes: &[NodeId], rng: &mut Rng) -> Drill {
-    // No recovery waits longer than for each of the strategy's timers in turn. Options of other types count as zero.
-    let options: Vec<&str> = subject.description.options.iter().map(|row| row.name).collect();
-    let mut drill = Drill::new(subject.total_duration(&options).saturating_mul(2).max(MIN_PERIOD));
-
-    let loses_messages = rng.percent(STEP_PERCENT);
-    if loses_messages {
-        drill.steps.push(DrillStep::LoseMessages);
-    }
-    if !loses_messages || rng.percent(STEP_PERCENT) {
-        drill = drill.isolate(nodes[0]);
-    }
-    drill.steps.push(DrillStep::AskEveryNode);
-
-    // A fault that outlasts the timeouts makes the nodes change their roles while the requests are open.
-    if rng.percent(STEP_PERCENT) {
-        drill.steps.extend([DrillStep::Wait, DrillStep::AskEveryNode]);
-    }
-    drill.heal().expect_response()
-}
 
 /// Checks, in some seeds, that an operation without faults keeps to the number of delays that the experiment's mode declares.
 pub(super) fn check_delays(experiment: &Experiment, seed: u64) -> Option<Finding> {

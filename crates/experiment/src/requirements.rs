@@ -1,11 +1,20 @@
 //! Turns the `checks` that a scenario states into the requirements for its runs.
 
+pub(crate) mod convergence;
+mod probes;
+mod promised;
+mod review;
+
 use anachron_scenario::{Against, Check, Scenario, Variant};
 use anachron_vocabulary::VirtualTime;
 
-use super::Promised;
-use crate::Experiment;
 use crate::strategy::{Declared, Mode, StrategyEntry};
+pub use probes::incomplete_after_healing;
+pub(crate) use probes::{EXTRA_RECOVERY, PROBE_PERIOD, with_longer_recovery};
+pub(crate) use probes::{PROBE_CLIENTS, is_probe_client, with_longer_deadlines};
+pub use promised::Promised;
+pub(crate) use promised::home;
+pub(crate) use review::{FAULT_MODEL, Review};
 
 /// What a scenario that is checked against a mode requires of a run. Any other is held to linearizability and its `expect`.
 #[derive(Clone, Copy, Debug)]
@@ -55,7 +64,12 @@ impl Requirements {
     }
 
     /// Returns what a scenario's `checks` require of `mode`, unless they are against its `expect`.
-    fn stated(mode: &Mode, declared: Declared, scenario: &Scenario, variant: &Variant) -> Option<Self> {
+    pub(crate) fn stated(
+        mode: &Mode,
+        declared: Declared,
+        scenario: &Scenario,
+        variant: &Variant,
+    ) -> Option<Self> {
         let checks = scenario.stated_checks()?;
         match checks.against() {
             Against::Options => Some(Self::of_checks(mode, declared, &checks, scenario, variant)),
@@ -68,15 +82,5 @@ impl Requirements {
             }),
             _ => None,
         }
-    }
-}
-
-impl Experiment {
-    /// Makes this experiment, which runs the first variant of `scenario`, a case of a campaign. The campaign's mode may be in no
-    /// table, and applies even if the scenario names none.
-    pub(crate) fn hold_to(&mut self, mode: &Mode, scenario: &Scenario) {
-        let stated = Requirements::stated(mode, self.strategy.declared(), scenario, &scenario.variants[0]);
-        self.requirements = Some(stated.unwrap_or_else(|| Requirements::of_mode(mode)));
-        self.review.is_drawn = true;
     }
 }

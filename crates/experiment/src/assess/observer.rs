@@ -5,7 +5,7 @@ use anachron_trace::{Activity, Audit, Event, Observer, TraceLevel};
 use anachron_vocabulary::{NodeId, OperationId, VirtualTime};
 use anachron_watch::RunObserver;
 
-use crate::campaign::CoverageObserver;
+use super::states::CoverageObserver;
 
 pub(crate) struct ActivityObserver {
     pub(crate) inner: RunObserver,

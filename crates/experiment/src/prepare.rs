@@ -1,0 +1,166 @@
+//! Prepares a variant of a scenario as an [`Experiment`]: it configures the strategy, builds the environment, and attaches the
+//! requirements and the metrics.
+
+use anachron_scenario::{Bounds, Recovery, Scenario, Variant};
+
+use crate::coverage::Checklist;
+use crate::measurement::Setup;
+use crate::metrics;
+use crate::released::checks::with_stated_checks;
+use crate::requirements::{Requirements, Review, convergence};
+use crate::run::{check_options, find_anomaly, storm_limit};
+use crate::strategy::{
+    OptionError, Strategy, StrategyEntry, Survives, benchmark, bind, bind_settings, built_in_strategies,
+    configure, names,
+};
+use crate::workload::declares_silence;
+use crate::{Experiment, ExperimentError};
+
+impl Experiment {
+    /// Prepares a variant that uses a built-in strategy.
+    ///
+    /// # Errors
+    /// Fails if the variant's strategy, environment or expectations are invalid.
+    pub fn new(scenario: &Scenario, variant: &Variant) -> Result<Self, ExperimentError> {
+        Self::with_strategies(built_in_strategies(), scenario, variant)
+    }
+
+    /// Prepares a variant whose strategy is in `strategies`, which may include custom strategies.
+    ///
+    /// # Errors
+    /// Fails if the variant's strategy, environment or expectations are invalid.
+    pub fn with_strategies(
+        strategies: &[StrategyEntry],
+        scenario: &Scenario,
+        variant: &Variant,
+    ) -> Result<Self, ExperimentError> {
+        let resolved = Self::resolve_strategy(strategies, &variant.strategy, scenario)
+            .map(|strategy| Variant { strategy, ..variant.clone() });
+        let variant = resolved.as_ref().unwrap_or(variant);
+        let entry = strategies.iter().find(|entry| entry.name == variant.strategy.name).copied();
+        Self::build(scenario, variant, entry, |scenario| configure(strategies, scenario, &variant.strategy))
+    }
+
+    /// Returns what a variant's `strategy` stands for, if it names a mode or an alias. In a script, all names of a strategy give
+    /// its defaults, because the steps do what a mode's options would automate.
+    #[doc(hidden)]
+    pub fn resolve_strategy(
+        strategies: &[StrategyEntry],
+        written: &anachron_scenario::Strategy,
+        scenario: &Scenario,
+    ) -> Option<anachron_scenario::Strategy> {
+        let mut resolved = names::resolve(strategies, written, &scenario.cluster.nodes)?;
+        if let Some((_, None)) = names::find(strategies, &written.name)
+            && scenario.has_steps()
+        {
+            resolved.options.clone_from(&written.options);
+        }
+        Some(resolved)
+    }
+
+    /// Prepares a variant to run with `strategy` instead of the strategy that it names.
+    ///
+    /// # Errors
+    /// Fails if the variant's environment or expectations are invalid.
+    pub fn with_strategy(
+        strategy: Box<dyn Strategy>,
+        scenario: &Scenario,
+        variant: &Variant,
+    ) -> Result<Self, ExperimentError> {
+        Self::build(scenario, variant, None, |scenario| bind(strategy, scenario))
+    }
+
+    /// Builds every experiment, and attaches the checks that its scenario states.
+    fn build(
+        scenario: &Scenario,
+        variant: &Variant,
+        entry: Option<StrategyEntry>,
+        configure: impl FnOnce(&Scenario) -> Result<Box<dyn Strategy>, OptionError>,
+    ) -> Result<Self, ExperimentError> {
+        let scenario = &*with_stated_checks(entry.as_ref(), scenario, variant);
+        if let Some(kind) = variant.expect.kind.as_ref().filter(|kind| find_anomaly(kind).is_none()) {
+            return Err(ExperimentError::Kind(kind.clone()));
+        }
+        let keeps_commits = entry.is_some_and(|entry| entry.modes.iter().any(|mode| mode.keeps_commits));
+        let (mut environment, mut settings) = scenario.environment_and_settings(variant);
+        scenario.validate_steps().and_then(|()| environment.validate()).map_err(ExperimentError::World)?;
+        // A strategy without an entry may be a recording, which cannot run again with probes.
+        let needs_probes = !scenario.afterwards.heal
+            && settings.script.is_none()
+            && entry.is_some()
+            && !declares_silence(&variant.expect, scenario.duration);
+        let mut strategy = configure(scenario).map_err(ExperimentError::Strategy)?;
+        let declared = strategy.declared();
+        if settings.benchmark {
+            let problem = "`simulation.benchmark` needs the modes of a strategy that is in a table";
+            let entry = entry.ok_or_else(|| ExperimentError::World(problem.to_owned()))?;
+            benchmark::adapt(&entry, declared, (scenario, variant), &mut settings, &mut environment.clients);
+            strategy =
+                bind_settings(strategy, scenario, settings.clone()).map_err(ExperimentError::Strategy)?;
+        }
+        crate::strategy::lists::validate(declared, scenario).map_err(ExperimentError::World)?;
+        let mut experiment = Self {
+            strategy,
+            world: environment,
+            fault_plan: scenario.fault_plan.clone(),
+            plan_supplement: scenario.plan_supplement(),
+            settings,
+            options: check_options(scenario),
+            weighs_messages: false,
+            own: Vec::new(),
+            requirements: entry
+                .and_then(|entry| Requirements::of_variant(&entry, declared, scenario, variant)),
+            nodes: scenario.cluster.nodes.clone(),
+            regions: scenario.cluster.network.regions.members.clone(),
+            entry,
+            keeps_commits,
+            implies_convergence: entry
+                .is_some_and(|entry| convergence::is_implied(&entry, declared, scenario, variant)),
+            expect: variant.expect.clone(),
+            known_failure: scenario.known_failures().remove(&variant.name),
+            checklist: Checklist::new(declared, scenario, variant),
+            review: Review::new(declared, scenario, variant),
+            measurement: Setup::new(declared, scenario, variant),
+            skipped_probes: needs_probes
+                .then(|| scenario.final_probes(scenario.afterwards.settle.max(Recovery::default().settle))),
+        };
+        if scenario.checks().is_some() {
+            experiment.world.step_limit = experiment.world.step_limit.min(storm_limit(&experiment.world));
+            // Unlike those of its modes, the strategy's drawn options may let a crash lose committed entries.
+            let promises = declared.promises(scenario, variant);
+            experiment.keeps_commits &= promises.is_none_or(|promises| {
+                promises.ordered_updates || promises.writes_survive > Survives::NetworkFaults
+            });
+        }
+        experiment.prepare_for(variant.expect.measures.iter().map(|bounds| &*bounds.measure));
+        for bounds @ Bounds { measure: metric, .. } in &experiment.expect.measures {
+            if !metrics::statistic_names(&experiment, std::slice::from_ref(metric)).contains(metric) {
+                return Err(ExperimentError::World(format!(
+                    "metric `{metric}` is not available in this \
+                    scenario\nhint: run `anachron list --metrics` to see the built-in metrics"
+                )));
+            }
+            if let Some(message) = metrics::bounds::problem(bounds) {
+                return Err(ExperimentError::Bounds(metric.clone(), message));
+            }
+        }
+        Ok(experiment)
+    }
+
+    /// Enables message counting and sizing if any of these metrics needs it.
+    pub fn prepare_for<'m>(&mut self, metric_names: impl IntoIterator<Item = &'m str>) {
+        let needs_sizes = |name: &str| {
+            let name = name.rsplit(':').next().unwrap_or(name);
+            metrics::built_in_metrics().iter().any(|metric| metric.needs_message_sizes && metric.name == name)
+        };
+        self.weighs_messages |= metric_names.into_iter().any(needs_sizes);
+    }
+
+    /// Like [`prepare_for`](Self::prepare_for), for runs of which no other metric is computed.
+    #[doc(hidden)]
+    pub fn prepare_only_for(&mut self, metric_names: &[String]) {
+        self.measurement.keeps_events = false;
+        self.measurement.collector.skips_sizes = !metric_names.iter().any(|name| name.ends_with("bytes"));
+        self.prepare_for(metric_names.iter().map(String::as_str));
+    }
+}

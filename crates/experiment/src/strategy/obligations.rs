@@ -1,0 +1,45 @@
+//! Decides whether a scenario's runs check the obligations that replicas declare.
+//!
+//! A replica that has synced a vote must keep it. After a fault that wipes its disk it cannot, so the check would accuse a
+//! correct node.
+
+use anachron_scenario::{Against, Check, Expectation, Scenario};
+use anachron_sim::plan::{FaultKind, RandomKind};
+use anachron_sim::{Fault, FaultView, OBLIGATIONS};
+
+use crate::watch::invariant_title;
+
+/// Returns whether a scenario's runs check the obligations that replicas declare.
+pub(crate) fn includes_obligations(scenario: &Scenario) -> bool {
+    let is_required = scenario.stated_checks().is_some_and(|checks| {
+        // A chaos run lists the check only if its faults allow it. The others leave that to be decided here.
+        checks.require.contains(&Check::Promises)
+            && (checks.against() == Against::Options || !may_lose_synced_data(scenario))
+    });
+    let is_expected =
+        |invariant| scenario.variants.iter().any(|variant| lists_invariant(&variant.expect, invariant));
+    is_required || OBLIGATIONS.iter().copied().any(is_expected)
+}
+
+/// Returns whether `expect` lists an invariant, by its name or by the title under which the output shows it.
+pub(crate) fn lists_invariant(expect: &Expectation, invariant: &str) -> bool {
+    expect.breaks.iter().any(|name| invariant_title(name) == invariant_title(invariant))
+}
+
+/// Returns whether a scheduled or random fault may lose synced data, which excuses a broken promise.
+pub(crate) fn may_lose_synced_data(scenario: &Scenario) -> bool {
+    let is_lossy = |kind: &RandomKind| {
+        matches!(kind, RandomKind::Wipe | RandomKind::UnnoticedRot | RandomKind::Plain(FaultKind::LyingSync))
+    };
+    scenario.faults.iter().any(|scheduled| scheduled.fault.any_view(&loses_synced_data))
+        || scenario.random_faults().recurring().any(|fault| is_lossy(&fault.kind))
+}
+
+pub(crate) fn loses_synced_data(view: FaultView<'_>) -> bool {
+    matches!(
+        view,
+        FaultView::Plain(
+            Fault::Crash { wipe: true, .. } | Fault::Rot { unnoticed: true, .. } | Fault::LyingSync { .. }
+        )
+    )
+}
