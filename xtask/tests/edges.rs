@@ -1,7 +1,10 @@
 //! Checks the crates' dependencies against the table in `ARCHITECTURE.md`.
 //!
 //! The table may omit transitive dependencies (sim → node → vocabulary). Development dependencies count too,
-//! so even the checker's tests cannot use the simulator.
+//! so even the checker's tests cannot use the simulator. Inside the two largest crates, the top-level modules must form no cycle.
+
+#[path = "edges/modules.rs"]
+mod modules;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
@@ -110,6 +113,91 @@ fn checker_and_strategies_are_isolated() {
     assert_eq!(reachable(&edges, "checker"), checker_deps);
     let replication_deps: BTreeSet<String> = ["node", "sorted", "vocabulary"].map(str::to_owned).into();
     assert_eq!(reachable(&edges, "replication"), replication_deps);
+}
+
+/// Only `page` connects the two halves, and its `simulation` feature is off unless another crate enables it.
+#[test]
+fn checking_crates_know_nothing_of_simulation() {
+    let mut edges = parse_table(&read(&root().join("ARCHITECTURE.md")));
+    edges.insert("page".to_owned(), BTreeSet::new());
+    for name in ["check", "check-runner"] {
+        let used = reachable(&edges, name);
+        for simulating in ["experiment", "sim", "scenario", "replication", "explore", "watch"] {
+            assert!(!used.contains(simulating), "{name} depends on {simulating}");
+        }
+    }
+    for name in ["page", "anachron"] {
+        assert!(
+            manifests()[name].contains("anachron-experiment = { workspace = true, optional = true }"),
+            "{name}"
+        );
+    }
+}
+
+/// Returns the dependencies that are part of a cycle.
+fn edges_in_cycles(edges: &Edges) -> Vec<String> {
+    let mut found = Vec::new();
+    for (from, targets) in edges {
+        let closing = targets.iter().filter(|to| reachable(edges, to).contains(from));
+        found.extend(closing.map(|to| format!("{from} → {to}")));
+    }
+    found
+}
+
+#[test]
+fn modules_are_layered() {
+    for (name, known_edge) in [("anachron", ["studies", "sweeps"]), ("experiment", ["campaign", "prepare"])] {
+        let source = root().join("crates").join(name).join("src");
+        let relative = |file: &Path| file.strip_prefix(&source).unwrap().to_string_lossy().replace('\\', "/");
+        let sources = rust_files(&source).iter().map(|file| (relative(file), read(file))).collect();
+        let edges = modules::dependencies(&sources);
+
+        assert!(edges[known_edge[0]].contains(known_edge[1]), "{edges:?}");
+        let cycles = edges_in_cycles(&edges);
+        assert!(
+            cycles.is_empty(),
+            "the modules of `{name}` form a cycle; move shared code down: {cycles:#?}"
+        );
+    }
+}
+
+#[test]
+fn detects_module_cycle_however_it_is_written() {
+    let cycles = |file: &str, text: &str| {
+        let sources = [
+            ("lib.rs", "pub use high::{Named, Other};\npub use high::*;"),
+            (
+                "high.rs",
+                "use crate::low::Shared;\npub fn globbed() {}\nimpl Shared {\n    fn added(&self) {}\n}",
+            ),
+            ("low.rs", "pub struct Shared;"),
+            ("released.rs", "use crate::{high, low};"),
+            (file, text),
+        ];
+        edges_in_cycles(&modules::dependencies(
+            &sources.map(|(name, text)| (name.to_owned(), text.to_owned())).into(),
+        ))
+    };
+
+    for text in [
+        "use crate::high::Named;",
+        "use crate::{released::{a, b},\n    high::Named};",
+        "use super::super::high;",
+        "fn f() { crate::high::g() }",
+        "use crate::Other;",
+        "use crate::globbed;",
+        "fn f(shared: Shared) { shared.added() }",
+    ] {
+        assert_eq!(cycles("low/part.rs", text), ["high → low", "low → high"], "{text}");
+    }
+    for text in [
+        "use crate::released::{high, Old};",
+        "use super::high;",
+        "/// See [`crate::high`].",
+        "#[cfg(test)]\nmod tests {\n    use crate::high;\n}",
+    ] {
+        assert!(cycles("low/part.rs", text).is_empty(), "{text}");
+    }
 }
 
 #[test]
