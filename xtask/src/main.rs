@@ -15,6 +15,7 @@ mod false_alarms;
 mod fingerprints;
 mod installation;
 mod instructions;
+mod moved_modules;
 mod page;
 mod portability;
 mod python;

@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
 use crate::step::{Counts, run_command};
-use crate::{cargo, create_empty_dir, target_dir, tools};
+use crate::{cargo, create_empty_dir, moved_modules, target_dir, tools};
 
 /// The commit of the last release.
 pub(crate) const LAST_RELEASE: &str = "90f53199";
@@ -35,15 +35,16 @@ pub(crate) fn check(root: &Path, releases: &[&str], counts: &mut Counts) -> Resu
             counts.skip(&format!("API compatibility: this checkout does not contain commit {commit}"));
             continue;
         };
-        let baseline = release.join("api");
-        for name in libraries(&release)? {
-            let file = format!("{name}.json");
-            let mut command = Command::new(&tool);
-            command.args(["semver-checks", "--quiet", "--release-type", "minor"]);
-            command.arg("--baseline-rustdoc").arg(baseline.join(&file));
-            match run_command(command.arg("--current-rustdoc").arg(current.join(&file))) {
-                Ok(()) => counts.passed += 1,
-                Err(_) => broken.push(format!("{name} (since {commit})")),
+        for library in libraries(&release)? {
+            for (name, baseline) in moved_modules::baselines(&release.join("api"), &library)? {
+                let mut command = Command::new(&tool);
+                command.args(["semver-checks", "--quiet", "--release-type", "minor"]);
+                command.arg("--baseline-rustdoc").arg(baseline);
+                match run_command(command.arg("--current-rustdoc").arg(current.join(format!("{name}.json"))))
+                {
+                    Ok(()) => counts.passed += 1,
+                    Err(_) => broken.push(format!("{name} (since {commit})")),
+                }
             }
         }
     }
@@ -145,7 +146,7 @@ fn libraries(workspace: &Path) -> Result<Vec<String>, String> {
         .filter(|entry| entry.file_name() != "test-support")
         .map(|entry| match entry.file_name().to_string_lossy().as_ref() {
             "anachron" => "anachron".to_owned(),
-            name => format!("anachron_{name}"),
+            name => format!("anachron_{}", name.replace('-', "_")),
         })
         .collect();
     names.sort();

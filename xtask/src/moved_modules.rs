@@ -1,0 +1,86 @@
+//! Lets the API check follow the public modules that a crate re-exports from another.
+//!
+//! `cargo semver-checks` reads one crate at a time, so it would report every item of `anachron::check` as removed. The release's
+//! rustdoc JSON is therefore split in two. The modules that have moved are compared with the crate that now defines them, and
+//! the others with the original crate.
+
+use std::fs;
+use std::path::{Path, PathBuf};
+
+use serde_json::Value;
+
+/// Top-level modules that `from` defined in a release, and now re-exports from `to` under the same names.
+struct Move {
+    from: &'static str,
+    to: &'static str,
+    modules: &'static [&'static str],
+}
+
+const MOVES: [Move; 2] = [
+    Move { from: "anachron", to: "anachron_check", modules: &["check", "record", "stream"] },
+    Move {
+        from: "anachron_experiment",
+        to: "anachron_check_runner",
+        modules: &["check", "large_file", "memory"],
+    },
+];
+
+/// Returns the current crates that provide the API of the released crate `name`, each with the rustdoc JSON of its part.
+/// `directory` has the JSON of the release.
+pub(crate) fn baselines(directory: &Path, name: &str) -> Result<Vec<(String, PathBuf)>, String> {
+    let original = directory.join(format!("{name}.json"));
+    let Some(moved) = MOVES.iter().find(|moved| moved.from == name) else {
+        return Ok(vec![(name.to_owned(), original)]);
+    };
+    let text =
+        fs::read(&original).map_err(|error| format!("cannot read `{}`: {error}", original.display()))?;
+    let api: Value = serde_json::from_slice(&text)
+        .map_err(|error| format!("cannot parse `{}`: {error}", original.display()))?;
+
+    let mut parts = Vec::new();
+    for current in [moved.from, moved.to] {
+        let path = directory.join(format!("{name}-in-{current}.json"));
+        fs::write(&path, part_in(&api, moved, current).to_string())
+            .map_err(|error| format!("cannot write `{}`: {error}", path.display()))?;
+        parts.push((current.to_owned(), path));
+    }
+    Ok(parts)
+}
+
+/// Returns the part of a released API that the crate `current` now defines, under the name of that crate.
+fn part_in(api: &Value, moved: &Move, current: &str) -> Value {
+    let mut part = api.clone();
+    let root = &mut part["index"][api["root"].to_string()];
+    root["name"] = current.into();
+
+    // Each module keeps its items. The tool only compares those that it can reach from the root.
+    let items = root["inner"]["module"]["items"].as_array_mut().expect("the root of a crate is a module");
+    items.retain(|id| {
+        let item = &api["index"][id.to_string()];
+        let has_moved =
+            item["inner"]["module"].is_object() && moved.modules.iter().any(|name| item["name"] == *name);
+        has_moved == (current == moved.to)
+    });
+    part
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn each_item_is_in_exactly_one_part() {
+        let api = json!({"root": 0, "index": {
+            "0": {"name": "anachron", "inner": {"module": {"items": [1, 2, 3]}}},
+            "1": {"name": "check", "inner": {"module": {"items": []}}},
+            "2": {"name": "sweeps", "inner": {"module": {"items": []}}},
+            "3": {"name": "record", "inner": {"function": {}}},
+        }});
+        for (current, items) in [("anachron", json!([2, 3])), ("anachron_check", json!([1]))] {
+            let root = &part_in(&api, &MOVES[0], current)["index"]["0"];
+            assert_eq!(*root, json!({"name": current, "inner": {"module": {"items": items}}}));
+        }
+    }
+}
