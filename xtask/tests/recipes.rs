@@ -58,6 +58,7 @@ fn checklists_name_every_file_that_handles_an_example() {
     for (heading, example) in [
         ("Add a setting", "retry_reads"),
         ("Add a kind of fault", "RandomKind::Kill"),
+        ("Add a verb to scripts", "StepAction::Timeout"),
         ("Add a model", "RawModel::Watch"),
         ("Add an operation", "Returns::Previous"),
     ] {

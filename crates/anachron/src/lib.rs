@@ -1,4 +1,6 @@
-//! A linearizability checker and deterministic simulator for concurrent and distributed systems.
+//! A linearizability checker and deterministic simulator for concurrent and distributed systems. This crate is the public API. It
+//! re-exports the checking of histories, and adds the work of the other commands: reports of runs, sweeps with their tables, files and
+//! plots, the catalogue and its baseline, tests of node programs and clusters, artefacts and the site.
 //!
 //! # Test concurrent code
 //!

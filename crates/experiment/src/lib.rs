@@ -1,4 +1,5 @@
-//! Runs scenarios and checks their histories. Also provides sweeps, shrinking and model checking.
+//! Runs one scenario with a configured strategy, and decides whether the run passes. It describes the options and guarantees of each
+//! built-in strategy, generates the scenarios of campaigns and `--chaos`, computes a run's metrics, and shrinks failures.
 //!
 //! # Source files
 //!
