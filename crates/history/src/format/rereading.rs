@@ -40,20 +40,22 @@ pub(super) fn weigh_errors(
     }
 
     let errors = std::mem::take(&mut reading.errors);
-    let has_pattern = has_pattern_of_misses(&errors, &reading.parsed.history, reread)?;
+    let has_pattern = has_pattern_of_misses(&errors, &reading, reread)?;
     reading.ambiguities.open.extend(errors.ambiguity(has_pattern, &options.names));
     Ok(reading)
 }
 
 /// Returns whether the errors whose words say nothing occur where a missing key would.
-fn has_pattern_of_misses(errors: &ErrorTexts, history: &History, reread: Reread<'_>) -> ParseResult<bool> {
+fn has_pattern_of_misses(errors: &ErrorTexts, reading: &Reading, reread: Reread<'_>) -> ParseResult<bool> {
+    let history = reading.history();
     let Some(rule) = errors.rule_for_opaque().filter(|_| !reports_misses(history)) else { return Ok(false) };
     let has_failed =
         |record: &&Record| is_lookup(&record.operation) && !matches!(record.outcome, Outcome::Ok(_));
     if !look_like_misses(history.records.iter().filter(has_failed), history) {
         return Ok(false);
     }
-    if errors.are_all_opaque() {
+    // There is nothing to single out, unless lookups have also failed with another error or by an ambiguous field.
+    if errors.are_all_opaque() && reading.ambiguities.open.is_empty() {
         return Ok(true);
     }
 
