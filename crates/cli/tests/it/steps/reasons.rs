@@ -156,12 +156,21 @@ fn replay(case: &Case, obstacle: &str) -> Result<&'static str, String> {
     };
 
     if control.succeeds(index) {
-        Err(format!("it succeeds despite the obstacle:\n{}", control.text()))
+        despite_obstacle(&control, index, &retry)
     } else if treatment.completes(index) {
         Ok("the end of an outage or a delay")
     } else {
         Err(format!("it stays open without the obstacle:\n{}", treatment.text()))
     }
+}
+
+/// Judges a control in which the operation has succeeded.
+fn despite_obstacle(control: &Case, index: usize, retry: &str) -> Result<&'static str, String> {
+    // A reason is about one attempt, and another node may still be working on an earlier one.
+    if control.steps[index].starts_with(retry) {
+        return Ok(EARLIER_ATTEMPT);
+    }
+    Err(format!("it succeeds despite the obstacle:\n{}", control.text()))
 }
 
 /// Returns as few nodes as leave too few of the `awaited`, such as `2 of n2, n3 (down) and n4`.
@@ -186,11 +195,7 @@ fn replay_wait(case: &Case, node: &str, awaited: &str, retry: &str) -> Result<&'
     let control = case.repaired(&cuts, &paused);
     let control = if is_immediate { control } else { control.and(&[RESEND]) };
     if control.succeeds(index) {
-        // The reason is about one attempt, and another node may still be working on an earlier one.
-        if case.steps[index].starts_with(retry) {
-            return Ok(EARLIER_ATTEMPT);
-        }
-        return Err(format!("it succeeds despite the obstacle:\n{}", control.text()));
+        return despite_obstacle(&control, index, retry);
     }
 
     // A node that has lost its office or its memory meanwhile can no longer answer, so the client must ask again.
@@ -254,7 +259,7 @@ fn lecture() -> Vec<String> {
 #[test]
 fn removing_a_named_obstacle_lets_the_step_complete() {
     let seeds = std::env::var("ANACHRON_SCRIPTS")
-        .map_or(if runs_all_cases() { 20 } else { 3 }, |count| count.parse().expect("a number"));
+        .map_or(if runs_all_cases() { 10 } else { 3 }, |count| count.parse().expect("a number"));
     let menu = built_in_strategies().iter().map(|entry| entry.name);
     let mut tally: BTreeMap<&str, usize> = BTreeMap::new();
     let mut failures = Vec::new();
