@@ -260,11 +260,11 @@ fn check_agrees_with_run_on_every_saved_history() {
             // These arguments contain no spaces, so a shell would only remove the quotes.
             let arguments = check_command.replace('\'', "");
             let checked = dir.anachron(&format!("{arguments} --verify")).run().assert_code(run.code);
+            // Only `run` has an expectation, and warnings about its scenario.
             let verdict = |text: &str| {
-                text.lines()
-                    .find(|line| line.starts_with(['✗', '✓', '○']))
-                    .map(str::to_owned)
-                    .expect("a verdict")
+                let mut lines = text.lines().filter(|line| !line.starts_with("✗ FAILED"));
+                let line = lines.find(|line| line.starts_with(['✗', '✓', '○'])).expect("a verdict");
+                line.split_once(", with ").map_or(line, |(verdict, _)| verdict).to_owned()
             };
             let (run_verdict, check_verdict) = (verdict(&run.stdout), verdict(&checked.stdout));
             // For transactions, `check` starts with an isolation level and names the same anomaly.
@@ -277,8 +277,11 @@ fn check_agrees_with_run_on_every_saved_history() {
             // `run` also reports clients that got no response, whereas `check` only finds the history
             // linearizable.
             let is_unanswered = run_verdict.starts_with('○') && check_verdict.starts_with('✓');
+            // A history does not show a violated invariant.
+            let is_internal =
+                run.stdout.contains("The history is linearizable.") && check_verdict.starts_with('✓');
             assert!(
-                run_verdict == check_verdict || is_same_isolation_result || is_unanswered,
+                run_verdict == check_verdict || is_same_isolation_result || is_unanswered || is_internal,
                 "{scenario} {variant}: {run_verdict}\n{check_verdict}"
             );
         }
