@@ -66,7 +66,7 @@ type ListDrills = fn(Subject<'_>, &[NodeId]) -> Vec<Drill>;
 ///   the run.
 /// - `drills` lists short tests, such as `Drill::new(period).promote(node).expect_leader(node)`. Each seed of `--chaos` runs one
 ///   on a new, healthy cluster with the options that it drew, unless a bug is injected. The built-in drills cover promotions,
-///   transfers, membership changes, sloppy quorums, rejoining leaders and lock requests.
+///   transfers, membership changes, sloppy quorums and rejoining leaders.
 #[derive(Clone, Copy)]
 pub struct Description {
     pub(crate) entry: StrategyEntry,

@@ -149,7 +149,8 @@ fn flood_is_stopped_although_its_nodes_are_never_idle() {
 
 #[test]
 fn correct_gossip_of_nodes_that_are_never_idle_is_no_storm() {
-    for runtime in BUSY_RUNTIMES {
+    // The other two runtimes busy-wait, so each complete run of theirs takes a minute of CPU time.
+    for runtime in ["pool", "tasks", "threads", "sleep"] {
         for gossip in ["deduplicate", "hops", "retry"] {
             let Some(output) = test_busy_gossip(runtime, gossip, "--nodes 5 --time-limit 1 --rate 3") else {
                 return;
