@@ -120,7 +120,9 @@ impl Html<'_> {
             coverage.cause = report.tested_cause(anachron_report::Style::default());
             coverage.script = report.experiment().simulation_settings().script.as_ref().map(|script| {
                 let accounts = report.step_accounts(script, anachron_report::Style::default());
-                report.scenario_run().script_figure(script, &accounts)
+                let mut figure = report.scenario_run().script_figure(script, &accounts);
+                figure.withdraw_captions(report.coverage.step_findings());
+                figure
             });
             (coverage.text, coverage.account) = match &self.printed {
                 Some(printed) if report.variant().name == self.selected.variant().name => printed.clone(),

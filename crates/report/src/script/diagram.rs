@@ -65,10 +65,6 @@ pub struct Frame {
     pub waiting: Vec<Arrow>,
     /// How the step has changed each lane's node.
     pub changes: Vec<Vec<String>>,
-    /// The types of the messages between nodes, in the order of their first use.
-    pub message_types: Vec<String>,
-    /// The lanes of the nodes whose data the step has changed.
-    pub updated: Vec<usize>,
     /// The condition of each lane after the step.
     pub conditions: Vec<Condition>,
     /// The directed links between nodes that are down after the step, as pairs of lanes.
@@ -241,16 +237,6 @@ impl<'a> Interval<'a> {
         frame.shows_table = self.step.action == StepAction::Show;
         (frame.arrows, frame.omitted) = self.arrows();
         frame.waiting = self.waiting_arrows();
-        for kind in self
-            .sent()
-            .iter()
-            .filter(|message| message.receiving_peer().is_some())
-            .map(|message| self.kind(message))
-        {
-            if !frame.message_types.contains(&kind) {
-                frame.message_types.push(kind);
-            }
-        }
 
         let clients = self.trace.history.clients.len();
         for (lane, node) in (clients..).zip(self.trace.nodes()) {
@@ -260,9 +246,6 @@ impl<'a> Interval<'a> {
                 frame.changes[lane].push(after);
             }
             let data = self.data_changes(node);
-            if !data.is_empty() {
-                frame.updated.push(lane);
-            }
             frame.changes[lane]
                 .extend(data.iter().map(|act| self.predicate(act.input, &act.action).singular));
         }

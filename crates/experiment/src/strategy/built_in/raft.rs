@@ -26,7 +26,7 @@ use super::{
 pub(super) const ENTRY: StrategyEntry = StrategyEntry {
     name: "raft",
     family: "consensus",
-    summary: "Raft: a majority elects one leader per term, and an entry is committed once a majority has stored it",
+    summary: "Raft: a majority elects one leader per term, and an entry is committed once a majority has logged it",
     options: option_docs!(OPTIONS),
     modes: MODES,
     weakenings: || bug_docs!(InjectedBug::ALL.iter()),
