@@ -39,6 +39,9 @@ pub(super) use screen::apply_status;
 use survey::Unfamiliar;
 pub(super) use survey::{MAX_NAMES, MAX_WRITTEN, Survey};
 
+/// The status with which gRPC reports a missing key.
+const GRPC_NOT_FOUND: i64 = 5;
+
 /// A field that holds a condition or a result.
 #[derive(Clone, Debug)]
 pub(super) struct Detail {
@@ -184,7 +187,7 @@ impl Details {
     /// Returns whether a field such as `Output.Code` or `error_msg` has an error that a success cannot have.
     pub(super) fn reports_error(&self) -> bool {
         let has_code = self.fields.iter().any(|Detail { path, value, .. }| {
-            matches!(value, Value::Integer(code) if *code != 0 && http_outcome(&code.to_string()).is_none())
+            matches!(value, Value::Integer(code) if ![0, GRPC_NOT_FOUND].contains(code) && http_outcome(&code.to_string()).is_none())
                 && is_error_detail(path, true)
         });
         let messages = self.unfamiliar.iter().filter(|field| is_error_detail(&field.path, false));

@@ -9,7 +9,9 @@
 //! A history does not record which error each operation had, and a template hides all but the first occurrence from the reader.
 //! So if the failed lookups as a whole have this pattern, the file is read again with a rule that singles out the error.
 
-use anachron_vocabulary::{Operation, Outcome, Reply, Value};
+use std::collections::BTreeSet;
+
+use anachron_vocabulary::{Key, Operation, Outcome, Reply, Value};
 
 use super::disambiguate::returns_element;
 use super::error::ParseResult;
@@ -92,12 +94,16 @@ fn look_like_misses<'a>(mut lookups: impl Iterator<Item = &'a Record> + Clone, h
 }
 
 /// Returns whether `lookups` failed only until the first one succeeded, and that one found a value which was written meanwhile.
-/// The store was then starting up, and has lost nothing.
-fn is_initial_outage<'a>(lookups: impl Iterator<Item = &'a Record>, history: &History) -> bool {
-    let outage_end = lookups.map(|lookup| lookup.end.unwrap_or(lookup.call)).max();
-    let found = history.records.iter().filter_map(|record| Some((record.end, lookup_result(record)?)));
-    found.min().is_some_and(|(end, value)| {
-        let mut earlier = history.records.iter().filter(|record| Some(record.call) < outage_end);
-        end >= outage_end && earlier.any(|record| record.operation.arguments().contains(value))
-    })
+/// The store was then starting up. A value of one key says nothing about another, so each key must have had a value since.
+fn is_initial_outage<'a>(mut lookups: impl Iterator<Item = &'a Record> + Clone, history: &History) -> bool {
+    let outage_end = lookups.clone().map(|lookup| lookup.end.unwrap_or(lookup.call)).max();
+    let found =
+        history.records.iter().filter_map(|record| Some((record.end, lookup_result(record)?, record.key)));
+    let Some((end, value, _)) = found.clone().min() else { return false };
+
+    let mut earlier = history.records.iter().filter(|record| Some(record.call) < outage_end);
+    let found_keys: BTreeSet<Key> = found.map(|(_, _, key)| key).collect();
+    end >= outage_end
+        && earlier.any(|record| record.operation.arguments().contains(value))
+        && lookups.all(|lookup| found_keys.contains(&lookup.key))
 }

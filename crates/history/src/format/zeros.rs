@@ -49,14 +49,6 @@ fn is_empty_text(value: &Value) -> bool {
     matches!(value, Value::Text(text) if text.is_empty())
 }
 
-/// Returns whether the stored values are strings, whose zero value is not 0.
-fn stores_only_text(records: &[Record]) -> bool {
-    let stores_any =
-        |matches: fn(&Value) -> bool| records.iter().any(|record| stores(&record.operation, matches));
-    !stores_any(|value| matches!(value, Value::Integer(_) | Value::Literal(_)))
-        && stores_any(|value| matches!(value, Value::Text(_)))
-}
-
 /// Returns whether an operation makes 0 or `""` a possible result, as a stored value or as a count.
 pub(super) fn explains_zero(operation: &Operation) -> bool {
     match Command::decode(operation) {
@@ -79,9 +71,8 @@ pub(super) fn read_zero_as_absent(parsed: &mut Parsed) {
     // Neither a stored 0 nor a count can be read as `""`.
     let is_any_explained = records.iter().any(|record| explains_zero(&record.operation));
     let is_text_explained = records.iter().any(|record| stores(&record.operation, is_empty_text));
-    let is_zero_a_miss = !is_any_explained && !stores_only_text(records);
     let is_unexplained = |value: &&Value| {
-        if is_empty_text(value) { !is_text_explained } else { is_zero(value) && is_zero_a_miss }
+        if is_empty_text(value) { !is_text_explained } else { is_zero(value) && !is_any_explained }
     };
     let Some(zero) = records.iter().filter_map(lookup_result).find(is_unexplained).cloned() else { return };
 

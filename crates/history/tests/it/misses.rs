@@ -196,10 +196,10 @@ fn a_code_or_a_message_may_be_the_only_mark_of_a_timeout() {
 }
 
 #[test]
-fn zero_is_garbage_in_a_store_of_strings() {
-    for (stored, result) in [("'a'", Value::from(0)), ("1", Value::Null), ("1.5", Value::Null)] {
+fn an_unwritten_zero_is_a_miss_whatever_the_store_holds() {
+    for stored in ["'a'", "1", "1.5"] {
         let outcomes = outcomes(&format!("put k 'value':{stored}; delete k 'node':'n1'; get k 'value':0"));
-        assert_eq!(outcomes[2], Outcome::Ok(Reply::Value(result)), "{stored}");
+        assert_eq!(outcomes[2], Outcome::Ok(Reply::Value(Value::Null)), "{stored}");
     }
 }
 
@@ -227,4 +227,18 @@ fn a_false_flag_beside_an_error_is_no_miss() {
         let expected = if is_miss { Outcome::Ok(Reply::Value(Value::Null)) } else { Outcome::Unknown };
         assert_eq!(parsed.history.records[0].outcome, expected, "{fields}");
     }
+
+    // A code that means a missing key must not turn a declared miss into a timeout.
+    let parsed = parse_with(flat("get k 'Output':{'Value':0,'Ok':false,'Code':5}").as_bytes(), &options);
+    assert!(!parsed.is_ok_and(|parsed| parsed.history.records[0].outcome == Outcome::Unknown));
+}
+
+#[test]
+fn a_value_of_another_key_does_not_explain_an_error() {
+    let failed = "get b 'value':'','err':ERROR";
+    let start = format!(
+        "put a 'value':'x','err':''; {failed}; put b 'value':'y','err':''; {failed}; get a 'value':'x','err':''"
+    );
+    assert!(doubts_error(&start, "E1042"));
+    assert!(!doubts_error(&format!("{start}; get b 'value':'y','err':''"), "E1042"));
 }

@@ -42,7 +42,7 @@ impl Store {
     }
 }
 
-/// Draws a history of a store that sometimes falls back to an earlier state or returns garbage, and may serve no lookups at first.
+/// Draws a history of a store that sometimes falls back to an earlier state, and may serve no lookups at first.
 fn draw_calls(rng: &mut Rng, model: Model, kinds: &[Kind], serializer: &Serializer) -> Vec<Call> {
     let mut values = if serializer.zero == 0 {
         vec![json!(1), json!(2), json!(3)]
@@ -55,7 +55,6 @@ fn draw_calls(rng: &mut Rng, model: Model, kinds: &[Kind], serializer: &Serializ
     let mut states = vec![Store { register, ..Store::default() }];
     let outage_steps = if serializer.can_time_out() && rng.below(4) == 0 { 2 + rng.below(4) } else { 0 };
     let outage_error = choose(rng, &UNLISTED_ERRORS);
-    let returns_garbage = serializer.is_untyped() && serializer.zero == "" && rng.below(4) == 0;
     let mut calls = Vec::new();
     for step in 1..=3 + rng.below(22) {
         let kind = choose(rng, kinds);
@@ -85,9 +84,6 @@ fn draw_calls(rng: &mut Rng, model: Model, kinds: &[Kind], serializer: &Serializ
             call.result = store.apply(&call);
         } else if rng.below(2) == 0 {
             store.apply(&call);
-        }
-        if returns_garbage && call.found() && rng.below(3) == 0 {
-            call.result = json!(0);
         }
         states.push(store);
         calls.push(call);

@@ -302,11 +302,6 @@ impl Serializer {
         call.timed_out && (has_number || UNLISTED_ERRORS.contains(&call.error))
     }
 
-    /// Returns whether a program can record a number as the result of reading a string.
-    pub(super) fn is_untyped(&self) -> bool {
-        matches!(self.language, Language::Python | Language::JavaScript)
-    }
-
     /// Returns whether a stored zero value looks different from no value. Otherwise, no reader could recover the history.
     pub(super) fn can_store_zero(&self) -> bool {
         match self.language {
