@@ -171,49 +171,28 @@ impl Line<'_, '_> {
         }
     }
 
+    /// Combines the line's outcome fields into one outcome.
+    ///
+    /// # Errors
+    /// Fails if one field states a success and another does not.
     pub(super) fn find_outcome(&mut self, verb: Option<Verb>) -> ParseResult<()> {
-        let is_explicit = self.is_explicit(Field::Outcome);
         if self.dialect.naming.field("outcome") == Some("") {
             return Ok(());
-        } else if is_explicit {
+        }
+        if self.is_explicit(Field::Outcome) {
             self.interpret_declared_outcome(verb);
         }
-        let mut previous_node = None;
+
+        let mut previous_index = None;
         let mut is_outcome_known = false;
         for index in 0..self.extras.len() {
-            let extra = &self.extras[index];
-            let (naming, path) = (&self.dialect.naming, self.dialect.names.name(extra.name));
-            if extra.is_used
-                || self.rank(extra, Field::Outcome).is_none()
-                || naming.ignores(path)
-                || naming.role(path).is_some()
-            {
-                continue;
-            }
-            let ExtraField { name, node, .. } = *extra;
-            let Some(mut hint) = self.status_hint(index) else { continue };
-            if matches!(hint, OutcomeHint::Outcome(ReportedOutcome::Unknown | ReportedOutcome::Error))
-                && (verb.is_some_and(|verb| self.dialect.is_not_found(&node.word(), verb))
-                    || verb == Some(Verb::Delete) && self.dialect.naming.is_not_found(&node.word()))
-            {
-                hint = OutcomeHint::Found(false);
-            }
-            // A declared outcome leaves open whether a value was found.
-            if is_explicit && !(matches!(hint, OutcomeHint::Found(_)) && node.flag().is_some()) {
-                continue;
-            }
-            self.record_outcome_rule(index, &hint);
-            self.record_look(index, &hint);
-            self.extras[index].is_used = true;
-            // `"result":null` may still be the previous value of an absent key.
-            if !matches!(hint, OutcomeHint::Empty)
-                || self.dialect.name_info[name as usize].role != Some(Role::Result)
-            {
-                self.fields.remaining.retain(|field| !field.node.is(Some(node)));
-            }
-            let word = match hint {
-                OutcomeHint::Outcome(word) => word,
-                OutcomeHint::Found(found) => {
+            let name = self.extras[index].name;
+            match self.take_outcome_field(index, verb) {
+                Some(OutcomeHint::Outcome(word)) => {
+                    self.add_outcome(index, word, previous_index)?;
+                    previous_index = Some(index);
+                }
+                Some(OutcomeHint::Found(found)) => {
                     self.dialect.map_name(name, Field::Outcome);
                     self.fields.found = Some(found);
                     if verb.is_none_or(|verb| {
@@ -221,32 +200,15 @@ impl Line<'_, '_> {
                     }) {
                         self.record_found(index, found);
                     }
-                    continue;
                 }
-                OutcomeHint::Known => {
+                Some(OutcomeHint::Known) => {
                     is_outcome_known |=
                         self.fields.has_nested_input || self.dialect.names.name(name) == "Unknown";
-                    continue;
                 }
-                OutcomeHint::Empty | OutcomeHint::Unrecognized => continue,
-            };
-            let is_true = word == ReportedOutcome::Ok;
-            if word == ReportedOutcome::NotOk
-                || is_true && node.value().is_ok_and(|value| as_bool(&value).is_some())
-            {
-                self.fields.flag = Some(SuccessFlag { name, at: node.at, is_true });
+                Some(OutcomeHint::Empty | OutcomeHint::Unrecognized) | None => {}
             }
-            self.dialect.map_name(name, Field::Outcome);
-            if let (Some(previous), Some(previous_node)) = (self.fields.implied_outcome, previous_node)
-                && (previous == ReportedOutcome::Ok) != (word == ReportedOutcome::Ok)
-            {
-                return Err(RawError::expected(node.name_at, "a single outcome")
-                    .found(format!("{} and {}", quote_field(previous_node), quote_field(node)))
-                    .note("select the outcome field with `--names outcome=FIELD`"));
-            }
-            self.fields.implied_outcome = self.fields.implied_outcome.max(Some(word));
-            previous_node = Some(node);
         }
+
         // Go serializes `"Ok":false` for every operation, although only a compare-and-set sets the field. If
         // such a record also has `"Unknown":false`, ignore `Ok` unless the operation returns a boolean or is
         // a lock operation.
@@ -256,6 +218,72 @@ impl Line<'_, '_> {
         {
             self.fields.implied_outcome = None;
         }
+        Ok(())
+    }
+
+    /// Returns what an unused field says about the outcome, and marks it as used. Returns `None` for any other field.
+    fn take_outcome_field(&mut self, index: usize, verb: Option<Verb>) -> Option<OutcomeHint> {
+        let extra = &self.extras[index];
+        let (naming, path) = (&self.dialect.naming, self.dialect.names.name(extra.name));
+        if extra.is_used
+            || self.rank(extra, Field::Outcome).is_none()
+            || naming.ignores(path)
+            || naming.role(path).is_some()
+        {
+            return None;
+        }
+
+        let ExtraField { name, node, .. } = *extra;
+        let mut hint = self.status_hint(index)?;
+        if matches!(hint, OutcomeHint::Outcome(ReportedOutcome::Unknown | ReportedOutcome::Error))
+            && (verb.is_some_and(|verb| self.dialect.is_not_found(&node.word(), verb))
+                || verb == Some(Verb::Delete) && self.dialect.naming.is_not_found(&node.word()))
+        {
+            hint = OutcomeHint::Found(false);
+        }
+        // A declared outcome leaves open whether a value was found.
+        if self.is_explicit(Field::Outcome)
+            && !(matches!(hint, OutcomeHint::Found(_)) && node.flag().is_some())
+        {
+            return None;
+        }
+
+        self.record_outcome_rule(index, &hint);
+        self.record_look(index, &hint);
+        self.extras[index].is_used = true;
+        // `"result":null` may still be the previous value of an absent key.
+        if !matches!(hint, OutcomeHint::Empty)
+            || self.dialect.name_info[name as usize].role != Some(Role::Result)
+        {
+            self.fields.remaining.retain(|field| !field.node.is(Some(node)));
+        }
+        Some(hint)
+    }
+
+    /// Adds the outcome that a field states to that of the field at `previous_index`.
+    fn add_outcome(
+        &mut self,
+        index: usize,
+        word: ReportedOutcome,
+        previous_index: Option<usize>,
+    ) -> ParseResult<()> {
+        let ExtraField { name, node, .. } = self.extras[index];
+        let is_true = word == ReportedOutcome::Ok;
+        if word == ReportedOutcome::NotOk
+            || is_true && node.value().is_ok_and(|value| as_bool(&value).is_some())
+        {
+            self.fields.flag = Some(SuccessFlag { name, at: node.at, is_true });
+        }
+        self.dialect.map_name(name, Field::Outcome);
+
+        if let (Some(previous), Some(previous_index)) = (self.fields.implied_outcome, previous_index)
+            && (previous == ReportedOutcome::Ok) != is_true
+        {
+            return Err(RawError::expected(node.name_at, "a single outcome")
+                .found(format!("{} and {}", quote_field(self.extras[previous_index].node), quote_field(node)))
+                .note("select the outcome field with `--names outcome=FIELD`"));
+        }
+        self.fields.implied_outcome = self.fields.implied_outcome.max(Some(word));
         Ok(())
     }
 

@@ -136,44 +136,54 @@ impl Line<'_, '_> {
             {
                 continue;
             }
-            let field = Field::ALL.into_iter().find(|&field| {
-                let affects_verdict = match field {
-                    Field::Key => true,
-                    Field::Arg => verb.is_some_and(|verb| verb.argument_shape() != ArgumentShape::Ignored),
-                    Field::Ret => verb.is_some_and(|verb| verb.result_shape() != ResultShape::Ack),
-                    Field::Outcome => self.fields.at(Field::Outcome).is_none(),
-                    Field::F => self.fields.at(Field::F).is_none() && self.fields.at(Field::Call).is_some(),
-                    _ => false,
-                };
-                let is_strong = self.rank(extra, field).is_some_and(|rank| !rank.is_weak);
-                (affects_verdict && is_strong || normalized_name == field.name()) && !self.is_explicit(field)
-            });
-            let Some(field) = field else {
-                self.dialect.name_info[extra.name as usize].was_ignored = true;
-                continue;
-            };
-            if field == Field::F && self.fields.at(field).is_none() {
-                return Err(Verb::unknown_name_error(extra.node.at));
+            if let Some(field) = self.contested_field(extra, verb) {
+                return Err(self.contradiction(extra, field));
             }
-            let (name, standard) = (quoted(path), field.name());
-            return Err(if self.fields.at(field).is_some() {
-                RawError::expected(
-                    extra.node.name_at,
-                    format!("a single field for the {}", field.description()),
-                )
+            self.dialect.name_info[extra.name as usize].was_ignored = true;
+        }
+        Ok(())
+    }
+
+    /// Returns the standard field that an unused field is named like, if dropping it could change the verdict.
+    fn contested_field(&self, extra: &ExtraField<'_>, verb: Option<Verb>) -> Option<Field> {
+        let normalized_name = normalize_name(self.dialect.names.name(extra.name));
+        Field::ALL.into_iter().find(|&field| {
+            let affects_verdict = match field {
+                Field::Key => true,
+                Field::Arg => verb.is_some_and(|verb| verb.argument_shape() != ArgumentShape::Ignored),
+                Field::Ret => verb.is_some_and(|verb| verb.result_shape() != ResultShape::Ack),
+                Field::Outcome => self.fields.at(Field::Outcome).is_none(),
+                Field::F => self.fields.at(Field::F).is_none() && self.fields.at(Field::Call).is_some(),
+                _ => false,
+            };
+            let is_strong = self.rank(extra, field).is_some_and(|rank| !rank.is_weak);
+            (affects_verdict && is_strong || normalized_name == field.name()) && !self.is_explicit(field)
+        })
+    }
+
+    /// Returns the error for an unused field that is named like `field`.
+    fn contradiction(&self, extra: &ExtraField<'_>, field: Field) -> RawError {
+        let path = self.dialect.names.name(extra.name);
+        if field == Field::F && self.fields.at(field).is_none() {
+            return Verb::unknown_name_error(extra.node.at);
+        }
+        let (name, standard) = (quoted(path), field.name());
+        if self.fields.at(field).is_some() {
+            RawError::expected(extra.node.name_at, format!("a single field for the {}", field.description()))
                 .found(format!("a second one, {name}"))
                 .note(format!(
                     "if {name} means something else, pass `--names {standard}={standard}` to ignore it"
                 ))
-            } else if field == Field::Outcome {
-                RawError::expected(extra.node.at, format!("a valid outcome in {name}")).note(format!("map its values with `--names ok=WORD,fail=WORD,unknown=WORD`; if {name} is not the outcome, \
-                     pass {}", option("ignore", path)))
-            } else {
-                RawError::expected(extra.node.at, format!("a valid {} in {name}", field.description()))
-                    .note(format!("if {name} means something else, pass `--names {standard}=` to ignore it"))
-            });
+        } else if field == Field::Outcome {
+            RawError::expected(extra.node.at, format!("a valid outcome in {name}")).note(format!(
+                "map its values with `--names ok=WORD,fail=WORD,unknown=WORD`; if {name} is not the outcome, \
+                     pass {}",
+                option("ignore", path)
+            ))
+        } else {
+            RawError::expected(extra.node.at, format!("a valid {} in {name}", field.description()))
+                .note(format!("if {name} means something else, pass `--names {standard}=` to ignore it"))
         }
-        Ok(())
     }
 
     /// Returns whether a field is empty or repeats the value of a resolved field. Go serializes every field
