@@ -276,8 +276,10 @@ impl Header {
         self.build = self.build.take().filter(|build| saved.build.as_ref() == Some(build));
         self.criterion = saved.criterion;
         self.is_unpaired = saved.is_unpaired;
-        // The command that resumes a sweep need not repeat the arguments that the notes are about.
-        self.notes.clone_from(&saved.notes);
+        // The command that resumes a sweep need not repeat the arguments that the notes are about. A release's file has no notes.
+        if !saved.notes.is_empty() {
+            self.notes.clone_from(&saved.notes);
+        }
         if let Some((replay, saved)) = self.replay.as_mut().zip(saved.replay.as_ref()) {
             replay.keep_origin(saved);
         }

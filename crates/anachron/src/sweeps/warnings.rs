@@ -73,8 +73,12 @@ impl Row<'_> {
         if self.coverage().runs() == self.summary().seeds {
             return None;
         }
-        let text = "the file is from an earlier release, which did not record what each run exercised";
-        self.named_warning("unrecorded-coverage", text, "run the sweep again, with `--replace`")
+        let text = "some runs have no record of what they exercised";
+        self.named_warning(
+            "unrecorded-coverage",
+            text,
+            "if an earlier release saved them, run the sweep again with `--replace`",
+        )
     }
 
     fn partial_warning(self) -> Option<Notice> {

@@ -13,18 +13,21 @@ use super::counts::{self, Column};
 use super::{Layout, dash, notes};
 use crate::sweeps::{Comparison, Results, Row, metrics};
 
-/// The headings of [`Comparison::METRICS`].
-const HEADINGS: [&str; 6] = ["read", "write", "msgs/op", "success", "minority", "stale"];
-
-/// The meaning of each heading, unless it is obvious.
-const MEANINGS: [&str; 6] =
-    ["", "", "", "", "success rate on the minority side of a partition", "stale reads"];
+/// The heading of each of [`Comparison::METRICS`], with its meaning unless that is obvious.
+const HEADINGS: [(&str, &str); 6] = [
+    ("read", ""),
+    ("write", ""),
+    ("msgs/op", ""),
+    ("success", ""),
+    ("minority", "success rate on the minority side of a partition"),
+    ("stale", "stale reads"),
+];
 
 /// Returns the table of a comparison, with its legend and its notes.
 pub fn comparison(comparison: &Comparison, results: &Results, layout: Layout, style: Style) -> String {
     let guarantee = |row: Row<'_>| comparison.modes[row.index].promise.label().to_owned();
     let mut columns = vec![Column::of_text(results, "guarantee", guarantee)];
-    for ((name, heading), meaning) in Comparison::METRICS.into_iter().zip(HEADINGS).zip(MEANINGS) {
+    for (name, (heading, meaning)) in Comparison::METRICS.into_iter().zip(HEADINGS) {
         let cell = |row: Row<'_>| value(row, name, layout).unwrap_or_else(|| dash(style).to_owned());
         columns.push(Column::of_text(results, heading, cell).meaning(meaning));
     }
