@@ -4,6 +4,7 @@ use std::collections::VecDeque;
 
 use crate::nodes::{Input, MessageId};
 use crate::path::take_step;
+use crate::report::Violation;
 use crate::state_space::{StateSpace, encode_action};
 
 /// The number of steps after which a cluster counts as one that elects no leader.
@@ -15,17 +16,22 @@ pub(crate) struct Elected {
     pub(crate) header: Vec<u32>,
     /// The encoded actions that lead there from the first boot.
     pub(crate) actions: Vec<u32>,
+    /// The violation at which the election has stopped early.
+    pub(crate) violation: Option<Violation>,
 }
 
 /// Delivers every message in the order sent, and fires the earliest timer whenever the cluster is idle without a leader.
 ///
-/// Returns `None` if no single leader emerges, or if an invariant is violated on the way.
+/// Returns `None` if no single leader emerges.
 pub(crate) fn elect(space: &mut StateSpace<'_>) -> Option<Elected> {
-    let (mut header, sent, None) = space.boot() else { return None };
+    let (mut header, sent, mut violation) = space.boot();
     let mut in_flight: VecDeque<MessageId> = sent.into_iter().map(MessageId).collect();
     let mut actions = Vec::new();
 
     while actions.len() < MAX_STEPS {
+        if violation.is_some() {
+            return Some(Elected { header, actions, violation });
+        }
         let states = &header[..usize::from(space.plan.nodes)];
         let summaries: Vec<_> = states.iter().map(|&state| space.steps.summary(state)).collect();
         let (node, input) = if let Some(node) = summaries.iter().position(|summary| summary.syncs > 0) {
@@ -33,17 +39,15 @@ pub(crate) fn elect(space: &mut StateSpace<'_>) -> Option<Elected> {
         } else if let Some(message) = in_flight.pop_front() {
             (space.steps.endpoints(message.0).1, Input::Message(message))
         } else if summaries.iter().filter(|summary| summary.leads.is_some()).count() == 1 {
-            return Some(Elected { header, actions });
+            return Some(Elected { header, actions, violation: None });
         } else {
             let deadlines =
                 summaries.iter().enumerate().filter_map(|(node, summary)| Some((summary.due?, node)));
             (deadlines.min()?.1, Input::Timer)
         };
 
-        let (step, is_broken) = take_step(space, &mut header, node, input);
-        if is_broken {
-            return None;
-        }
+        let (step, found) = take_step(space, &mut header, node, input);
+        violation = found;
         in_flight.extend(step.sends);
         actions.push(encode_action(node, input));
     }

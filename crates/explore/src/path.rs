@@ -4,7 +4,7 @@ use anachron_vocabulary::NodeId;
 
 use crate::nodes::{Input, StateId};
 use crate::plan::Clocks;
-use crate::report::PathStep;
+use crate::report::{PathStep, Violation};
 use crate::state_space::StateSpace;
 
 /// Returns the encoded actions from the initial state to state `last`, followed by `action`.
@@ -37,13 +37,13 @@ pub(crate) fn replay(space: &mut StateSpace<'_>, path: &[u32]) -> (Vec<PathStep>
     (steps, timers)
 }
 
-/// Applies one input to the nodes and the monitor in the header of a state. Also returns whether it violates an invariant.
+/// Applies one input to the nodes and the monitor in the header of a state. Also returns any violation of an invariant.
 pub(crate) fn take_step(
     space: &mut StateSpace<'_>,
     header: &mut [u32],
     node: usize,
     input: Input,
-) -> (PathStep, bool) {
+) -> (PathStep, Option<Violation>) {
     let steps = &mut space.steps;
     let states = &mut header[..usize::from(space.plan.nodes)];
     if input == Input::Timer && space.plan.clocks == Clocks::Shared {
@@ -59,12 +59,11 @@ pub(crate) fn take_step(
     let mut path_step =
         PathStep { node: NodeId::from_index(node), input, sends: Vec::new(), answers: Vec::new(), syncs: 0 };
     let is_lost = matches!(input, Input::Message(_)) && !steps.summary(states[node]).is_up;
-    let mut is_broken = false;
+    let mut violation = None;
     if !is_lost {
         let syncs = steps.summary(states[node]).syncs;
         let id = steps.step_id(states[node], input);
         let step = steps.details(id);
-        is_broken = step.broken.is_some();
         path_step.sends.clone_from(&step.sends);
         let responses = step.answers.iter();
         path_step.answers =
@@ -72,7 +71,7 @@ pub(crate) fn take_step(
         states[node] = step.next.0;
         let remaining = if input == Input::Crash { 0 } else { syncs - usize::from(input == Input::Sync) };
         path_step.syncs = steps.summary(states[node]).syncs.saturating_sub(remaining);
-        is_broken |= space.advance_monitor(header, id).is_some();
+        violation = space.reported_violation(id).or(space.advance_monitor(header, id));
     }
-    (path_step, is_broken)
+    (path_step, violation)
 }

@@ -170,7 +170,8 @@ impl<'a> Search<'a> {
         };
         let mut terminal = Visited::new();
         let (mut steps, mut depth, mut index, mut expanded_while_valid) = (0, 0, 0_u32, 0);
-        let mut outcome = violation.map_or(Outcome::Sound, |violation| Outcome::Wrong(Vec::new(), violation));
+        let mut outcome =
+            violation.map_or(Outcome::Sound, |violation| Outcome::Wrong(self.describe_path(&[]), violation));
         'levels: while !level.entries.is_empty() && outcome == Outcome::Sound {
             let mut start = 0;
             for entry in &level.entries {

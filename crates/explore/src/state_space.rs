@@ -156,7 +156,7 @@ impl<'a> StateSpace<'a> {
     /// Returns the initial state, in which all nodes have just booted or have elected a leader, and any violation in it.
     pub(crate) fn initial_state(&mut self) -> (Vec<u32>, Option<Violation>) {
         let (mut state, mut sent, violation) = match &self.elected {
-            Some(elected) => (elected.header.clone(), Vec::new(), None),
+            Some(elected) => (elected.header.clone(), Vec::new(), elected.violation.clone()),
             None => self.boot(),
         };
         sent.retain(|&message| self.is_live(&state, message));

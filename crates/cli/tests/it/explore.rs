@@ -152,6 +152,20 @@ fn work_under_a_lock_uses_up_no_timeout() {
 }
 
 #[test]
+fn a_violation_in_the_first_election_is_a_counterexample() {
+    let dir = TestDir::new();
+    let scenario = r#"{"strategy": "raft", "cluster": {"nodes": 2}, "clients": [
+        {"name": "A", "node": "n1", "operations": [{"at": "1s", "f": "write", "arg": 1}]}]}"#;
+    dir.write("s.json", scenario);
+    let search = "explore s.json --timeouts 0 --elected";
+    dir.anachron(search).run().assert_code(0);
+    dir.anachron(&format!("{search} --inject-bug raft-half-is-majority"))
+        .run()
+        .assert_code(6)
+        .assert_stdout_has("Election Quorum");
+}
+
+#[test]
 fn a_search_can_start_from_an_elected_cluster() {
     let dir = TestDir::new();
     let scenario = r#"{"strategy": {"name": "raft", "options": {"reads": "local"}}, "cluster": {"nodes": 3}, "clients": [

@@ -19,37 +19,48 @@ pub(super) struct InvariantScope {
     pub(super) has_claims: bool,
     /// Whether the replicas expose their logs.
     pub(super) has_log: bool,
-    /// Whether other steps can come between a write and its sync.
-    pub(super) has_slow_disks: bool,
+    /// Whether a complete search has let other steps come between each write and its sync.
+    pub(super) delays_syncs: bool,
 }
 
 impl InvariantScope {
     /// Returns a sentence for each group of invariants that a search has not checked in full.
     pub(super) fn describe(self) -> Vec<String> {
-        let mut partial = Vec::new();
-        let mut unchecked = obligations_of(&self.duties);
-        for invariant in
-            INVARIANTS.iter().copied().flatten().filter(|it| self.has_claims && it.needs_claims())
-        {
-            let counts = self.has_obligations || !is_promise(invariant.name);
-            if counts { &mut partial } else { &mut unchecked }.push(invariant_title(invariant.name));
-        }
-
+        let (partial, unchecked) = self.incomplete_checks();
         let mut sentences = Vec::new();
         if !partial.is_empty() {
             let reason = "Checked on only one path to each state, because they depend on earlier messages";
             sentences.push(format!("{reason}: {}.", partial.join(", ")));
         }
-        if self.has_log && !self.has_slow_disks {
+        if self.has_log && !self.delays_syncs {
             let text = "Match Index Durability and Commit Durability were checked for only some delays of syncs; use `--crashes 1` \
                 to try all.";
             sentences.push(text.to_owned());
         }
         if self.has_obligations {
-            unchecked.retain(|name| ![PROMISE_KEEPING.name, SUCCESSOR_COMPLETENESS.name].contains(name));
             sentences.push(format!("{} was checked only for messages in flight.", PROMISE_KEEPING.name));
         }
         sentences.push(format!("Not checked: {}, liveness and convergence.", unchecked.join(", ")));
         sentences
+    }
+
+    /// Returns the invariants that are checked on only one path to each state, and those that are not checked at all.
+    fn incomplete_checks(self) -> (Vec<&'static str>, Vec<&'static str>) {
+        let is_checked = |name: &&str| {
+            self.has_obligations && [PROMISE_KEEPING.name, SUCCESSOR_COMPLETENESS.name].contains(name)
+        };
+        let mut unchecked: Vec<_> =
+            obligations_of(&self.duties).into_iter().filter(|name| !is_checked(name)).collect();
+        let mut partial = Vec::new();
+        for invariant in
+            INVARIANTS.iter().copied().flatten().filter(|it| self.has_claims && it.needs_claims())
+        {
+            if self.has_obligations || !is_promise(invariant.name) {
+                partial.push(invariant_title(invariant.name));
+            } else {
+                unchecked.push(invariant_title(invariant.name));
+            }
+        }
+        (partial, unchecked)
     }
 }

@@ -214,7 +214,7 @@ pub fn explore_with_scope(
         incomplete: Vec::new(),
         ignored: scope::ignored(scenario),
         clock_offsets: Vec::new(),
-        invariants: InvariantScope { has_slow_disks: settings.crashes > 0, ..InvariantScope::default() },
+        invariants: InvariantScope { delays_syncs: settings.crashes > 0, ..InvariantScope::default() },
     };
     let mut completed = SortedSet::new();
     let mut total: Option<Exploration> = None;
@@ -276,17 +276,17 @@ fn explore_delayed_syncs(
     scope: &mut Scope,
     should_continue: &mut dyn FnMut(Progress) -> bool,
 ) -> Result<Option<Exploration>, ExploreError> {
-    if settings.only_clients || !scope.invariants.has_log || scope.invariants.has_slow_disks {
+    if settings.only_clients || !scope.invariants.has_log || scope.invariants.delays_syncs {
         return Ok(None);
     }
     let offsets = scope.clock_offsets.last().expect("there is at least one search");
-    let found = (&mut SortedSet::new(), &mut InvariantScope { has_slow_disks: true, ..scope.invariants });
+    let found = (&mut SortedSet::new(), &mut InvariantScope { delays_syncs: true, ..scope.invariants });
     let within_budget =
         &mut |progress: Progress| progress.states < DELAYED_SYNC_STATES && should_continue(progress);
     let search =
         explore_within(strategies, scenario, variant, (settings, start), offsets, found, within_budget)?;
 
-    scope.invariants.has_slow_disks = search.report.outcome == Outcome::Sound;
+    scope.invariants.delays_syncs = search.report.outcome == Outcome::Sound;
     Ok(matches!(search.report.outcome, Outcome::Wrong(..)).then_some(search))
 }
 
@@ -306,7 +306,7 @@ fn explore_within(
     let declared = entry.map(StrategyEntry::declared).unwrap_or_default();
     scope::ensure_supported(declared, scenario, variant).map_err(ExploreError::Experiment)?;
     let variant = &scope::without_work_time(declared, scenario, variant, timeouts);
-    let Experiment { strategy, .. } =
+    let Experiment { strategy, keeps_commits, .. } =
         Experiment::with_strategies(strategies, scenario, variant).map_err(ExploreError::Experiment)?;
     let calls = client_calls(scenario, variant)?;
     let operator = scenario.operator_for(variant).iter();
@@ -316,7 +316,7 @@ fn explore_within(
         nodes: u16::try_from(scenario.cluster.nodes.len()).expect("a scenario's cluster is small"),
         requests: calls.iter().map(|call| call.request.clone()).collect(),
         commands: commands.iter().map(|(_, command)| command.clone()).collect(),
-        slow_disks: invariants.has_slow_disks,
+        slow_disks: invariants.delays_syncs,
     };
     let plan = Plan {
         nodes: setup.nodes,
@@ -343,10 +343,7 @@ fn explore_within(
     if invariants.has_obligations {
         search.require_obligations();
     }
-    // Options that `--chaos` has drawn may give up what the modes promise about commits.
-    if scenario.checks().is_none()
-        && entry.is_some_and(|entry| entry.modes.iter().any(|mode| mode.keeps_commits))
-    {
+    if keeps_commits {
         search.require_monotonic_commits();
     }
     if start == Start::Elected && !search.start_elected() {

@@ -123,6 +123,11 @@ impl StateSpace<'_> {
             let (call, response) = self.steps.details(step).answers[index];
             self.deliver_response(state, call, response);
         }
+        self.reported_violation(step)
+    }
+
+    /// Returns the violation that the replica itself has reported in a step, if it counts.
+    pub(crate) fn reported_violation(&self, step: usize) -> Option<Violation> {
         // The states after a panic are unknown, so a search that ignored it would not be exhaustive.
         let is_reported = |name: &str| self.plan.invariants || name == anachron_trace::PANIC_INVARIANT;
         let violation = self.steps.details(step).broken.as_ref().filter(|(name, _)| is_reported(name));
