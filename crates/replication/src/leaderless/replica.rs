@@ -68,7 +68,11 @@ impl<V: Versioning> Leaderless<V> {
             self.track_tombstone(key, cx);
         } else if self.registers.get(key).mark() != versions.mark() {
             let stored = self.registers.get(key);
-            cx.reasons(|_| [StepFact::OlderVersion]);
+            // A version that is already one of the siblings is a duplicate, and not older.
+            cx.reasons(|_| {
+                let is_known = versions.contents().iter().any(|content| stored.contents().contains(content));
+                (!is_known).then_some(StepFact::OlderVersion)
+            });
             cx.note(|| format!("discards {versions:?} in favour of {stored:?}"));
         }
     }

@@ -39,9 +39,12 @@ impl Raft {
                 Command::Submitted(submission) => submission.request.id,
                 Command::NoOp | Command::Configuration(_) => return None,
             };
-            let mut voters = self.configuration().voters().iter().filter(|&&voter| voter != me);
-            let is_held_back =
-                !self.is_pipelined && voters.any(|voter| leader_state.progress[voter.index()].sent < index);
+            // A lagging follower is no obstacle if the others that were sent the entry make a majority.
+            let voters = self.configuration().voters();
+            let sent = voters
+                .iter()
+                .filter(|&&voter| voter == me || leader_state.progress[voter.index()].sent >= index);
+            let is_held_back = !self.is_pipelined && sent.count() < majority(voters.len());
             let reason = if is_held_back { LOGS_IN_TURN } else { waits::MAJORITY_LOGS };
             self.wait_for_majority(request, me, |voter| self.matched(voter) >= index, reason)
         })

@@ -60,9 +60,15 @@ impl<'a> Interval<'a> {
     fn label(&self, input: &ReportInput<'_>, id: OperationId) -> Option<String> {
         let marks = input.marks();
         let style = self.phrases.style;
-        let position = marks.numbered.iter().position(|&other| other == id)?;
-        let sign = if marks.wrong? == id { format!(" {}", style.verdict(false)) } else { String::new() };
-        Some(format!("{}{sign}: ", style.mark(position + 1)))
+        let wrong = marks.wrong?;
+        let number = marks.numbered.iter().position(|&other| other == id).map(|index| style.mark(index + 1));
+        let is_anomalous = wrong == id || input.named_reads_back_in_time().last() == Some(&id);
+        match (number, is_anomalous) {
+            (Some(number), true) => Some(format!("{number} {}: ", style.verdict(false))),
+            (Some(number), false) => Some(format!("{number}: ")),
+            (None, true) => Some(format!("{}: ", style.verdict(false))),
+            (None, false) => None,
+        }
     }
 
     fn attempt(&self, id: OperationId, record: &'a Record) -> Attempt<'a> {

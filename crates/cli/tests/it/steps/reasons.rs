@@ -350,3 +350,19 @@ fn the_option_that_raft_names_sends_a_second_entry() {
     assert_has(&run(script, ""), "only after acknowledging the earlier entries (unless `pipelining=true`)");
     assert_has(&run(script, "--set strategy.options.pipelining=true"), "reaching n1 n2 acknowledged by n1");
 }
+
+#[test]
+fn a_lagging_follower_is_not_blamed_if_the_others_make_a_majority() {
+    let output = run("strategy raft\ncrash n3\nA writes X=1\nA writes X=2 reaching n1", "");
+    assert_has(&output, "a majority must log the operation first");
+    assert!(!output.stdout.contains("pipelining"), "{}", output.stdout);
+}
+
+#[test]
+fn a_sibling_that_arrives_again_is_not_called_older() {
+    let script = "strategy leaderless versions=version-vector r=3 w=1 read_repair=all-replicas\n\
+        A writes X=1 at n1 reaching n1\nB writes X=2 at n2 reaching n2 n3\ndeliver n1 to n3\nC reads X at n3\ndeliver all";
+    let output = run(script, "");
+    assert_has(&output, "siblings");
+    assert!(!output.stdout.contains("ignores"), "{}", output.stdout);
+}

@@ -19,6 +19,11 @@ const MAX_STEPS: usize = 24;
 /// The number of arrows that a slide repeats, for the messages in flight whose steps have left it.
 const MAX_WAITING: usize = 4;
 
+/// The order in which steps lose detail. Each entry has the remaining detail, and the number of latest steps that it spares.
+const REDUCTIONS: [(Detail, usize); 3] = [(Detail::Labels, 0), (Detail::Outline, 1), (Detail::Sketch, 2)];
+/// The distance of a step's number from the lanes, and of its arrows from that number, in pixels.
+const GAP: f64 = 4.0;
+
 /// How much of a step is drawn.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Detail {
@@ -62,6 +67,7 @@ impl Layout<'_> {
         canvas
     }
 
+    /// Returns the bands of the steps up to `last`, with as much detail as fits in `height`.
     fn fitting_bands(&self, last: usize, height: f64) -> Vec<Block> {
         let mut first = last.saturating_sub(MAX_STEPS) + 1;
         let mut bands: Vec<Block> = (first..=last).map(|number| self.band(number, Detail::Full)).collect();
@@ -70,16 +76,15 @@ impl Layout<'_> {
             self.earlier_steps(first, last).height + heights.sum::<f64>() > height
         };
 
-        // The latest steps keep more of their labels.
-        for (detail, end) in
-            [(Detail::Labels, last + 1), (Detail::Outline, last), (Detail::Sketch, last.saturating_sub(1))]
-        {
-            for number in first..end {
+        for (detail, spared_steps) in REDUCTIONS {
+            for number in first..(last + 1).saturating_sub(spared_steps) {
                 if is_too_tall(&bands, first) {
                     bands[number - first] = self.band(number, detail);
                 }
             }
         }
+
+        // If less detail is not enough, the earliest steps leave. The last one stays, if necessary without its labels.
         while first < last && is_too_tall(&bands, first) {
             bands.remove(0);
             first += 1;
@@ -130,11 +135,11 @@ impl Layout<'_> {
         let mut block = Block::default();
         block.canvas.line([-LABEL_SIZE, 0.0], [self.width, 0.0], SHADE, false);
         block.canvas.centred(
-            -4.0,
+            -GAP,
             LABEL_HEIGHT,
             Text { size: LABEL_SIZE, ..Text::bold(&number.to_string(), DIM) },
         );
-        block.height = self.lanes(&mut block.canvas, number, &frame, 0.0, LABEL_HEIGHT + 4.0);
+        block.height = self.lanes(&mut block.canvas, number, &frame, 0.0, LABEL_HEIGHT + GAP);
         block
     }
 }
