@@ -119,6 +119,9 @@ impl Agenda {
                 && SeparateTests::choose(declared, scenario, subject.variant).drill.is_some();
             agenda.checks.insert("drills".to_owned(), if has_drill { Status::On } else { Status::Idle });
         }
+
+        let answers = if promises.answers_every_request { Status::On } else { Status::Off };
+        agenda.checks.insert("an answer without a retry".to_owned(), answers);
         Some(agenda)
     }
 }
