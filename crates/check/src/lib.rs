@@ -16,7 +16,7 @@
 #[cfg(feature = "html")]
 pub mod assertion;
 pub mod check;
-pub mod parts;
+pub mod cluster_support;
 pub mod record;
 pub mod stream;
 

@@ -5,15 +5,17 @@
 //!
 //! | Topic | Location |
 //! |---|---|
+//! | The built-in strategies | `strategy/built_in/` |
+//! | Building an `Experiment`, and simulating it | `prepare.rs` and `run.rs` |
 //! | Running and assessing a seed, and what counts as a pass | `assess/assessor.rs` and `assess/policy.rs` |
 //! | The findings of a strategy's run | `assess/simulation.rs` |
-//! | The requirements of a scenario's `checks` object | `assess/requirements.rs` and `assess/promised.rs` |
+//! | The requirements of a scenario's `checks` object | `requirements.rs`, and `assess/promised.rs`, which applies them |
 //! | The released result types, which are built from an assessment | `released.rs` |
 //! | Retries, the order of seeds and the time budget | `assess/driver.rs` |
 //! | What runs have exercised | `coverage.rs` |
 //! | Random fault schedules | `swarm.rs` |
 //! | Turning a seed into a scenario | `campaign.rs` |
-//! | Generating a scenario by name, and the checks that the ID of an older file implies | `campaign/id.rs` |
+//! | Generating a scenario by name, and the checks that the ID of an older file implies | `campaign/id.rs` and `released/checks.rs` |
 //! | Drawing a chaos run, and overriding it with the user's values | `campaign/chaos.rs` and `campaign/chaos/given.rs` |
 //! | Ambushes, and the features of a strategy that they draw | `campaign/chaos/ambush.rs` and `strategy/feature.rs` |
 //! | What each kind of chaos run assumes about those values | `campaign/chaos/given/assumptions.rs` |

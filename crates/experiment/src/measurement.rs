@@ -18,7 +18,7 @@ pub(crate) struct Setup {
     pub(crate) max_wait: Option<VirtualDuration>,
     /// The calibrated threshold for all clients together, once it has been needed.
     pub(crate) default_max_wait: OnceLock<u64>,
-    /// Whether a caller may read [`RunResult::events`].
+    /// Whether a caller may read [`RunResult::events`](crate::RunResult::events).
     pub(crate) keeps_events: bool,
     /// Whether requests are followed beyond the end of the run.
     pub(crate) follows_requests: bool,

@@ -89,6 +89,8 @@ impl Experiment {
             && settings.script.is_none()
             && entry.is_some()
             && !declares_silence(&variant.expect, scenario.duration);
+
+        // The settings of a benchmark depend on the configured strategy, so they are bound again.
         let mut strategy = configure(scenario).map_err(ExperimentError::Strategy)?;
         let declared = strategy.declared();
         if settings.benchmark {
@@ -99,6 +101,7 @@ impl Experiment {
                 bind_settings(strategy, scenario, settings.clone()).map_err(ExperimentError::Strategy)?;
         }
         crate::strategy::lists::validate(declared, scenario).map_err(ExperimentError::World)?;
+
         let mut experiment = Self {
             strategy,
             world: environment,
@@ -124,17 +127,29 @@ impl Experiment {
             skipped_probes: needs_probes
                 .then(|| scenario.final_probes(scenario.afterwards.settle.max(Recovery::default().settle))),
         };
+
         if scenario.checks().is_some() {
-            experiment.world.step_limit = experiment.world.step_limit.min(storm_limit(&experiment.world));
-            // Unlike those of its modes, the strategy's drawn options may let a crash lose committed entries.
-            let promises = declared.promises(scenario, variant);
-            experiment.keeps_commits &= promises.is_none_or(|promises| {
-                promises.ordered_updates || promises.writes_survive > Survives::NetworkFaults
-            });
+            experiment.fit_to_search(scenario, variant);
         }
         experiment.prepare_for(variant.expect.measures.iter().map(|bounds| &*bounds.measure));
-        for bounds @ Bounds { measure: metric, .. } in &experiment.expect.measures {
-            if !metrics::statistic_names(&experiment, std::slice::from_ref(metric)).contains(metric) {
+        experiment.validate_bounds()?;
+        Ok(experiment)
+    }
+
+    /// Adapts the limit and the promises of an experiment whose scenario a search has drawn.
+    fn fit_to_search(&mut self, scenario: &Scenario, variant: &Variant) {
+        self.world.step_limit = self.world.step_limit.min(storm_limit(&self.world));
+        // Unlike those of its modes, the strategy's drawn options may let a crash lose committed entries.
+        let promises = self.strategy.declared().promises(scenario, variant);
+        self.keeps_commits &= promises.is_none_or(|promises| {
+            promises.ordered_updates || promises.writes_survive > Survives::NetworkFaults
+        });
+    }
+
+    /// Checks that each expected bound suits a metric of this experiment.
+    fn validate_bounds(&self) -> Result<(), ExperimentError> {
+        for bounds @ Bounds { measure: metric, .. } in &self.expect.measures {
+            if !metrics::statistic_names(self, std::slice::from_ref(metric)).contains(metric) {
                 return Err(ExperimentError::World(format!(
                     "metric `{metric}` is not available in this \
                     scenario\nhint: run `anachron list --metrics` to see the built-in metrics"
@@ -144,7 +159,7 @@ impl Experiment {
                 return Err(ExperimentError::Bounds(metric.clone(), message));
             }
         }
-        Ok(experiment)
+        Ok(())
     }
 
     /// Enables message counting and sizing if any of these metrics needs it.

@@ -10,8 +10,9 @@ use anachron_vocabulary::VirtualTime;
 
 use crate::strategy::{Declared, Mode, StrategyEntry};
 pub use probes::incomplete_after_healing;
-pub(crate) use probes::{EXTRA_RECOVERY, PROBE_PERIOD, with_longer_recovery};
-pub(crate) use probes::{PROBE_CLIENTS, is_probe_client, with_longer_deadlines};
+pub(crate) use probes::{
+    EXTRA_RECOVERY, PROBE_CLIENTS, PROBE_PERIOD, is_probe_client, with_longer_deadlines, with_longer_recovery,
+};
 pub use promised::Promised;
 pub(crate) use promised::home;
 pub(crate) use review::{FAULT_MODEL, Review};

@@ -13,7 +13,7 @@
 //! |---|---|
 //! | Raft, with one file per rule | `raft/`, such as `raft/commit.rs` and `raft/prevote.rs` |
 //! | The settings and the timer that a replica's released types cannot gain | `common/extended.rs` |
-//! | The ranges of a strategy's options, and the promises that follow from them | The strategy's `Description`, in `experiment/src/built_in/` |
+//! | The ranges of a strategy's options, and the promises that follow from them | The strategy's `Description`, in `experiment/src/strategy/built_in/` |
 
 pub mod abd;
 pub mod chain;

@@ -2,7 +2,7 @@
 
 use std::ops::Range;
 
-use anachron_check::parts;
+use anachron_check::cluster_support;
 use anachron_cluster::UPTIME;
 use anachron_cluster::description::{ClientModel, ClusterFile, Initial};
 use anachron_history::format::Note;
@@ -90,9 +90,9 @@ pub(super) fn check(
         Input::parse(text.as_bytes(), checker.input_options())
     };
     let mut input = input.map_err(invalid)?;
-    align_timestamps(&mut parts::parsed_mut(&mut input).history, file.times.epoch, workload);
+    align_timestamps(&mut cluster_support::parsed_mut(&mut input).history, file.times.epoch, workload);
     if declared.is_some() {
-        parts::parsed_mut(&mut input)
+        cluster_support::parsed_mut(&mut input)
             .notes
             .retain(|note| !matches!(note, Note::NotRead(_) | Note::Understood(_)));
     }
@@ -109,7 +109,7 @@ pub(super) fn check(
         Some(model) => model,
         None if input.is_bank() => ClientModel::Bank,
         None if RawModel::of(input.history()) == Some(RawModel::Watch) => ClientModel::Watch,
-        None => ClientModel::Object(parts::model(&checker, &input).map_err(invalid)?),
+        None => ClientModel::Object(cluster_support::model(&checker, &input).map_err(invalid)?),
     };
     expectation.validate(model)?;
     checker.expect(expectation.guarantee).check_input(input).map_err(invalid)

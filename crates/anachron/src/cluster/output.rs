@@ -3,7 +3,7 @@
 use std::fmt::Write as _;
 use std::io::{self, Write};
 
-use anachron_check::parts;
+use anachron_check::cluster_support;
 use anachron_checker::HistoryVerdict;
 use anachron_cluster::{Command, Outcome};
 use anachron_page::{PropertyVerdict, View, notices};
@@ -220,7 +220,7 @@ impl ClusterRun {
                 String::new()
             };
         }
-        let text = parts::text_with_cause(&self.report, &self.cause(style), style);
+        let text = cluster_support::text_with_cause(&self.report, &self.cause(style), style);
         if self.verdict() != Verdict::Pass || self.report.model() == Model::Transactions {
             return text + "\n";
         }
@@ -245,8 +245,12 @@ impl ClusterRun {
         }
         let (nodes, (events, _)) = (self.node_names(), self.trace());
         let no_verdict = HistoryVerdict { parts: Vec::new() };
-        ReportInput { nodes: &nodes, events: &events, ..parts::report_input(&self.report, &no_verdict) }
-            .cause(style)
+        ReportInput {
+            nodes: &nodes,
+            events: &events,
+            ..cluster_support::report_input(&self.report, &no_verdict)
+        }
+        .cause(style)
     }
 
     /// Lists the changes to disks that power losses have undone. Empty if there are none.
@@ -397,7 +401,7 @@ impl ClusterRun {
             "limitations": self.outcome.limitations,
             "replay": replay,
             "expect": self.cluster.file.workload.expectation.as_ref().map(|expectation| &expectation.name),
-            "evidence": parts::guarantee_evidence(&self.report),
+            "evidence": cluster_support::guarantee_evidence(&self.report),
             "failed_assertions": self.assertions.failed.iter().map(|failed| &failed.name).collect::<Vec<_>>(),
             "known_failures": self.known.found.iter().map(|(name, _)| name).collect::<Vec<_>>(),
             "coverage": self.coverage().to_json(),
@@ -479,9 +483,9 @@ impl ClusterRun {
                 operations: Vec::new(),
             })
         });
-        let property_verdict = property_verdict.or_else(|| parts::guarantee_ruling(&self.report));
+        let property_verdict = property_verdict.or_else(|| cluster_support::guarantee_ruling(&self.report));
         let (name, no_verdict) = (self.cluster.name(), HistoryVerdict { parts: Vec::new() });
-        let input = parts::report_input(&self.report, &no_verdict);
+        let input = cluster_support::report_input(&self.report, &no_verdict);
         let summary = format!(
             "{} under {}, with {}.",
             count(self.cluster.file.server_count() as u64, "server"),

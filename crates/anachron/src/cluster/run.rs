@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use std::sync::atomic::AtomicBool;
 use std::time::Duration;
 
-use anachron_check::parts;
+use anachron_check::cluster_support;
 use anachron_cluster::description::{ClusterFile, Plan};
 use anachron_cluster::{Command, Effect, HostSpec, Options, Outcome, Termination, simulate_with};
 use anachron_experiment::assess::{self, Assessment, Evidence, Kind};
@@ -275,7 +275,7 @@ impl ClusterRun {
 
     /// Returns the history's violation, even if it is a known failure.
     pub(super) fn violation(&self) -> Option<assess::Finding> {
-        let rule = parts::guarantee_title(&self.report).unwrap_or("Consistency");
+        let rule = cluster_support::guarantee_title(&self.report).unwrap_or("Consistency");
         let finding = assess::Finding::new(Kind::Consistency, rule, "the history is not consistent");
         (self.verdict() == Verdict::Violation).then(|| {
             let operations = self.report.counterexample().unwrap_or_default();

@@ -101,7 +101,10 @@ fn prepare<'a>(
     experiment.own.clone_from(&args.define);
     let metrics = metrics::select(&args.metrics, experiment)?;
     experiment.weighs_messages = !metrics.is_empty();
-    Ok((seed.into_iter().fold(runner, Runner::seed), metrics))
+    if let Some(seed) = seed {
+        runner = runner.seed(seed);
+    }
+    Ok((runner, metrics))
 }
 
 fn print_heading(
@@ -131,7 +134,9 @@ fn simulate_and_check<'a>(
     drop(progress);
     let Err(Error::Interrupted { operations }) = result else {
         let report = result?;
-        loaded.program.iter().try_for_each(|program| program.ensure_started(&report))?;
+        if let Some(program) = &loaded.program {
+            program.ensure_started(&report)?;
+        }
         return Ok(Some((report, start.elapsed())));
     };
 

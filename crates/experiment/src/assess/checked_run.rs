@@ -1,4 +1,14 @@
 //! Runs an experiment under the observers that the caller needs, checks its history and explains any violation.
+//!
+//! Observers slow a run down, so each method attaches only those that its result needs. All of them end in `check_run`.
+//!
+//! | Method | Also returns |
+//! |---|---|
+//! | `run` | Nothing |
+//! | `run_accounted`, `run_observed` | Which of the scenario's faults and commands have acted |
+//! | `run_with_coverage`, `run_counting_states` | The states that a campaign looks for, in a given environment |
+//! | `run_with_events` | The first events |
+//! | `run_with_trace`, `run_traced` | The events around the violation |
 
 use std::sync::atomic::AtomicBool;
 
@@ -238,11 +248,15 @@ impl Experiment {
             let probed = self.strategy.run_until(&environment, &mut NoopObserver, interrupted);
             run.asked.progressed_in_trouble = Some(silent_since(&probed, self.world.duration).is_none());
         }
+
+        // Check the history. A reply of the wrong type is a violation, and must not keep the rest from being checked.
         let check = |history: &History| check_history(history, &self.options, limits, interrupted);
         let verdict = check(&run.history).unwrap_or_else(|_| {
             violations.extend(discard_invalid_replies(&mut run.history, &self.options));
             check(&run.history).expect("a scenario's model supports its operations")
         });
+
+        // Collect the other failures, apart from those that the scenario expects.
         let is_expected = |violation: &InvariantViolation| {
             self.expect
                 .breaks
@@ -263,6 +277,7 @@ impl Experiment {
             // The run ended early, so it says nothing about liveness or convergence.
             failures.retain(Finding::is_violation);
         }
+
         let mut result = RunResult {
             seed,
             run,

@@ -6,7 +6,7 @@ use std::sync::atomic::AtomicBool;
 use anachron_history::{History, Record, Timestamp, describe_unanswered, unanswered_clients};
 use anachron_scenario::{Available, Completes, Expectation, ExpectedVerdict, Scenario, Variant};
 use anachron_sim::{FinalState, Run};
-use anachron_vocabulary::{Outcome, Value, VirtualDuration, VirtualTime};
+use anachron_vocabulary::{ClientId, Outcome, Value, VirtualDuration, VirtualTime};
 
 use super::{Evidence, Finding};
 use crate::run::Prepare;
@@ -45,25 +45,9 @@ impl Unanswered {
         }
         let expect = &variant.expect;
         let intervals = &expect.available;
-        let end = Timestamp(i64::try_from(scenario.duration.0).unwrap_or(i64::MAX));
-        let has_anomaly = |other: &&Variant| other.expect.verdict == ExpectedVerdict::NotLinearizable;
-        let mut anomalous_variants = scenario.variants.iter().filter(has_anomaly).peekable();
-        let mut clients = if intervals.is_empty() && anomalous_variants.peek().is_some() {
-            unanswered_clients(&requests(history, scenario.duration), end)
-        } else {
-            Vec::new()
-        };
-        let mut never_answered = clients.clone();
-        for other in anomalous_variants {
-            if never_answered.is_empty() {
-                break;
-            }
-            let Ok(experiment) = prepare(scenario, other) else { continue };
-            let run = experiment.run_unobserved(other.seed, &AtomicBool::new(false));
-            let unanswered = unanswered_clients(&requests(&run.history, scenario.duration), end);
-            never_answered.retain(|client| unanswered.contains(client));
-        }
-        clients.retain(|client| !never_answered.contains(client));
+        let mut clients =
+            if intervals.is_empty() { silenced_by_fix(prepare, scenario, history) } else { Vec::new() };
+
         let mut is_declared = clients.is_empty() || declares_silence(expect, scenario.duration);
         for interval in
             intervals.iter().filter(|interval| matches!(count_completed(history, interval), Some((0, _))))
@@ -96,6 +80,30 @@ impl fmt::Display for Unanswered {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(&describe_unanswered(&self.clients))
     }
+}
+
+/// Returns the clients without a response in `history` that have one in some variant with the anomaly.
+fn silenced_by_fix(prepare: Prepare<'_>, scenario: &Scenario, history: &History) -> Vec<ClientId> {
+    let end = Timestamp(i64::try_from(scenario.duration.0).unwrap_or(i64::MAX));
+    let anomalous =
+        scenario.variants.iter().filter(|other| other.expect.verdict == ExpectedVerdict::NotLinearizable);
+    if anomalous.clone().next().is_none() {
+        return Vec::new();
+    }
+    let mut clients = unanswered_clients(&requests(history, scenario.duration), end);
+
+    let mut never_answered = clients.clone();
+    for other in anomalous {
+        if never_answered.is_empty() {
+            break;
+        }
+        let Ok(experiment) = prepare(scenario, other) else { continue };
+        let run = experiment.run_unobserved(other.seed, &AtomicBool::new(false));
+        let unanswered = unanswered_clients(&requests(&run.history, scenario.duration), end);
+        never_answered.retain(|client| unanswered.contains(client));
+    }
+    clients.retain(|client| !never_answered.contains(client));
+    clients
 }
 
 /// Returns the operations that the interval's clients called during the interval.

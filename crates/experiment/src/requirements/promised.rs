@@ -1,4 +1,7 @@
 //! Derives the checks of a scenario that is checked against its options.
+//!
+//! Such a scenario resembles a mode, but `--chaos` has drawn its options and clients. If it resembles `leaderless-majorities`
+//! and has `r=1`, for example, it must still converge, but its reads need not be fresh.
 
 use anachron_checker::explain::AnomalyKind;
 use anachron_scenario::{Check, Checks, Model, Scenario, Variant};
@@ -78,6 +81,8 @@ impl Requirements {
         let has_sessions = workers.clone().all(|client| home(client).is_some())
             && scenario.model == Model::Register
             && has_unique_values(&clients);
+
+        // Weaken what the mode says about the final state, and then its consistency, to what these options promise.
         let mut mode = *mode;
         mode.at_rest = match mode.at_rest {
             Convergence::MajorityAgrees if !has_probes => Convergence::MayDiffer,
@@ -105,6 +110,7 @@ impl Requirements {
         } else if promises.is_some_and(|promises| promises.linearizable) {
             mode.promise = Consistency::Linearizable;
         }
+
         Self {
             mode,
             meets_timing_assumptions: requires(Check::Timing),

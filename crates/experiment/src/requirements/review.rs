@@ -1,4 +1,7 @@
 //! The parts of a scenario's `checks` that apply however it is run, and what a search has noted about it.
+//!
+//! For example, a saved case checks the replicas' obligations under `run` as it did in its campaign. Only the campaign fills in the
+//! fields from `is_drawn` on. `assess/promised/review.rs` turns all of them into notes on a run.
 
 use std::sync::Arc;
 

@@ -1,4 +1,4 @@
-//! The parts of a check that a larger result needs, such as a test of a cluster, which shows the check beside its own trace.
+//! Lets a test of a cluster (`cluster/` in `anachron`) correct its client's history, and show the check beside its own trace.
 //!
 //! They are functions and not methods, because the `anachron` crate re-exports the types but not this module.
 
