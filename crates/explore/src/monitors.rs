@@ -33,7 +33,7 @@ pub(crate) struct Monitors {
     pub(crate) monotonic_commits: bool,
     /// Whether the obligations count that a scenario must ask for.
     pub(crate) has_obligations: bool,
-    monitors: Vec<(InvariantMonitor, Successors)>,
+    checks: Vec<(InvariantMonitor, Successors)>,
     monitor_ids: IdMap,
     /// The distinct observations of steps.
     observations: Vec<Observations>,
@@ -47,7 +47,7 @@ impl Monitors {
         Self {
             monotonic_commits: false,
             has_obligations: false,
-            monitors: vec![(InvariantMonitor::default(), Successors::new(nodes))],
+            checks: vec![(InvariantMonitor::default(), Successors::new(nodes))],
             monitor_ids: IdMap::default(),
             observations: Vec::new(),
             observation_ids: IdMap::default(),
@@ -56,7 +56,7 @@ impl Monitors {
     }
 
     pub(crate) fn bytes(&self) -> usize {
-        self.monitors.len() * MONITOR_BYTES
+        self.checks.len() * MONITOR_BYTES
     }
 
     /// Returns the observations of all steps so far.
@@ -98,7 +98,7 @@ impl Monitors {
     /// Returns the next monitor, or the name of the violated invariant.
     #[cold]
     fn compute(&mut self, before: u32, observations: u32) -> Result<u32, &'static str> {
-        let (mut monitor, mut successors) = self.monitors[before as usize].clone();
+        let (mut monitor, mut successors) = self.checks[before as usize].clone();
         for &(node, ref observation) in &self.observations[observations as usize - 1].0 {
             match observation {
                 Observation::Claim(claim) => monitor.hear(VirtualTime::ZERO, node, *claim),
@@ -128,7 +128,7 @@ impl Monitors {
         successors.hash(&mut hasher);
         let (index, is_new) = self.monitor_ids.intern(hasher.fingerprint().0);
         if is_new {
-            self.monitors.push((monitor, successors));
+            self.checks.push((monitor, successors));
         }
         // Monitor 0 has no entry in `monitor_ids`.
         self.transitions.set(before, observations, index + 1);

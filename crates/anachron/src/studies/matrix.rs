@@ -54,7 +54,9 @@ impl Evaluator<'_> {
                 Err(error) => skipped.push(Notice::note("skipped-mode", error.to_string())),
             }
         }
-        skipped.iter().for_each(|note| self.notify(note));
+        for note in &skipped {
+            self.notify(note);
+        }
         let mut matrix = Matrix {
             rows: Vec::new(),
             seeds,

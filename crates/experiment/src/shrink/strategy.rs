@@ -230,10 +230,9 @@ impl Shrinker<'_> {
         require_shrinkable(&original, &result.run)?;
         let scenario = &with_needed_checks(scenario, requirements.is_some());
         let start = explicit::from_run(scenario, variant, &experiment, seed, &result.run);
-        if original.cause().is_some_and(|cause| cause.rule == DRILL)
-            && let Some(drill) = failed_drill(&experiment, scenario, variant, seed)
-            && let Some(shrunk) = self.drill_as_result(drill, &start, &original)
-        {
+        let has_failed_drill = original.cause().is_some_and(|cause| cause.rule == DRILL);
+        let drill = has_failed_drill.then(|| failed_drill(&experiment, scenario, variant, seed)).flatten();
+        if let Some(shrunk) = drill.and_then(|drill| self.drill_as_result(drill, &start, &original)) {
             return Ok(shrunk);
         }
         let rejects_final_reads =

@@ -67,7 +67,7 @@ pub(crate) fn adapt(
 fn outlast_timeouts(client: &mut ClientPlan, retries: Retries) {
     match (client.retry.after_timeout, client.retry.deadline, retries) {
         (AfterTimeout::GiveUp, Some(_), Retries::SameRequest) => {
-            client.retry.after_timeout = AfterTimeout::SameRequest
+            client.retry.after_timeout = AfterTimeout::SameRequest;
         }
         (AfterTimeout::GiveUp, Some(deadline), Retries::GiveUp) => client.timeout = deadline,
         _ => {}

@@ -85,7 +85,7 @@ impl MultiPaxos {
         let Role::Leader(leader_state) = &self.role else { return Vec::new() };
         let facts = leader_state.waiters.iter().filter_map(|(&slot, &request)| {
             // Slots are executed in order, so a chosen one waits for those before it.
-            let (&open, Commander { accepted, .. }) = leader_state.commanders.range(..=slot).last()?;
+            let (&open, Commander { accepted, .. }) = leader_state.commanders.range(..=slot).next_back()?;
             let reason = if open == slot {
                 "a majority must accept the operation first"
             } else {

@@ -62,7 +62,7 @@ impl CatalogueResults<'_> {
             let notice = failure_in_result(Failure::Violation, "hard-coded-result", &caption.message);
             let notices =
                 vec![located(notice, &result.source.file, caption.place.line, caption.place.column)];
-            subject(result.label, format!("hard-coded result {number}"), &result.source.file, "", notices)
+            subject(result.label, &format!("hard-coded result {number}"), &result.source.file, "", notices)
         })
     }
 }
@@ -83,14 +83,14 @@ pub(super) fn at_field(notice: Notice, source: &Source, variant: &Variant, path:
     located(notice, &source.file, line, column)
 }
 
-pub(super) fn subject(group: &str, name: String, file: &str, summary: &str, notices: Vec<Notice>) -> Subject {
-    Subject::new(&name, summary, notices).within(group, file)
+pub(super) fn subject(group: &str, name: &str, file: &str, summary: &str, notices: Vec<Notice>) -> Subject {
+    Subject::new(name, summary, notices).within(group, file)
 }
 
 fn invalid_subject(UnmetExpectation { title, line, column, message, .. }: &UnmetExpectation) -> Subject {
     let notice =
         located(failure_in_result(Failure::Invalid, "invalid-input", message), title, *line, *column);
-    subject(title, "load".to_owned(), title, "could not be loaded", vec![notice])
+    subject(title, "load", title, "could not be loaded", vec![notice])
 }
 
 impl ClaimResult<'_> {
@@ -98,7 +98,7 @@ impl ClaimResult<'_> {
         let finding = &self.finding;
         let (failure, code) = match finding.status {
             Status::Pass => {
-                return subject(self.label, self.title(), &self.source.file, &finding.evidence, Vec::new());
+                return subject(self.label, &self.title(), &self.source.file, &finding.evidence, Vec::new());
             }
             Status::Undecided if finding.is_untested => (Failure::Undecided, "untested-claim"),
             Status::Undecided => (Failure::Undecided, "undecided-claim"),
@@ -108,7 +108,7 @@ impl ClaimResult<'_> {
         let notice =
             failure_in_result(failure, code, &self.describe()).with_details(replay.unwrap_or_default());
         let notices = vec![at_field(notice, self.source, self.variant, &[])];
-        subject(self.label, self.title(), &self.source.file, "", notices)
+        subject(self.label, &self.title(), &self.source.file, "", notices)
     }
 }
 
@@ -116,6 +116,6 @@ impl VariantResult<'_> {
     fn subject(&self) -> Subject {
         let summary = format!("Exercised: {}.", self.verification.coverage.summary());
         let notices = self.remarks.iter().map(|remark| remark.notice.clone()).collect();
-        subject(self.label, self.variant.name.clone(), &self.source.file, &summary, notices)
+        subject(self.label, &self.variant.name, &self.source.file, &summary, notices)
     }
 }

@@ -259,7 +259,7 @@ impl Comparison {
     /// Returns a subject that passes or fails as a whole, followed by one for each difference.
     pub(super) fn subjects(&self) -> Vec<Subject> {
         let level = if self.is_update { Level::Note } else { Level::Failure(Failure::Violation) };
-        let mut whole = subject(GROUP, "comparison".to_owned(), &self.file, &self.summary(), Vec::new());
+        let mut whole = subject(GROUP, "comparison", &self.file, &self.summary(), Vec::new());
         if !self.differences.is_empty() {
             let mut notice = failure_in_result(Failure::Violation, "baseline-differs", &self.summary());
             notice.level = level;

@@ -66,7 +66,10 @@ impl ScriptFigure {
         for (number, frame) in diagram.frames.iter_mut().enumerate().skip(1) {
             for (node, &skew) in self.skews[number].iter().enumerate().filter(|(_, skew)| **skew != 0) {
                 let role = &mut frame.table.nodes[node].role;
-                *role += &format!("{}{}", if role.is_empty() { "" } else { ", " }, skew_text(skew));
+                if !role.is_empty() {
+                    role.push_str(", ");
+                }
+                role.push_str(&skew_text(skew));
                 if skew != self.skews[number - 1][node] {
                     frame.changes[diagram.clients + node].push(skew_text(skew));
                 }

@@ -107,7 +107,7 @@ impl Difference {
         let notice =
             Notice::new(level, "baseline-difference", self.headline()).with_details(lines.join("\n"));
         let notices = vec![located(notice.shown(Shown::InResult), &self.file, 1, 1)];
-        subject(GROUP, self.title(), &self.file, "", notices)
+        subject(GROUP, &self.title(), &self.file, "", notices)
     }
 
     pub(crate) fn to_json(&self) -> Json {
