@@ -35,7 +35,7 @@ use checklist::Subject;
 pub(crate) use faults::FaultClasses;
 pub use named::NamedSubjects;
 pub use notes::CUT_SHORT;
-pub(crate) use notes::SearchNote;
+pub(crate) use notes::{OPTION_EFFECTS, SearchNote};
 pub use programs::{Miss, Request};
 pub use warnings::CoverageWarning;
 

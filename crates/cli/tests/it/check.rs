@@ -84,9 +84,9 @@ fn explanation_names_the_servers() {
     let check =
         |options: &str| dir.anachron(&format!("check recorded.jsonl --model register {options}")).run();
     let output = check("").assert_code(1).assert_stdout_has("300 ns  master acknowledged op2 (write x=2)");
-    output
-        .assert_stdout_has("150 ns  fault: pause replica (until 350 ns)")
-        .assert_stdout_has("500 ns  replica served op3 (read x=1)");
+    // The timeline shows the fault, but nothing has tested whether it is a cause.
+    assert!(!output.stdout.contains("fault: pause"), "{}", output.stdout);
+    output.assert_stdout_has("░ pause replica ░").assert_stdout_has("500 ns  replica served op3 (read x=1)");
     let objects = check("--output jsonl").json_objects();
     let nodes: Vec<_> = objects.iter().filter_map(|object| object["node"].as_str()).collect();
     assert_eq!(nodes, ["master", "master", "replica"]);

@@ -318,7 +318,7 @@ fn program_runs_built_in_scenario() {
     let Some(output) = run_scenario("lost-acked-write-on-failover") else { return };
     output
         .assert_code(1)
-        .assert_stdout_has("n1 crashed")
+        .assert_stdout_has("n1 served op2 (read X=0)")
         .assert_stdout_has("Client C read X=0 after the write of X=5 had completed");
     run_scenario("lock-granted-twice")
         .expect("the first run was not skipped")

@@ -9,6 +9,9 @@ use super::{Coverage, CoverageWarning, FaultClasses};
 #[doc(hidden)]
 pub const CUT_SHORT: &str = "cut-short";
 
+/// The name of the note that nothing checks whether each option works.
+pub(crate) const OPTION_EFFECTS: &str = "option-effects";
+
 /// A remark on the runs of a search.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub(crate) struct SearchNote {
@@ -112,6 +115,8 @@ impl Coverage {
         let mut notes: Vec<CoverageWarning> = absent.map(describe).collect();
         notes.extend(self.describe_notes(false));
         notes.extend(self.describe_idle_hooks());
+        // Nearly every search has this note, so it must not displace one that is about this search.
+        anachron_sorted::by_key(&mut notes, |note| note.name == OPTION_EFFECTS);
         notes.extend(self.agenda_notes().into_iter().map(describe));
         notes
     }

@@ -33,7 +33,7 @@ fn a_lost_write_is_a_violation_unless_it_is_synced() {
     let text = run(&dir, "--env SYNC=off --log log").unwrap().assert_code(1).stdout;
     let (_, cause) = text.split_once("Cause (from the trace):").expect("a cause");
     for part in
-        ["store acknowledged op", "store crashed", "store served op", "1.000 s  store loses bytes 0.."]
+        ["store acknowledged op", "store served op", "store loses power", "1.000 s  store loses bytes 0.."]
     {
         assert!(cause.contains(part), "no `{part}` in:\n{text}");
     }

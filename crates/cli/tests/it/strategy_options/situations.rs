@@ -143,3 +143,12 @@ fn a_drawn_run_shows_its_options() {
     assert!(options.split(' ').take(15).any(|option| option == "n=2"), "{output}");
     assert!(!run("run --strategy raft").1.contains("Options: "));
 }
+
+#[test]
+fn a_pass_names_the_checks_that_it_has_not_made() {
+    let notes = |mode| run(&format!("campaign {mode} --chaos --seed-count 5 -v")).1;
+    let (chain, viewstamped) = (notes("chain"), notes("viewstamped"));
+    assert!(viewstamped.contains("whether each option has the effect"), "{viewstamped}");
+    assert!(!viewstamped.contains("an answer without a retry"), "{viewstamped}");
+    assert!(chain.contains("an answer without a retry"), "{chain}");
+}

@@ -8,7 +8,7 @@ use anachron_trace::NoopObserver;
 
 use super::{Promised, background};
 use crate::assess::{Assessment, Evidence, Finding, Kind};
-use crate::coverage::{Coverage, FaultClasses, SearchNote};
+use crate::coverage::{Coverage, FaultClasses, OPTION_EFFECTS, SearchNote};
 use crate::requirements::{FAULT_MODEL, Review, incomplete_after_healing, with_longer_deadlines};
 use crate::{Experiment, RunResult};
 
@@ -68,7 +68,7 @@ impl Review {
         let entry = experiment.entry.as_ref().or(declared.protocol.map(|description| &description.entry));
         if self.is_drawn && !declared.is_program && entry.is_some_and(|entry| !entry.options.is_empty()) {
             let text = "not checked: whether each option has the effect that its help describes";
-            coverage.add_note(&SearchNote::new("option-effects", text, ""));
+            coverage.add_note(&SearchNote::new(OPTION_EFFECTS, text, ""));
         }
         for note in background::unchecked_notes(declared, environment) {
             coverage.add_note(&note);
