@@ -571,7 +571,7 @@ const QUORUM_ONE: Mode = Mode {
     promise: Consistency::weaker(Level::Eventual, 1, AnomalyKind::StaleRead),
     retries: Retries::GiveUp,
     write: PaperCost { messages: Formula::ROUND, delays: Formula::ZERO },
-    read: PaperCost::LOCAL,
+    read: PaperCost { messages: Formula::ROUND, delays: Formula::ZERO },
     difference: Some(
         "a read uses only the coordinator's copy, whereas Dynamo asks all replicas and waits for the first",
     ),
