@@ -86,7 +86,7 @@ fn lecture_scripts_give_the_lectures_results() {
             &[
                 "timestamp 1@A",
                 "timestamp 2@B",
-                "A returns 1 4 reader reads X at B B returns 5 5 reader reads X at A A returns 1",
+                "A returns 1 4 reader reads X at B B returns 5 5 reader reads X at A ✗: A returns 1",
             ],
         ),
         ("7-failover", 1, &["read X=5 after the write of X=10", "step 4 an operator promoted n2"]),
