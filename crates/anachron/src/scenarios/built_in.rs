@@ -4,7 +4,7 @@
 //!
 //! ```
 //! let sources = anachron::scenarios::built_in_sources()?;
-//! assert_eq!(sources.iter().filter(|source| source.is_described_by("lecture")).count(), 9);
+//! assert_eq!(sources.iter().filter(|source| source.is_described_by("lecture")).count(), 11);
 //! # Ok::<(), anachron::scenarios::Error>(())
 //! ```
 

@@ -302,7 +302,8 @@ for (const device of ["mouse", "touch"])
     );
 
     await page.locator("textarea").fill("A writes X=1\nA raeds X");
-    const error = await page.textContent('.result[data-state="error"]');
+    await page.waitForSelector('.result[data-state="error"]');
+    const error = await page.textContent(".problem");
     assert.match(error, /line 2, column 3: .*\s+hint: did you mean `A reads X`/);
     assert.equal(await page.textContent(".line-numbers .wrong"), "2");
     await close();
