@@ -49,18 +49,26 @@ pub(crate) fn baselines(directory: &Path, name: &str) -> Result<Vec<(String, Pat
 
 /// Returns the part of a released API that the crate `current` now defines, under the name of that crate.
 fn part_in(api: &Value, moved: &Move, current: &str) -> Value {
-    let mut part = api.clone();
-    let root = &mut part["index"][api["root"].to_string()];
-    root["name"] = current.into();
-
-    // Each module keeps its items. The tool only compares those that it can reach from the root.
-    let items = root["inner"]["module"]["items"].as_array_mut().expect("the root of a crate is a module");
-    items.retain(|id| {
+    let root = api["root"].to_string();
+    let items =
+        api["index"][&root]["inner"]["module"]["items"].as_array().expect("the root of a crate is a module");
+    let (moved_ids, other_ids): (Vec<Value>, Vec<Value>) = items.iter().cloned().partition(|id| {
         let item = &api["index"][id.to_string()];
-        let has_moved =
-            item["inner"]["module"].is_object() && moved.modules.iter().any(|name| item["name"] == *name);
-        has_moved == (current == moved.to)
+        item["inner"]["module"].is_object() && moved.modules.iter().any(|name| item["name"] == *name)
     });
+
+    // The tool only compares the items that it can reach from the root.
+    let mut part = api.clone();
+    part["index"][&root]["name"] = current.into();
+    if current == moved.to {
+        part["index"][&root]["inner"]["module"]["items"] = moved_ids.into();
+    } else {
+        part["index"][&root]["inner"]["module"]["items"] = other_ids.into();
+        // A deprecated alias of a moved module still leads to it.
+        for id in moved_ids {
+            part["index"][id.to_string()]["inner"]["module"]["items"] = Value::Array(Vec::new());
+        }
+    }
     part
 }
 
