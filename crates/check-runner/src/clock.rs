@@ -18,22 +18,27 @@ mod counted {
 
     static MICROSECONDS: AtomicU64 = AtomicU64::new(0);
 
+    /// A stand-in for `std::time::Instant`.
     #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
     pub struct Instant(Duration);
 
     impl Instant {
+        /// Advances the clock, and returns its time.
         pub fn now() -> Self {
             Self(Duration::from_micros(MICROSECONDS.fetch_add(MICROSECONDS_PER_READING, Ordering::Relaxed)))
         }
 
+        /// Returns the time since this instant.
         pub fn elapsed(self) -> Duration {
             Self::now().saturating_duration_since(self)
         }
 
+        /// Returns the time since `earlier`, or zero if that is later.
         pub fn saturating_duration_since(self, earlier: Self) -> Duration {
             self.0.saturating_sub(earlier.0)
         }
 
+        /// Returns the instant after `duration`, unless that overflows.
         pub fn checked_add(self, duration: Duration) -> Option<Self> {
             self.0.checked_add(duration).map(Self)
         }

@@ -5,7 +5,8 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, OnceLock};
 use std::time::Instant;
 
-use anachron_checker::explain::{AnomalyKind, Explanation, Subject, explain_within};
+use anachron_check_runner::runs::first_violation;
+use anachron_checker::explain::{AnomalyKind, Explanation, explain_within};
 use anachron_checker::{Budget, CheckOptions, HistoryVerdict};
 use anachron_experiment::Experiment;
 use anachron_experiment::assess::{self, Assessment, assess_with_retry};
@@ -299,9 +300,7 @@ impl<'a> TestRun<'a> {
     }
 
     fn classify(&self, verdict: &HistoryVerdict, options: &CheckOptions) -> Option<AnomalyKind> {
-        let (part, counterexample) = verdict.first_violation(self.history())?;
-        let subject =
-            Subject::new(self.history(), part.key, options.model, options.initial_of(part.key).clone());
+        let (subject, counterexample) = first_violation(self.history(), options, verdict)?;
         let start = Instant::now();
         let mut stop = || {
             self.interrupt.load(Ordering::Relaxed)

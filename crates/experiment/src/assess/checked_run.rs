@@ -12,7 +12,7 @@
 
 use std::sync::atomic::AtomicBool;
 
-use anachron_check_runner::runs::CheckedRuns;
+use anachron_check_runner::runs::{Holds, first_violation};
 use anachron_checker::explain::{Explanation, explain_within};
 use anachron_checker::{Budget, CheckOptions, HistoryVerdict, Model, partition};
 use anachron_history::History;
@@ -300,7 +300,8 @@ impl Experiment {
 
     /// Like [`explain`](Self::explain), but returns a summary if the budget's callback asks to stop.
     pub fn explain_within(&self, result: &RunResult, budget: &mut Budget<'_>) -> Option<Explanation> {
-        let (subject, counterexample) = self.first_violation(result)?;
+        let (subject, counterexample) =
+            first_violation(&result.run.history, &self.options, result.verdict())?;
         explain_within(&subject, counterexample, budget)
     }
 
@@ -312,14 +313,21 @@ impl Experiment {
     }
 }
 
-impl CheckedRuns for Experiment {
-    type Run = RunResult;
+impl Holds<CheckOptions> for Experiment {
+    fn held(&self) -> &CheckOptions {
+        &self.options
+    }
+}
 
-    fn checked_history<'a>(
-        &'a self,
-        run: &'a RunResult,
-    ) -> (&'a History, &'a CheckOptions, &'a HistoryVerdict) {
-        (&run.run.history, &self.options, run.verdict())
+impl Holds<History> for RunResult {
+    fn held(&self) -> &History {
+        &self.run.history
+    }
+}
+
+impl Holds<HistoryVerdict> for RunResult {
+    fn held(&self) -> &HistoryVerdict {
+        self.verdict()
     }
 }
 

@@ -4,7 +4,7 @@ use std::convert::Infallible;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Instant;
 
-use anachron_check_runner::runs::CheckedRuns as _;
+use anachron_check_runner::runs::first_violation;
 use anachron_checker::explain::{AnomalyKind, classify};
 use anachron_checker::levels::{Level, State};
 use anachron_checker::{Budget, CheckOptions, Guarantee, HistoryVerdict, VerdictKind};
@@ -67,7 +67,8 @@ impl Experiment {
     }
 
     pub(crate) fn classify(&self, result: &RunResult) -> Option<AnomalyKind> {
-        self.first_violation(result).and_then(|(subject, found)| classify(subject, found))
+        first_violation(&result.run.history, &self.options, result.verdict())
+            .and_then(|(subject, found)| classify(subject, found))
     }
 }
 

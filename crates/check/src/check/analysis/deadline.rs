@@ -10,7 +10,7 @@ use std::time::Duration;
 
 use anachron_check_runner::check::{Limits, check_history};
 use anachron_check_runner::clock::Instant;
-use anachron_check_runner::runs::CheckedRuns;
+use anachron_check_runner::runs::{Holds, first_violation};
 use anachron_checker::explain::{AnomalyKind, Explanation, explain_within};
 use anachron_checker::levels::{State, keeps_process_order};
 use anachron_checker::{Budget, CheckOptions, HistoryVerdict, Subhistory, VerdictKind, extent_within};
@@ -231,10 +231,16 @@ impl<'a> Deadline<'a> {
     }
 
     /// Explains the violation in a simulated run, and counts its anomalous results. Call [`note`](Self::note) afterwards.
-    pub fn explain_run<R>(&self, experiment: &impl CheckedRuns<Run = R>, result: &R) -> Option<Explanation> {
-        let (history, options, verdict) = experiment.checked_history(result);
+    pub fn explain_run(
+        &self,
+        experiment: &impl Holds<CheckOptions>,
+        result: &(impl Holds<History> + Holds<HistoryVerdict>),
+    ) -> Option<Explanation> {
+        let history: &History = result.held();
+        let verdict: &HistoryVerdict = result.held();
+        let options = experiment.held();
         let (explanation, _) = self.explain(|budget| {
-            let (subject, counterexample) = experiment.first_violation(result)?;
+            let (subject, counterexample) = first_violation(history, options, verdict)?;
             explain_within(&subject, counterexample, budget)
         });
         Some(self.add_extent(explanation?, history, options, verdict, u64::MAX))
