@@ -384,9 +384,16 @@ impl<'a, R: Replica> Context<'a, R> {
     #[inline]
     pub fn reasons<I: IntoIterator<Item = StepFact>>(&mut self, facts: impl FnOnce(&Self) -> I) {
         if self.wants_reasons {
-            for fact in facts(self) {
-                self.fact(|| fact);
-            }
+            self.collect_reasons(facts);
+        }
+    }
+
+    /// Only scripts want reasons. Inlining their code would make a replica's handlers too large to be inlined themselves.
+    #[cold]
+    #[inline(never)]
+    fn collect_reasons<I: IntoIterator<Item = StepFact>>(&mut self, facts: impl FnOnce(&Self) -> I) {
+        for fact in facts(self) {
+            self.fact(|| fact);
         }
     }
 

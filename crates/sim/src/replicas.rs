@@ -176,6 +176,9 @@ impl<R: Replica> InspectReplica for R {
     }
 }
 
+/// The room that the buffers of a run start with. A sweep has many short runs, in which growing them from nothing is measurable.
+const INITIAL_CAPACITY: usize = 64;
+
 /// The replicas of one strategy, with all other state that has strategy-specific types.
 pub(crate) struct TypedReplicas<'w, R: Replica> {
     config: &'w R::Config,
@@ -234,7 +237,7 @@ impl<'w, R: Replica> TypedReplicas<'w, R> {
     pub(crate) fn new(config: &'w R::Config, nodes: u16) -> Self {
         let node = |_| Node {
             replica: None,
-            records: Vec::new(),
+            records: Vec::with_capacity(INITIAL_CAPACITY),
             timers: Vec::new(),
             status: None,
             durability: DurabilityCheck::default(),
@@ -243,8 +246,11 @@ impl<'w, R: Replica> TypedReplicas<'w, R> {
             config,
             node_count: nodes,
             nodes: (0..nodes).map(node).collect(),
-            messages: MessageSlab { entries: Vec::new(), free: Vec::new() },
-            effects: Vec::new(),
+            messages: MessageSlab {
+                entries: Vec::with_capacity(INITIAL_CAPACITY),
+                free: Vec::with_capacity(INITIAL_CAPACITY),
+            },
+            effects: Vec::with_capacity(INITIAL_CAPACITY),
             coverage: Vec::new(),
             progress: None,
         }

@@ -117,7 +117,8 @@ impl Fault {
             if std::mem::replace(&mut seen[first], true) {
                 continue;
             }
-            let mut component = vec![first];
+            let mut component = Vec::with_capacity(count - first);
+            component.push(first);
             let mut next = 0;
             while let Some(&current) = component.get(next) {
                 next += 1;

@@ -174,6 +174,15 @@ pub struct Log {
 }
 
 impl Log {
+    /// Returns an empty log with room for this many entries.
+    pub(super) fn with_capacity(entries: usize) -> Self {
+        Self {
+            entries: Vec::with_capacity(entries),
+            positions: Vec::with_capacity(entries),
+            ..Self::default()
+        }
+    }
+
     /// Returns the last index that has been compacted into a snapshot, or zero if there is none.
     #[inline]
     pub fn base(&self) -> Index {

@@ -73,7 +73,7 @@ pub(super) fn replay(
     let mut recovered = RecoveredState {
         term: Term(0),
         voted_for: None,
-        log: Log::default(),
+        log: Log::with_capacity(disk.records.len()),
         configurations: Configurations::new(Index::ZERO, initial, bugs),
         snapshot: None,
     };
