@@ -136,7 +136,7 @@ impl Monitors {
     }
 }
 
-/// Tells a monitor what the simulator would after a step. A path has no times, and no check depends on them.
+/// Sends a monitor the simulator's events for a step. A path has no times, and no check depends on them.
 fn report_status(monitor: &mut InvariantMonitor, node: NodeId, status: &Status) {
     let Status { role, leads, term, commit, applied, .. } = *status;
     if let Some(log) = &status.log {

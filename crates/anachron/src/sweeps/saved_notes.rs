@@ -1,4 +1,4 @@
-//! The notes on a whole sweep that its totals cannot tell, because they are about its scenario or its command.
+//! The notes on a whole sweep that do not follow from its totals, because they are about its scenario or its command.
 //!
 //! A merge and Python have only the sweep's file, so its header keeps these notes:
 //!

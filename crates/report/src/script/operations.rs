@@ -102,7 +102,7 @@ impl<'a> Interval<'a> {
         }
     }
 
-    /// Returns what a node has said at the end of the step about its wait for an operation.
+    /// Returns the wait that a node has stated for an operation at the end of the step.
     fn stated_wait(&self, node: NodeId, id: OperationId) -> Option<Wait<'a>> {
         let input = self.latest_input(node)?;
         // A retry may have a second place in a log, but the first is committed first.

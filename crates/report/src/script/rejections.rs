@@ -1,4 +1,4 @@
-//! Finds the messages that a node has said that it rejects.
+//! Finds the messages for which a node has stated a rejection.
 //!
 //! The node states which rule applies. The terms, indices and versions that illustrate it come from the message and the node's state.
 

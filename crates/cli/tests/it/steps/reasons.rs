@@ -164,7 +164,7 @@ fn replay(case: &Case, obstacle: &str) -> Result<&'static str, String> {
     }
 }
 
-/// Judges a control in which the operation has succeeded.
+/// Checks a control in which the operation has succeeded.
 fn despite_obstacle(control: &Case, index: usize, retry: &str) -> Result<&'static str, String> {
     // A reason is about one attempt, and another node may still be working on an earlier one.
     if control.steps[index].starts_with(retry) {
@@ -198,7 +198,7 @@ fn replay_wait(case: &Case, node: &str, awaited: &str, retry: &str) -> Result<&'
         return despite_obstacle(&control, index, retry);
     }
 
-    // A node that has lost its office or its memory meanwhile can no longer answer, so the client must ask again.
+    // A node that has lost its leadership or its memory meanwhile can no longer answer, so the client must ask again.
     let retried = treatment.and(&["wait 2s", retry, "wait 2s"]);
     if is_immediate {
         Ok("one link")
