@@ -113,6 +113,8 @@ mod coverage_text;
 #[cfg(feature = "simulation")]
 mod evaluator;
 #[cfg(feature = "simulation")]
+mod grouping;
+#[cfg(feature = "simulation")]
 pub mod output;
 #[cfg(feature = "programs")]
 pub mod programs;

@@ -380,17 +380,10 @@ impl ClusterRun {
             .injected_faults()
             .into_iter()
             .map(|(at, until, label)| json!({ "at": at, "until": until, "label": label }));
-        let status = match self.status() {
-            Status::Pass => "pass",
-            Status::Violation => "violation",
-            Status::Undecided => "undecided",
-            Status::Empty => "empty",
-            Status::Failure => "failure",
-        };
         let fields = json!({
             "cluster": self.cluster.name(),
             "seed": self.seed,
-            "status": status,
+            "status": self.status().severity(),
             "failure": self.finding_headline().or_else(|| self.nondeterminism()),
             "fingerprint": self.fingerprint().to_string(),
             "deterministic": is_deterministic,

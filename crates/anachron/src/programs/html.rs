@@ -22,6 +22,7 @@ use super::{TestRun, Workload};
 use crate::check::Limits;
 use crate::check::analysis::Wording;
 use crate::runs::Status;
+use crate::sweeps::text::capitalize;
 
 /// The maximum number of incorrect responses that the report describes.
 const MAX_FINDINGS: usize = 20;
@@ -227,9 +228,4 @@ impl TestRun<'_> {
         }
         .to_owned()
     }
-}
-
-fn capitalize(text: &str) -> String {
-    let mut chars = text.chars();
-    chars.next().into_iter().flat_map(char::to_uppercase).chain(chars).collect()
 }

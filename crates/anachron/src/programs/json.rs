@@ -28,13 +28,6 @@ impl TestRun<'_> {
             Verdict::Empty => "nothing-observed",
             Verdict::NoFinalRead => "unread",
         };
-        let status = match self.status() {
-            Status::Pass => "pass",
-            Status::Violation => "violation",
-            Status::Failure => "failure",
-            Status::Undecided => "undecided",
-            Status::Empty => "empty",
-        };
         let violations: Vec<String> = self.violations.iter().map(ToString::to_string).collect();
         let findings: Vec<&str> = self.findings().iter().map(|finding| &*finding.text).collect();
         let liveness_failures = self.liveness_failures.iter().map(|failure| failure.text.clone());
@@ -55,7 +48,7 @@ impl TestRun<'_> {
             "runs": runs, "verdict": verdict, "broken": violations, "findings": findings,
             "operations": self.history().records.len(), "messages": self.shared_state.messages_between_nodes(),
             "fingerprint": self.fingerprint().to_string(), "replay": replay,
-            "status": status, "failures": failures, "warnings": self.warnings(),
+            "status": self.status().severity(), "failures": failures, "warnings": self.warnings(),
             "undecided": self.undecided_reason(), "successful": self.success_count(),
             "unsent": self.unsent_operations, "anomaly": self.anomaly(),
             "net": { "all": counts(net.all), "clients": counts(net.clients), "servers": counts(net.servers) },

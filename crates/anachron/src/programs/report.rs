@@ -231,9 +231,7 @@ impl TestRun<'_> {
 
     /// Returns the number of nodes that are known to have responded to a final read, or 1 if none is known.
     fn count_nodes_read(&self) -> usize {
-        let records = self.history().records.iter();
-        let final_reads =
-            records.filter(|record| self.is_final_read(record) && matches!(record.outcome, Outcome::Ok(_)));
+        let final_reads = self.successes().filter(|record| self.is_final_read(record));
         let nodes =
             final_reads.map(|record| match self.scenario().clients.get(record.client.index())?.choice {
                 NodeChoice::Fixed(node) => Some(node),

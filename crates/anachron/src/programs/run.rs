@@ -20,14 +20,15 @@ use anachron_program::{
     final_reads_start, lacks_final_reads, set_stats, variant,
 };
 use anachron_report::number::thousands;
-use anachron_scenario::{ClientPlan, NodeChoice, Scenario};
-use anachron_sim::{Environment, Run, SimulationSettings, Workload as ClientWorkload};
+use anachron_scenario::{NodeChoice, Scenario};
+use anachron_sim::{Environment, Run, SimulationSettings};
 use anachron_vocabulary::{ClientId, VirtualTime};
 
 use super::assessment::Generated;
 use super::consistency::Decision;
 use super::invariants::Evidence;
 use super::recording::{Detail, Recording, Simulation, simulate};
+use super::shrink::script;
 use super::strategy::ProgramStrategy;
 use super::{ConsistencyModel, Error, Generator, Test, Workload};
 use crate::check::analysis::Deadline;
@@ -410,9 +411,5 @@ impl<'a> TestRun<'a> {
 }
 
 fn count_scripted_operations(scenario: &Scenario) -> usize {
-    let length = |client: &ClientPlan| match &client.workload {
-        ClientWorkload::Script(script) => script.len(),
-        ClientWorkload::Generated(_) => 0,
-    };
-    scenario.clients.iter().map(length).sum()
+    scenario.clients.iter().map(|client| script(client).len()).sum()
 }

@@ -178,7 +178,7 @@ impl TestRun<'_> {
     }
 }
 
-fn script(client: &ClientPlan) -> &[ScriptedOperation] {
+pub(super) fn script(client: &ClientPlan) -> &[ScriptedOperation] {
     if let ClientWorkload::Script(script) = &client.workload { script } else { &[] }
 }
 

@@ -2,7 +2,7 @@
 
 use anachron_report::number::{count, thousands};
 use anachron_report::{Style, verdict};
-use anachron_vocabulary::{Outcome, VirtualDuration};
+use anachron_vocabulary::VirtualDuration;
 
 use super::TestRun;
 
@@ -45,10 +45,8 @@ impl TestRun<'_> {
 
     /// Returns the minimum, median, 95th and 99th percentile and maximum latency of successful operations.
     pub(super) fn latencies(&self) -> Option<[VirtualDuration; 5]> {
-        let successful =
-            self.history().records.iter().filter(|record| matches!(record.outcome, Outcome::Ok(_)));
         let mut latencies: Vec<u64> =
-            successful.filter_map(|record| u64::try_from(record.end?.0 - record.call.0).ok()).collect();
+            self.successes().filter_map(|record| u64::try_from(record.end?.0 - record.call.0).ok()).collect();
         anachron_sorted::ascending(&mut latencies);
         let last = latencies.len().checked_sub(1)?;
         Some(PERCENTILES.map(|percent| VirtualDuration(latencies[last.min(latencies.len() * percent / 100)])))

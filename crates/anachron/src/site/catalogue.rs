@@ -9,8 +9,8 @@ use super::layout::Content;
 use super::markdown::{escape, escape_attribute};
 use super::thumbnail::thumbnail;
 use super::{Error, Site, names, title, with_run};
+use crate::grouping::group;
 use crate::scenarios::{Source, built_in_sources};
-use crate::studies::list::group;
 
 /// The themes of the built-in scenarios in display order, each with a description.
 const THEMES: [(&str, &str); 9] = [

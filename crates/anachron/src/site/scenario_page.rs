@@ -10,10 +10,10 @@ use serde_json::json;
 
 use super::{Error, title, with_run};
 use crate::check::analysis::Wording;
+use crate::grouping::group;
 use crate::runs::Layout;
 use crate::scenarios::Source;
 use crate::studies::Render;
-use crate::studies::list::group;
 use crate::studies::markdown::{header, row};
 
 /// The style of timelines in Markdown.

@@ -10,6 +10,7 @@ use anachron_report::number::{count, thousands};
 use super::Model;
 use crate::coverage_text;
 use crate::coverage_text::coverage_lines;
+use crate::grouping::group;
 
 /// The results of a campaign.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
@@ -39,14 +40,7 @@ impl Findings {
 
     /// Groups the failures by cause, in the order of each cause's first seed.
     pub fn by_cause(&self) -> Vec<(&Cause, Vec<&Failure>)> {
-        let mut groups: Vec<(&Cause, Vec<&Failure>)> = Vec::new();
-        for failure in &self.failures {
-            match groups.iter_mut().find(|(cause, _)| **cause == failure.cause) {
-                Some((_, failures)) => failures.push(failure),
-                None => groups.push((&failure.cause, vec![failure])),
-            }
-        }
-        groups
+        group(self.failures.iter().map(|failure| (&failure.cause, failure)))
     }
 }
 

@@ -23,6 +23,7 @@ use anachron_scenario::{PublishedTable, Scenario};
 use serde_json::json;
 
 use super::{Error, Render};
+use crate::grouping::group;
 use crate::scenarios::{LECTURE_THEME, built_in_sources};
 
 pub use faults::Faults;
@@ -95,18 +96,6 @@ impl Render for Scenarios {
         });
         records.collect()
     }
-}
-
-/// Groups items by heading, in order of first appearance.
-pub(crate) fn group<'a, T>(items: impl IntoIterator<Item = (&'a str, T)>) -> Vec<(&'a str, Vec<T>)> {
-    let mut groups: Vec<(&str, Vec<T>)> = Vec::new();
-    for (heading, item) in items {
-        match groups.iter_mut().find(|(existing, _)| *existing == heading) {
-            Some((_, members)) => members.push(item),
-            None => groups.push((heading, vec![item])),
-        }
-    }
-    groups
 }
 
 impl Render for Anomalies {

@@ -19,6 +19,7 @@ use super::header::{Case, Header};
 use super::plot::{display_estimate, distortion_note};
 use super::rows::Cases;
 use super::{Error, Limits, Options, Results, Row, Sweep};
+use crate::grouping::group;
 use crate::scenarios::Source;
 
 /// The titles of [`Comparison::METRICS`] in the plot.
@@ -109,24 +110,21 @@ impl Comparison {
         if !matches!(source.scenario.model, Model::Register | Model::CasRegister | Model::KeyValue) {
             return Err(Error::UnsupportedModel(source.scenario.model));
         }
-        let (mut comparison, mut experiments) =
-            (Self { modes: Vec::new(), skipped: Vec::new(), overrides: Vec::new() }, Vec::new());
+        let mut comparison = Self { modes: Vec::new(), skipped: Vec::new(), overrides: Vec::new() };
+        let mut experiments = Vec::new();
+        let mut all_overrides = Vec::new();
         for (strategy, mode) in select_modes(source.strategies, modes)? {
             let (changes, overrides) = adapt(source, strategy, mode);
             match build_experiment(source, &changes) {
                 Ok(experiment) => {
                     experiments.push(experiment);
                     comparison.modes.push(mode);
-                    for change in overrides {
-                        match comparison.overrides.iter_mut().find(|(known, _)| *known == change) {
-                            Some((_, modes)) => modes.push(mode.name),
-                            None => comparison.overrides.push((change, vec![mode.name])),
-                        }
-                    }
+                    all_overrides.extend(overrides.into_iter().map(|change| (change, mode.name)));
                 }
                 Err(reason) => comparison.skipped.push((mode.name, reason)),
             }
         }
+        comparison.overrides = group(all_overrides);
         let Some((_, first)) = experiments.first() else {
             return Err(Error::NoModes { scenario: source.name.clone(), skipped: comparison.skipped });
         };

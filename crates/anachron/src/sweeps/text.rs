@@ -72,6 +72,11 @@ pub fn totals(results: &Results, account: &Account, layout: Layout, style: Style
     sections.join("\n")
 }
 
+pub(crate) fn capitalize(text: &str) -> String {
+    let mut characters = text.chars();
+    characters.next().into_iter().flat_map(char::to_uppercase).chain(characters).collect()
+}
+
 fn paragraphs(texts: &[String], style: Style) -> String {
     texts.iter().map(|text| paragraph("", text, style)).collect()
 }

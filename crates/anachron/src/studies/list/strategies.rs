@@ -9,8 +9,9 @@ use anachron_report::text::{paragraph, table};
 use anachron_report::{Style, jsonl};
 use serde_json::json;
 
-use super::group;
+use crate::grouping::group;
 use crate::studies::{Error, Render, StrategyMode, is_custom};
+use crate::sweeps::text::capitalize;
 
 const LOCK_SCOPE: &str =
     "covers the resource that the lock protects, not the lock, which may have two holders at once";
@@ -169,11 +170,6 @@ fn describe_mode((entry, mode): StrategyMode, style: Style) -> String {
     let mut out = paragraph("  ", mode.name, style);
     out.extend(rows.iter().map(|(label, value)| paragraph(&format!("      {label:<9}  "), value, style)));
     out
-}
-
-fn capitalize(text: &str) -> String {
-    let mut chars = text.chars();
-    chars.next().map(|first| first.to_uppercase().chain(chars).collect()).unwrap_or_default()
 }
 
 fn mode_record((entry, mode): StrategyMode) -> String {

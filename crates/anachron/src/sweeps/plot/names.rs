@@ -2,6 +2,8 @@
 
 use anachron_experiment::metrics::distribution_name;
 
+use crate::sweeps::text::capitalize;
+
 /// The segments of a path that only say where a file keeps a field.
 const CONTAINERS: [&str; 7] = ["cluster", "variants", "strategy", "options", "workload", "kinds", "*"];
 
@@ -59,9 +61,4 @@ pub(super) fn field(path: &str) -> String {
 
 pub(super) fn words(name: &str) -> String {
     name.replace(['.', '-', '_'], " ")
-}
-
-fn capitalize(text: &str) -> String {
-    let mut characters = text.chars();
-    characters.next().into_iter().flat_map(char::to_uppercase).chain(characters).collect()
 }

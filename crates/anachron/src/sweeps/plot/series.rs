@@ -7,6 +7,7 @@ use anachron_report::plot::{Axes, Chart, Curve, Panel, PanelSettings, Positions}
 
 use super::charts::measured_along;
 use super::{Plotter, RowValues, group_by, names_metric};
+use crate::grouping::group;
 
 /// The name by which labels and axes refer to time.
 pub(super) const TIME: &str = "time";
@@ -16,14 +17,10 @@ pub(super) type Window<'n> = (Range<u64>, &'n str);
 
 /// Returns each statistic that is measured in several windows, with those windows in order.
 pub(super) fn over_time(names: &[String]) -> Vec<(&str, Vec<Window<'_>>)> {
-    let mut series: Vec<(&str, Vec<Window<'_>>)> = Vec::new();
-    for name in names {
-        let Some((window, statistic)) = split_window(name) else { continue };
-        match series.iter_mut().find(|(other, _)| *other == statistic) {
-            Some((_, windows)) => windows.push((window, name)),
-            None => series.push((statistic, vec![(window, name)])),
-        }
-    }
+    let mut series = group(names.iter().filter_map(|name| {
+        let (window, statistic) = split_window(name)?;
+        Some((statistic, (window, name.as_str())))
+    }));
     series.retain(|(_, windows)| windows.len() > 1);
     for (_, windows) in &mut series {
         anachron_sorted::by_key(windows, |(window, _)| window.start.midpoint(window.end));

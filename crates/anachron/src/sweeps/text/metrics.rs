@@ -16,8 +16,9 @@ use anachron_report::Style;
 use anachron_report::number::{count, thousands, wilson};
 use anachron_report::text::{sanitize, split_table};
 
-use super::tables::{dash, decided_runs, format_table, group_rows, key_columns, name_rows};
+use super::tables::{dash, decided_runs, format_table, key_columns, name_rows};
 use super::{Layout, counts, paragraphs};
+use crate::grouping;
 use crate::sweeps::metrics::{self, Estimate, Statistic, Unit};
 use crate::sweeps::{Results, Row, Summary};
 
@@ -285,7 +286,7 @@ fn thresholds(results: &Results) -> Vec<String> {
     let describe = |(max_wait, rows): (_, Vec<_>)| {
         format!("{}: {}", name_rows(results, &rows), metrics::describe_max_wait(max_wait))
     };
-    group_rows(rows).into_iter().map(describe).collect()
+    grouping::group(rows).into_iter().map(describe).collect()
 }
 
 /// Shortens `cluster.network.latency=1.5ms` to `latency=1.5ms`.

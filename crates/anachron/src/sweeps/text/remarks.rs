@@ -6,8 +6,9 @@ use anachron_report::notice::{Level, Notice, Shown};
 use anachron_report::number::{count, thousands};
 use anachron_report::text::paragraph;
 
-use super::tables::{dash, group_rows, name_rows};
+use super::tables::{dash, name_rows};
 use super::{Layout, paragraphs};
+use crate::grouping::group;
 use crate::sweeps::{Criterion, Results, Row, metrics};
 
 /// Returns the anomalies and the failures of each row.
@@ -97,7 +98,7 @@ pub fn notes(results: &Results, style: Style) -> String {
 
     let mut text = String::new();
     let mut hints = Vec::new();
-    for (_, similar) in group_rows(notes.into_iter()) {
+    for (_, similar) in group(notes) {
         text += &paragraph("note: ", &describe_similar(results, &similar), style);
         let hint = &similar[0].0.hint;
         if !hint.is_empty() && !hints.contains(hint) {

@@ -27,18 +27,6 @@ pub(super) fn key_columns(results: &Results, first_heading: &str, layout: Layout
     lines
 }
 
-/// Collects the items that have the same key, in the order in which the keys first occur.
-pub(super) fn group_rows<K: PartialEq, T>(items: impl Iterator<Item = (K, T)>) -> Vec<(K, Vec<T>)> {
-    let mut groups: Vec<(K, Vec<T>)> = Vec::new();
-    for (key, item) in items {
-        match groups.iter_mut().find(|(known, _)| *known == key) {
-            Some((_, items)) => items.push(item),
-            None => groups.push((key, vec![item])),
-        }
-    }
-    groups
-}
-
 /// Names some rows in a sentence. If fields are varied, a variant or a value stands for all of its rows.
 pub(in crate::sweeps) fn name_rows(results: &Results, rows: &[Row<'_>]) -> String {
     let is_varied = results.rows().len() > results.variants().len();

@@ -2,7 +2,8 @@
 
 use anachron_scenario::documented_name;
 use serde_json::{Map, Value as Json};
-use sha2::{Digest as _, Sha256};
+
+use crate::sha256::sha256;
 
 /// The length above which an object gets a line for each field.
 const MAX_OBJECT_LENGTH: usize = 100;
@@ -43,8 +44,7 @@ impl Lines {
     pub(super) fn add_text(&mut self, label: &str, text: &str) {
         let line = if text.len() > MAX_VALUE_LENGTH {
             let start = &text[..text.floor_char_boundary(MAX_VALUE_LENGTH)];
-            let hash = Sha256::digest(text).iter().take(8).fold(0, |hash, &byte| hash << 8 | u64::from(byte));
-            format!("{label}: {start}... (hash {hash:016x})")
+            format!("{label}: {start}... (hash {:.16})", sha256(text.as_bytes()))
         } else {
             format!("{label}: {text}")
         };
