@@ -97,7 +97,7 @@ impl Test {
             Status::Pass => (1, u64::MAX - run.seed()),
             _ => (0, run.seed()),
         };
-        let stops_at_failure = sweep.stops_at_failure();
+        let stops_at_failure = sweep.stop_at() == Some(StopAt::Failure);
         let (scripts, interpreter) = (OnceLock::new(), self.interpreter(&sweep));
         let work = |_, seed| {
             if stops_at_failure && lock().as_ref().is_some_and(|run| rank(run) < (0, seed)) {

@@ -197,7 +197,7 @@ impl Evaluator<'_> {
                 tested.push(result);
             }
             let has_stopped =
-                sweep.has_stop_condition() && tested.iter().any(|result| !result.failures.is_empty());
+                sweep.stop_at().is_some() && tested.iter().any(|result| !result.failures.is_empty());
             if has_stopped || self.is_interrupted() || sweep.results().is_interrupted() {
                 break;
             }

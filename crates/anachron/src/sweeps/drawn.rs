@@ -139,14 +139,8 @@ impl DrawnRow {
         let first_broken = row.causes().first().map(|&(.., seed)| seed);
         let broken =
             first_broken.or(row.coverage().observed_seed().filter(|_| example.is_none())).map(|seed| {
-                (
-                    seed,
-                    self.runner
-                        .case(seed)
-                        .experiment
-                        .run_unobserved(seed, &AtomicBool::new(false))
-                        .fingerprint,
-                )
+                let case = self.runner.case(seed);
+                (seed, case.experiment.run_unobserved(seed, &AtomicBool::new(false)).fingerprint)
             });
         Ok(broken
             .or(example)

@@ -54,7 +54,7 @@ const NODES_REVISED: u32 = 5;
 const UNLIMITED_SEEDS: Range<u64> = 0..u64::MAX;
 
 /// Everything that determines the results of a sweep. Two shards of one sweep differ only in their seeds.
-#[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
+#[derive(Clone, PartialEq, Debug, Default, Serialize, Deserialize)]
 #[allow(clippy::struct_excessive_bools)] // the flags are independent
 pub(crate) struct Header {
     pub engine: u32,
@@ -276,23 +276,9 @@ impl Header {
         let overrides_default_metrics =
             resumed.is_some() || !options.metrics.is_empty() || !options.custom_metrics.is_empty();
         Ok(Self {
-            titles: BTreeMap::new(),
             engine: ENGINE,
-            host: None,
-            chaos: None,
-            crashes_all: false,
-            scripts: None,
-            program: None,
             scenario: name.to_owned(),
             text_hash: digest.to_owned(),
-            behavior_hash: None,
-            delay_hash: None,
-            replay: None,
-            criterion: None,
-            build: None,
-            is_unpaired: false,
-            notes: Vec::new(),
-            is_partial: false,
             first_seed: seeds.start,
             end_seed: seeds.end,
             shard: shard.map(|shard| Sharding {
@@ -310,17 +296,14 @@ impl Header {
             ),
             custom_metrics: requested_or_resumed(&options.custom_metrics, |old| &old.custom_metrics),
             baseline: requested_or_resumed(&options.baseline, |old| &old.baseline),
-            statistics: Vec::new(),
-            metric_version: None,
             cases: vec![Case::new(name)],
-            flag_lists: Vec::new(),
-            campaign: None,
             accepted_warnings: resumed
                 .iter()
                 .flat_map(|old| &old.accepted_warnings)
                 .chain(&options.accepted_warnings)
                 .cloned()
                 .collect(),
+            ..Self::default()
         })
     }
 

@@ -93,7 +93,7 @@ impl Merge {
 
     /// Fails if one of several files is unfinished. A sweep file or a report cannot have gaps between its seeds.
     fn ensure_no_gaps(&self) -> Result<(), Error> {
-        match self.shards.iter().find(|shard| !is_complete(shard)) {
+        match self.shards.iter().find(|shard| !shard.is_complete()) {
             Some(shard) if self.shards.len() > 1 => Err(Error::Merge {
                 path: shard.path.clone(),
                 first: self.shards[0].path.clone(),
@@ -119,12 +119,8 @@ impl Merge {
         let sweep =
             if first.header.host.is_none() { Sweep::of_saved(first, source, evaluator) } else { None };
         let Some(sweep) = sweep else {
-            return Ok(other_build.map(|_| {
-                Notice::note(
-                    "other-build",
-                    "the files are from different builds, and their runs could not be repeated here to compare them",
-                )
-            }));
+            let text = "the files are from different builds, and their runs could not be repeated here to compare them";
+            return Ok(other_build.map(|_| Notice::note("other-build", text)));
         };
 
         let start = Instant::now();
@@ -146,12 +142,8 @@ impl Merge {
         }
 
         let Some((stale, Some(mismatch))) = checked.iter().find(|(_, mismatch)| mismatch.is_some()) else {
-            return Ok(other_build.map(|_| {
-                Notice::note(
-                    "other-build",
-                    "the files are from different builds, which agree on a sample of the seeds",
-                )
-            }));
+            let text = "the files are from different builds, which agree on a sample of the seeds";
+            return Ok(other_build.map(|_| Notice::note("other-build", text)));
         };
         let build = describe_build(stale.header.build.as_deref());
         let problem = match checked.iter().find(|(_, mismatch)| mismatch.is_none()) {
@@ -232,7 +224,7 @@ fn merge_totals(shards: &[StoredSweep]) -> Result<Results, Error> {
             .filter(|_| shards.iter().all(|shard| shard.header.build == first.header.build)),
         accepted_warnings: shards.iter().flat_map(|shard| shard.header.accepted_warnings.clone()).collect(),
         is_unpaired: shards.iter().any(|shard| shard.header.is_unpaired),
-        is_partial: !shards.iter().all(is_complete),
+        is_partial: !shards.iter().all(StoredSweep::is_complete),
         ..first.header.clone()
     };
     let mut results = Results::new(header, None)?;
@@ -241,7 +233,7 @@ fn merge_totals(shards: &[StoredSweep]) -> Result<Results, Error> {
     for shard in shards {
         let error = |problem| Error::Merge { path: shard.path.clone(), first: first.path.clone(), problem };
         validate(shard, first).map_err(error)?;
-        if shards.len() > 1 && is_complete(shard) && finished_seeds(shard).end < end_of(shard) {
+        if shards.len() > 1 && shard.is_complete() && finished_seeds(shard).end < end_of(shard) {
             return Err(error(MergeProblem::StoppedEarly));
         }
         if let Some(criterion) = shard.header.criterion.filter(|&criterion| criterion != header.criterion()) {
@@ -271,13 +263,9 @@ fn merge_totals(shards: &[StoredSweep]) -> Result<Results, Error> {
     Ok(results)
 }
 
-fn is_complete(file: &StoredSweep) -> bool {
-    file.progress.as_ref().is_some_and(|progress| progress.is_complete)
-}
-
 /// Returns the end of the seeds that a file is meant to have. A search that was given only a time has those that it reached.
 fn end_of(file: &StoredSweep) -> u64 {
-    if file.header.is_unlimited() && is_complete(file) {
+    if file.header.is_unlimited() && file.is_complete() {
         finished_seeds(file).end
     } else {
         file.header.end_seed

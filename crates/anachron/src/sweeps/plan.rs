@@ -123,12 +123,8 @@ impl Sweep {
     ) -> Option<Self> {
         let header = &stored.header;
         let Some(settings) = header.modes() else {
-            return Self::from_rows(
-                header.clone(),
-                prepare_rows(source?, header, Some(stored)).ok()?,
-                evaluator.limits,
-            )
-            .ok();
+            let rows = prepare_rows(source?, header, Some(stored)).ok()?;
+            return Self::from_rows(header.clone(), rows, evaluator.limits).ok();
         };
         let modes =
             header.cases.iter().map(|case| evaluator.find_mode(&case.variant)).collect::<Option<Vec<_>>>()?;
@@ -242,7 +238,7 @@ impl Sweep {
             progress.is_complete = false;
         }
         // No run is added to a complete sweep, so it keeps its definitions.
-        if stored.progress.as_ref().is_some_and(|progress| progress.is_complete) {
+        if stored.is_complete() {
             self.results.header.metric_version = stored.header.metric_version;
         }
         let (header, path) = (&self.results.header, stored.path.clone());
@@ -252,8 +248,7 @@ impl Sweep {
         if let Some(mismatch) = seed_mismatch.or_else(|| header.mismatch(&stored.header)) {
             return Err(Error::ResumeMismatch { path, mismatch });
         }
-        let is_complete = stored.progress.as_ref().is_some_and(|progress| progress.is_complete);
-        if header.is_unlimited() && self.time.is_none() && header.stop_at.is_none() && !is_complete {
+        if header.is_unlimited() && self.time.is_none() && header.stop_at.is_none() && !stored.is_complete() {
             return Err(Error::Endless(path));
         }
         if let Some(reason) = stored.corruption.clone() {

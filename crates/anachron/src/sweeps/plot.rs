@@ -79,8 +79,12 @@ impl PlotFiles {
     }
 }
 
-pub(super) fn svg(results: &Results, style: &PlotStyle) -> String {
-    Figure::new(results, style).image.svg
+impl Results {
+    /// Returns the plot of the metrics as SVG, or of the violations if the sweep has no metrics.
+    #[doc(hidden)]
+    pub fn plot(&self, style: &PlotStyle) -> String {
+        Figure::new(self, style).image.svg
+    }
 }
 
 /// The image of a plot, and the metrics whose distributions it shows.
@@ -264,12 +268,8 @@ impl Plotter<'_> {
         if self.style.x_axis.is_some() || self.roles.is_heatmap {
             return false;
         }
-        let fields: Vec<Dimension<'_>> = self
-            .header
-            .parameters()
-            .map(Dimension::Field)
-            .filter(|field| !self.roles.panels.contains(field))
-            .collect();
+        let fields: Vec<Dimension<'_>> =
+            Dimension::fields(self.header).filter(|field| !self.roles.panels.contains(field)).collect();
         match fields[..] {
             [] => true,
             [field] => {
@@ -329,12 +329,8 @@ impl Plotter<'_> {
         }
 
         let mut notes = vec![sentences.join(" ")];
-        let fixed: Vec<Dimension<'_>> = self
-            .header
-            .parameters()
-            .map(Dimension::Field)
-            .filter(|field| !field.is_varied(self.header))
-            .collect();
+        let fixed: Vec<Dimension<'_>> =
+            Dimension::fields(self.header).filter(|field| !field.is_varied(self.header)).collect();
         if !fixed.is_empty() {
             notes.push(format!(
                 "All with {}.",

@@ -232,8 +232,7 @@ impl Row<'_> {
     }
 
     /// Returns the arguments of `anachron run` that replay a seed, quoted for a shell, or `None` if the sweep has not recorded them.
-    #[doc(hidden)]
-    pub fn replay_arguments(self, seed: u64, style: Style) -> Option<String> {
+    pub(super) fn replay_arguments(self, seed: u64, style: Style) -> Option<String> {
         let words = self.recorded_words()?;
         let engine = self.header().replay.as_ref()?.rows.get(self.index)?.engine;
         let example = self.tally().examples.into_iter().flatten().find(|(other, _)| *other == seed);

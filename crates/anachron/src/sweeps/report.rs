@@ -10,7 +10,7 @@ use anachron_report::Style;
 use anachron_report::number::{count, thousands};
 
 use super::plan::sources_of_rows;
-use super::{Error, ModeSettings, PlotStyle, Results, Row, identity, plot};
+use super::{Error, ModeSettings, Results, Row, identity};
 use crate::scenarios::embedded::{EmbeddedSources, PLACEHOLDER_SEED, replay_template};
 use crate::scenarios::{Source, quote};
 pub(super) use seeds::SeedMap;
@@ -59,12 +59,6 @@ impl Results {
             grid.deck = format!("{} per row, from seed {first}. {cell}.", count(seeds, "seed"));
         }
         Ok(grid)
-    }
-
-    /// Returns the plot of the metrics as SVG, or of the violations if the sweep has no metrics.
-    #[doc(hidden)]
-    pub fn plot(&self, style: &PlotStyle) -> String {
-        plot::svg(self, style)
     }
 
     /// Returns whether `source` behaves like the scenario that was swept.

@@ -194,8 +194,7 @@ impl Results {
     }
 
     /// Returns the [`Row::max_wait`] of all rows, unless the sweep varies it.
-    #[doc(hidden)]
-    pub fn shared_max_wait(&self) -> Option<VirtualDuration> {
+    pub(super) fn shared_max_wait(&self) -> Option<VirtualDuration> {
         let first = self.rows().find_map(Row::max_wait)?;
         self.rows().filter_map(Row::max_wait).all(|other| other == first).then_some(first)
     }
@@ -297,21 +296,18 @@ impl<'a> Row<'a> {
     }
 
     /// Returns the states of interest that the runs of a chaos sweep reached, each with its number of runs.
-    #[doc(hidden)]
-    pub fn states(self) -> impl Iterator<Item = (&'a str, u64)> {
+    pub(super) fn states(self) -> impl Iterator<Item = (&'a str, u64)> {
         let counts = self.tally().counts.iter().map(|(name, &runs)| (name.as_str(), runs));
         counts.filter(move |&(name, _)| self.header().chaos.is_some() && name != BROKEN_GUARANTEE)
     }
 
     /// Returns the first seed of a scenario with which no operation succeeded.
-    #[doc(hidden)]
-    pub fn first_empty_seed(self) -> Option<u64> {
+    pub(super) fn first_empty_seed(self) -> Option<u64> {
         self.first_seeds().get(EMPTY_RUN).copied()
     }
 
     /// Returns whether some runs had no successful operation, but too few to keep the row from passing.
-    #[doc(hidden)]
-    pub fn has_few_empty_runs(self) -> bool {
+    pub(super) fn has_few_empty_runs(self) -> bool {
         !self.tally().has_too_many_empty_runs(self.header(), false) && self.first_empty_seed().is_some()
     }
 

@@ -8,7 +8,7 @@ use anachron_experiment::strategy::StrategyEntry;
 
 use super::drawn::DrawnRow;
 use super::fixed::FixedRow;
-use super::{Entry, Limits};
+use super::{Entry, Limits, Sweep};
 use crate::evaluator::is_custom;
 use crate::scenarios::PROGRAM_STRATEGY;
 
@@ -60,32 +60,35 @@ impl Cases {
         }
     }
 
-    /// Shrinks the run of a seed, calling `progress` with the best size so far.
-    pub(super) fn shrink(
-        &self,
-        seed: u64,
-        limits: Limits,
-        interrupted: &AtomicBool,
-        progress: &(dyn Fn(Size) + Sync),
-    ) -> Result<SmallCase, ShrinkError> {
-        let most_runs = |strategy: &str| MAX_SHRINK_RUNS / if strategy == PROGRAM_STRATEGY { 10 } else { 1 };
-        match self {
-            Self::Fixed(row) => {
-                row.shrink(seed, most_runs(&row.variant.strategy.name), limits, interrupted, progress)
-            }
-            Self::Drawn(row) => {
-                let settings =
-                    Settings { threads: limits.threads, limits, most_runs: most_runs(row.strategy.name) };
-                row.shrink(seed, settings, interrupted, progress)
-            }
-        }
-    }
-
     /// Returns the user's own scenario, unless the row is that of a mode.
     pub(super) fn own(&self) -> Option<&FixedRow> {
         match self {
             Self::Fixed(row) => Some(row),
             Self::Drawn(row) => row.own(),
+        }
+    }
+}
+
+impl Sweep {
+    /// Shrinks the run of a row and a seed, calling `progress` with the best size so far.
+    pub(crate) fn shrink(
+        &self,
+        row: usize,
+        seed: u64,
+        interrupted: &AtomicBool,
+        progress: &(dyn Fn(Size) + Sync),
+    ) -> Result<SmallCase, ShrinkError> {
+        let limits = self.limits;
+        let most_runs = |strategy: &str| MAX_SHRINK_RUNS / if strategy == PROGRAM_STRATEGY { 10 } else { 1 };
+        match &self.rows[row] {
+            Cases::Fixed(row) => {
+                row.shrink(seed, most_runs(&row.variant.strategy.name), limits, interrupted, progress)
+            }
+            Cases::Drawn(row) => {
+                let settings =
+                    Settings { threads: limits.threads, limits, most_runs: most_runs(row.strategy.name) };
+                row.shrink(seed, settings, interrupted, progress)
+            }
         }
     }
 }

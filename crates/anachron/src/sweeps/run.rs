@@ -9,7 +9,6 @@ use anachron_checker::VerdictKind;
 use anachron_experiment::Experiment;
 use anachron_experiment::assess::{SeedSearch, Severity};
 use anachron_experiment::metrics::Selection;
-use anachron_experiment::shrink::{ShrinkError, Size};
 use anachron_report::notice::Notice;
 
 use super::drawn::DrawnRow;
@@ -17,7 +16,7 @@ use super::file::{StoredSweep, SweepFile};
 use super::fixed::FixedRow;
 use super::header::Header;
 use super::report::SeedMap;
-use super::rows::{Cases, RunSettings, SmallCase};
+use super::rows::{Cases, RunSettings};
 use super::saved::Loaded;
 use super::{Criterion, Entry, Error, Limits, Results, RunRecord, StopAt};
 use crate::output::Outputs;
@@ -84,15 +83,9 @@ impl Sweep {
         Self { lookahead: Some(lookahead), ..self }
     }
 
-    /// Returns whether the first run that does not pass ends the sweep.
-    #[cfg(feature = "programs")]
-    pub(crate) fn stops_at_failure(&self) -> bool {
-        self.results.header.stop_at == Some(StopAt::Failure)
-    }
-
-    /// Returns whether some kind of run ends the sweep early.
-    pub(crate) fn has_stop_condition(&self) -> bool {
-        self.results.header.stop_at.is_some()
+    /// Returns the condition that ends the sweep early.
+    pub(crate) fn stop_at(&self) -> Option<StopAt> {
+        self.results.header.stop_at
     }
 
     /// Returns whether the sweep has a file.
@@ -174,8 +167,8 @@ impl Sweep {
     #[doc(hidden)]
     pub fn search(&mut self, interrupted: &AtomicBool, observer: Observer<'_>) -> Result<Results, Error> {
         if let Some(runner) = self.runner.take() {
-            let (first, keeps_going) =
-                (self.results.header.first_seed, self.results.header.stop_at.is_none());
+            let first = self.results.header.first_seed;
+            let keeps_going = self.stop_at().is_none();
             // The failure that ends a sweep is repeated when it is reported.
             let repeat = |seed| Repeat { after_pass: seed == first, after_failure: keeps_going };
             return self.drive(interrupted, &|_, seed| runner(seed, repeat(seed), interrupted), observer);
@@ -225,17 +218,6 @@ impl Sweep {
     /// Runs one seed of one row, without counting it.
     pub(crate) fn run_seed(&self, row: usize, seed: u64, interrupted: &AtomicBool) -> Option<Entry> {
         self.rows[row].run(seed, self.run_settings(interrupted))
-    }
-
-    /// Shrinks the run of a row and a seed, calling `progress` with the best size so far.
-    pub(crate) fn shrink(
-        &self,
-        row: usize,
-        seed: u64,
-        interrupted: &AtomicBool,
-        progress: &(dyn Fn(Size) + Sync),
-    ) -> Result<SmallCase, ShrinkError> {
-        self.rows[row].shrink(seed, self.limits, interrupted, progress)
     }
 
     /// Returns a row of a sweep of modes.

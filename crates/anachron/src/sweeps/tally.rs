@@ -108,22 +108,10 @@ impl Tally {
 
     /// Adds a run to the totals that do not depend on a sweep's options.
     pub(crate) fn add_totals(&mut self, entry: &Entry) {
-        let Entry {
-            seed,
-            metrics,
-            coverage,
-            cause,
-            excused,
-            counts,
-            milestones,
-            binaries,
-            identity,
-            saved,
-            ..
-        } = entry;
-        self.binaries.extend(binaries);
-        self.metrics.add(metrics);
-        self.coverage.merge(coverage);
+        let Entry { seed, cause, excused, counts, milestones, identity, saved, .. } = entry;
+        self.binaries.extend(&entry.binaries);
+        self.metrics.add(&entry.metrics);
+        self.coverage.merge(&entry.coverage);
         if let Some(cause) = cause {
             if let Some(identity) = identity.as_ref().filter(|_| !self.causes.contains_key(cause)) {
                 self.identities.insert(cause.clone(), identity.to_string());
@@ -367,38 +355,24 @@ impl TryFrom<StoredTally> for Tally {
             },
             interrupted: false,
         };
-        let StoredTally {
-            unexpected,
-            unconfirmed,
-            metrics,
-            coverage,
-            pairs,
-            causes,
-            excused,
-            counts,
-            first_seeds,
-            binaries,
-            identities,
-            ..
-        } = stored;
         Ok(Self {
             summary,
-            unexpected,
-            unconfirmed,
+            unexpected: stored.unexpected,
+            unconfirmed: stored.unconfirmed,
             failed_and_vacuous: stored.failed_and_vacuous,
             saved: stored.saved,
             severities: stored.severities,
             samples: stored.samples,
             examples,
-            metrics,
-            coverage,
-            pairs,
-            causes,
-            excused,
-            counts,
-            first_seeds,
-            binaries,
-            identities,
+            metrics: stored.metrics,
+            coverage: stored.coverage,
+            pairs: stored.pairs,
+            causes: stored.causes,
+            excused: stored.excused,
+            counts: stored.counts,
+            first_seeds: stored.first_seeds,
+            binaries: stored.binaries,
+            identities: stored.identities,
         })
     }
 }

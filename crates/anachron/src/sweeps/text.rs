@@ -18,7 +18,7 @@ pub use comparison::comparison;
 pub use coverage::exercised;
 pub(super) use headline::summary;
 pub use headline::{injected_bugs, verdict};
-pub use metrics::{Table, metrics_table};
+pub use metrics::metrics_section;
 pub(crate) use remarks::describe_anomaly;
 pub use remarks::{describe_group, notes};
 pub(super) use tables::{dash, failed, name_rows};

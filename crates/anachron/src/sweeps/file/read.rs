@@ -136,9 +136,12 @@ impl StoredSweep {
 
     /// Returns whether there is nothing left to run or to write.
     pub(crate) fn is_final(&self) -> bool {
-        self.corruption.is_none()
-            && self.has_end
-            && self.progress.as_ref().is_some_and(|progress| progress.is_complete)
+        self.corruption.is_none() && self.has_end && self.is_complete()
+    }
+
+    /// Returns whether the sweep has reached its last seed or its stop condition.
+    pub(crate) fn is_complete(&self) -> bool {
+        self.progress.as_ref().is_some_and(|progress| progress.is_complete)
     }
 
     /// Returns the first intact run record, if there is one.
@@ -161,23 +164,22 @@ impl StoredSweep {
             reader.records().next().and_then(Result::ok).unwrap_or_default()
         };
         let names = cells(records::csv_header_row(&self.header).as_bytes());
-        for_each_run(
-            &self.path,
-            self.csv.as_ref().unwrap_or(&self.log),
-            self.format,
-            &self.header,
-            &mut |line| {
-                visit(&match self.format {
-                    Format::JsonLines => serde_json::from_slice(line).unwrap_or_default(),
-                    Format::Csv => names.iter().zip(&cells(line)).collect(),
-                })
-            },
-        )
+        self.visit_lines(&mut |line| {
+            visit(&match self.format {
+                Format::JsonLines => serde_json::from_slice(line).unwrap_or_default(),
+                Format::Csv => names.iter().zip(&cells(line)).collect(),
+            })
+        })
     }
 
     /// Copies the intact run records.
     pub(crate) fn copy_runs(&self, out: &mut LineWriter<impl Write>) -> io::Result<()> {
-        copy_runs(&self.path, self.csv.as_ref().unwrap_or(&self.log), self.format, &self.header, out)
+        self.visit_lines(&mut |line| out.write_line(line))
+    }
+
+    /// Calls `visit` with the line of each intact run record.
+    fn visit_lines(&self, visit: &mut dyn FnMut(&[u8]) -> io::Result<()>) -> io::Result<()> {
+        for_each_run(&self.path, self.csv.as_ref().unwrap_or(&self.log), self.format, &self.header, visit)
     }
 
     /// Writes the run records that belong in a file with another `format`, or with a `header` that has only some of the rows.
@@ -230,18 +232,8 @@ impl Checkpoint {
     }
 }
 
-/// Copies the run records in a prefix of a file.
-pub(super) fn copy_runs(
-    path: &Path,
-    prefix: &Prefix,
-    format: Format,
-    header: &Header,
-    out: &mut LineWriter<impl Write>,
-) -> io::Result<()> {
-    for_each_run(path, prefix, format, header, &mut |line| out.write_line(line))
-}
-
-fn for_each_run(
+/// Calls `visit` with each run record in a prefix of a file.
+pub(super) fn for_each_run(
     path: &Path,
     prefix: &Prefix,
     format: Format,

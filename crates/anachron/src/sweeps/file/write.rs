@@ -6,7 +6,7 @@ use std::path::Path;
 use std::sync::atomic::AtomicBool;
 use std::time::{Duration, Instant};
 
-use super::read::copy_runs;
+use super::read::for_each_run;
 use super::{Format, LineWriter, Prefix, StoredSweep};
 use crate::output::{OutputFile, Outputs, Staged, Writer, keep_while_replacing, sweep_state_path};
 use crate::sweeps::header::Header;
@@ -236,9 +236,9 @@ impl Appender {
         // Rewriting may take a while or run out of space, so save the last seeds first.
         self.checkpoint("checkpoint", &results.progress).map_err(|error| self.error(error))?;
         let (path, written) = (self.file.main.path(), &self.main.written);
-        let staged = self
-            .file
-            .stage_complete(results, None, |out| copy_runs(path, written, format, &results.header, out))?;
+        let staged = self.file.stage_complete(results, None, |out| {
+            for_each_run(path, written, format, &results.header, &mut |line| out.write_line(line))
+        })?;
         let _locks = keep_while_replacing((self.main, self.state));
         commit(staged)
     }

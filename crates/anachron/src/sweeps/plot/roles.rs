@@ -26,7 +26,12 @@ pub(super) enum Dimension<'a> {
 impl<'a> Dimension<'a> {
     /// Returns the variant and every field, even if it has only one value.
     pub(super) fn all(header: &'a Header) -> impl Iterator<Item = Self> {
-        [Self::Variant].into_iter().chain(header.parameters().map(Self::Field))
+        [Self::Variant].into_iter().chain(Self::fields(header))
+    }
+
+    /// Returns every field, even if it has only one value.
+    pub(super) fn fields(header: &'a Header) -> impl Iterator<Item = Self> {
+        header.parameters().map(Self::Field)
     }
 
     /// Finds a field by its path or by the last segment of that, or else the variant.

@@ -12,6 +12,7 @@ use std::collections::BTreeSet;
 use std::ops::Range;
 
 use anachron_experiment::metrics::distribution_name;
+use anachron_page::grid::Section;
 use anachron_report::Style;
 use anachron_report::number::{count, thousands, wilson};
 use anachron_report::text::{sanitize, split_table};
@@ -28,14 +29,6 @@ const ABRIDGED: [&str; 3] = [".mean", ".p50", ".p99"];
 /// The mark of a percentile whose interval is doubtful.
 const DOUBTFUL: char = '*';
 
-/// A table with the paragraphs that follow it.
-#[derive(Default)]
-#[doc(hidden)]
-pub struct Table {
-    pub cells: Vec<Vec<String>>,
-    pub notes: Vec<String>,
-}
-
 /// The cells of one statistic, with an entry for each row of the sweep. An entry is empty if the row lacks it.
 struct Column<'a> {
     name: &'a str,
@@ -45,12 +38,12 @@ struct Column<'a> {
     is_implied: bool,
 }
 
-/// Returns a table with one line for each statistic of each row. It is empty if there are no metrics.
-pub fn metrics_table(results: &Results, style: Style) -> Table {
+/// Returns the section of the HTML report, with one line for each statistic of each row. It is empty if there are no metrics.
+pub fn metrics_section(results: &Results, style: Style) -> Section {
     let layout = Layout::default();
     let columns = columns(results, layout, style);
-    let cells = if columns.is_empty() { Vec::new() } else { long_cells(results, &columns, layout, style) };
-    Table { cells, notes: notes(results, &columns) }
+    let table = if columns.is_empty() { Vec::new() } else { long_cells(results, &columns, layout, style) };
+    Section { title: "Metrics".to_owned(), table, paragraphs: notes(results, &columns) }
 }
 
 /// Returns the table and its notes for the terminal. It also shows the `counts`.

@@ -173,14 +173,13 @@ fn write(
     grid.headline = account.headline(plain);
     grid.deck.extend([" ", &text::injected_bugs(results, plain)]);
 
-    let metrics = text::metrics_table(results, plain);
     let advice = account.notices.iter().filter(|notice| notice.shown == Shown::InResult);
     let advice: Vec<String> = advice.map(Notice::lines).collect();
     let exercised = text::exercised(results, plain) + &text::notes(results, plain) + &advice.join("\n");
     // The page shows the first section beside the results.
     grid.sections = vec![
         Section::from_text("Warnings", &account.all_remarks()),
-        Section { title: "Metrics".to_owned(), table: metrics.cells, paragraphs: metrics.notes },
+        text::metrics_section(results, plain),
         Section::from_text("What the runs exercised", &exercised),
     ];
 
