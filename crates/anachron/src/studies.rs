@@ -73,8 +73,7 @@ pub enum Status {
 
 impl Status {
     /// Returns the result of the runs, or `None` if the study was interrupted.
-    #[doc(hidden)]
-    pub fn severity(self) -> Option<Severity> {
+    fn severity(self) -> Option<Severity> {
         Some(match self {
             Self::Pass => Severity::Pass,
             Self::Empty => Severity::Empty,
@@ -203,9 +202,9 @@ impl Evaluator<'_> {
         Error::UnknownMode { name: name.to_owned(), hint }
     }
 
-    /// Loads a built-in scenario whose replay commands use this evaluator's executable.
-    fn load(&self, id: &str) -> Result<Source, Error> {
-        let mut source = Source::load_with(id, self.strategies)?;
+    /// Loads a scenario whose replay commands use this evaluator's executable.
+    fn load(&self, name: impl AsRef<std::ffi::OsStr>) -> Result<Source, Error> {
+        let mut source = Source::load_with(name, self.strategies)?;
         self.executable.clone_into(&mut source.executable);
         Ok(source)
     }

@@ -45,15 +45,11 @@ impl Report<'_> {
     /// Describes a shrunk version of a long run that has failed. Empty for any other run.
     #[doc(hidden)]
     pub fn small_example(&self, style: Style) -> String {
-        let Example { description, command } = self.example(style);
+        let Example { description, command } = self.labelled_example(&self.runner.variant.name, style);
         description + &command
     }
 
-    pub(crate) fn example(&self, style: Style) -> Example {
-        self.labelled_example(&self.runner.variant.name, style)
-    }
-
-    /// Like [`example`](Self::example), for a run that is called `label`.
+    /// Returns the parts of a [`small_example`](Self::small_example), for a run that is called `label`.
     pub(crate) fn labelled_example(&self, label: &str, style: Style) -> Example {
         if let Some(example) = self.drill_example(style) {
             return example;

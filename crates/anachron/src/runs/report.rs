@@ -9,7 +9,7 @@ use anachron_experiment::run_failure::Unanswered;
 use anachron_experiment::{Coverage, Experiment};
 use anachron_history::write_json_lines;
 use anachron_page::{ScenarioRun, node_names};
-use anachron_report::{Cause, Failure, NodeName, ReportInput, jsonl, notice};
+use anachron_report::{Cause, Failure, NodeName, ReportInput, jsonl};
 use anachron_scenario::{Claims, ExpectedVerdict, Variant};
 use anachron_trace::{Investigation, NoopObserver};
 use anachron_vocabulary::VirtualTime;
@@ -52,15 +52,8 @@ impl Status {
         }
     }
 
-    /// Returns the failure of an account with this status, or `None` for a pass.
-    #[doc(hidden)]
-    pub fn failure(self) -> Option<notice::Failure> {
-        anachron_page::notices::failure(self.severity())
-    }
-
     /// Returns the status in a form that can be aggregated.
-    #[doc(hidden)]
-    pub fn severity(self) -> Severity {
+    pub(crate) fn severity(self) -> Severity {
         match self {
             Self::Pass => Severity::Pass,
             Self::Empty => Severity::Empty,

@@ -190,9 +190,7 @@ impl Evaluator<'_> {
         for path in paths {
             selection.push_path(path.as_ref());
             for file in scenario_files_with(path.as_ref(), false, |notice| self.notify(&notice))? {
-                let mut source = Source::load_with(file, self.strategies)?;
-                self.executable.clone_into(&mut source.executable);
-                selection.push(source);
+                selection.push(self.load(file)?);
             }
         }
         Ok(selection)

@@ -60,9 +60,9 @@ impl CatalogueResults<'_> {
         let captions = self.hard_coded.iter().filter(|caption| std::ptr::eq(caption.source, result.source));
         captions.zip(1..).map(|(caption, number)| {
             let notice = failure_in_result(Failure::Violation, "hard-coded-result", &caption.message);
-            let notices =
-                vec![located(notice, &result.source.file, caption.place.line, caption.place.column)];
-            subject(result.label, &format!("hard-coded result {number}"), &result.source.file, "", notices)
+            let notice = notice.at(&result.source.file, caption.place.line, caption.place.column);
+            Subject::new(&format!("hard-coded result {number}"), "", [notice])
+                .within(result.label, &result.source.file)
         })
     }
 }
@@ -73,32 +73,24 @@ pub(super) fn failure_in_result(failure: Failure, code: &str, message: &str) -> 
     Notice::failure(failure, code, text).with_details(details).shown(Shown::InResult)
 }
 
-pub(super) fn located(notice: Notice, file: &str, line: usize, column: usize) -> Notice {
-    notice.at(file, line, column)
-}
-
 /// Locates a notice at one of a variant's fields. An empty path refers to the variant itself.
 pub(super) fn at_field(notice: Notice, source: &Source, variant: &Variant, path: &[&str]) -> Notice {
     let ScenarioError { line, column, .. } = source.locate(variant, path, String::new());
-    located(notice, &source.file, line, column)
-}
-
-pub(super) fn subject(group: &str, name: &str, file: &str, summary: &str, notices: Vec<Notice>) -> Subject {
-    Subject::new(name, summary, notices).within(group, file)
+    notice.at(&source.file, line, column)
 }
 
 fn invalid_subject(UnmetExpectation { title, line, column, message, .. }: &UnmetExpectation) -> Subject {
-    let notice =
-        located(failure_in_result(Failure::Invalid, "invalid-input", message), title, *line, *column);
-    subject(title, "load", title, "could not be loaded", vec![notice])
+    let notice = failure_in_result(Failure::Invalid, "invalid-input", message).at(title, *line, *column);
+    Subject::new("load", "could not be loaded", [notice]).within(title, title)
 }
 
 impl ClaimResult<'_> {
     fn subject(&self) -> Subject {
         let finding = &self.finding;
+        let file = &self.source.file;
         let (failure, code) = match finding.status {
             Status::Pass => {
-                return subject(self.label, &self.title(), &self.source.file, &finding.evidence, Vec::new());
+                return Subject::new(&self.title(), &finding.evidence, []).within(self.label, file);
             }
             Status::Undecided if finding.is_untested => (Failure::Undecided, "untested-claim"),
             Status::Undecided => (Failure::Undecided, "undecided-claim"),
@@ -107,15 +99,15 @@ impl ClaimResult<'_> {
         let replay = finding.command.as_ref().map(|command| format!("Replay: {command}"));
         let notice =
             failure_in_result(failure, code, &self.describe()).with_details(replay.unwrap_or_default());
-        let notices = vec![at_field(notice, self.source, self.variant, &[])];
-        subject(self.label, &self.title(), &self.source.file, "", notices)
+        Subject::new(&self.title(), "", [at_field(notice, self.source, self.variant, &[])])
+            .within(self.label, file)
     }
 }
 
 impl VariantResult<'_> {
     fn subject(&self) -> Subject {
         let summary = format!("Exercised: {}.", self.verification.coverage.summary());
-        let notices = self.remarks.iter().map(|remark| remark.notice.clone()).collect();
-        subject(self.label, &self.variant.name, &self.source.file, &summary, notices)
+        let notices = self.remarks.iter().map(|remark| remark.notice.clone());
+        Subject::new(&self.variant.name, &summary, notices).within(self.label, &self.source.file)
     }
 }

@@ -20,7 +20,7 @@ use anachron_report::number::count;
 use serde_json::{Value as Json, json};
 
 use super::CatalogueResults;
-use super::account::{failure_in_result, subject};
+use super::account::failure_in_result;
 use crate::output::display_path;
 use crate::scenarios::{Error, check_extension};
 use crate::studies::{Evaluator, Event, Status};
@@ -259,7 +259,7 @@ impl Comparison {
     /// Returns a subject that passes or fails as a whole, followed by one for each difference.
     pub(super) fn subjects(&self) -> Vec<Subject> {
         let level = if self.is_update { Level::Note } else { Level::Failure(Failure::Violation) };
-        let mut whole = subject(GROUP, "comparison", &self.file, &self.summary(), Vec::new());
+        let mut whole = Subject::new("comparison", &self.summary(), []).within(GROUP, &self.file);
         if !self.differences.is_empty() {
             let mut notice = failure_in_result(Failure::Violation, "baseline-differs", &self.summary());
             notice.level = level;

@@ -8,14 +8,14 @@
 use anachron_experiment::assess::Evidence;
 use anachron_experiment::catalogue::{Mismatch, Warning};
 use anachron_experiment::watch::invariant_title;
-use anachron_page::notices::of_coverage;
+use anachron_page::notices::{self, of_coverage};
 use anachron_report::notice::{Failure, Level, Notice, Shown};
 use anachron_scenario::ScenarioError;
 use anachron_sim::PANIC_INVARIANT;
 
-use super::account::{at_field, located};
+use super::account::at_field;
 use super::{STEPS_FIELD, VariantResult, describe_mismatch};
-use crate::runs::{self, CoverageWarning, Fingerprint};
+use crate::runs::{CoverageWarning, Fingerprint};
 use crate::scenarios::{Source, strategy_warning};
 
 const SEEDS_HINT: &str = r#"to test more, set `expect.seeds` in the variant: `"expect": {"verdict": "linearizable", "seeds": {"from": 0, "to": 100}}`"#;
@@ -99,13 +99,13 @@ impl VariantResult<'_> {
             };
             notice.text = format!("{file}:{line}: {}", notice.text);
             let field = step.difference.is_some().then_some(STEPS_FIELD);
-            self.remark(located(notice, file, line, column), field, None)
+            self.remark(notice.at(file, line, column), field, None)
         });
         remarks.collect()
     }
 
     fn unmet_expectation(&self, mismatch: &Mismatch) -> Remark {
-        let failure = runs::Status::new(mismatch.severity()).failure().unwrap_or(Failure::Violation);
+        let failure = notices::failure(mismatch.severity()).unwrap_or(Failure::Violation);
         let own = self.variant.seed;
         let hint = match self.verification.found_at {
             // A seed of a `within` range has the expected result, but the variant's own seed does not.

@@ -210,17 +210,7 @@ impl CatalogueResults<'_> {
         let findings = self.claims.iter().map(|claim| &claim.finding);
         findings.filter(|finding| (finding.status, finding.is_untested) == (status, is_untested)).count()
     }
-}
 
-/// Formats the numbers of passed and failed items, and the other numbers unless they are zero.
-fn tally(passed: usize, failed: usize, others: &[(usize, &str)]) -> String {
-    let others = others.iter().filter(|(number, _)| *number > 0);
-    others.fold(format!("{passed} passed, {failed} failed"), |text, (number, word)| {
-        format!("{text}, {number} {word}")
-    })
-}
-
-impl CatalogueResults<'_> {
     /// Returns the overall result in one line, without its mark.
     pub(super) fn summary(&self, has_passed: bool) -> String {
         let counts = tally(
@@ -265,6 +255,14 @@ impl CatalogueResults<'_> {
         let baseline = self.comparison.as_ref().map(Comparison::text).unwrap_or_default();
         format!("{claims}{baseline}{}", hard_coded_note.unwrap_or_default())
     }
+}
+
+/// Formats the numbers of passed and failed items, and the other numbers unless they are zero.
+fn tally(passed: usize, failed: usize, others: &[(usize, &str)]) -> String {
+    let others = others.iter().filter(|(number, _)| *number > 0);
+    others.fold(format!("{passed} passed, {failed} failed"), |text, (number, word)| {
+        format!("{text}, {number} {word}")
+    })
 }
 
 impl Render for CatalogueResults<'_> {

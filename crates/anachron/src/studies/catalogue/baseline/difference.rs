@@ -6,7 +6,6 @@ use anachron_report::text::{self, paragraph};
 use serde_json::{Value as Json, json};
 
 use super::{Entry, GROUP};
-use crate::studies::catalogue::account::{located, subject};
 use crate::studies::{Render, mark};
 
 /// A scenario or a variant that is not as the baseline has recorded it.
@@ -84,12 +83,13 @@ impl Difference {
         }
     }
 
-    fn summary(&self) -> &'static str {
-        match self.change {
+    fn headline(&self) -> String {
+        let summary = match self.change {
             Change::Missing => "is in the baseline, but is missing from the catalogue",
             Change::New => "is not in the baseline",
             Change::Edited => "differs from the baseline",
-        }
+        };
+        format!("{}: {summary}", self.title())
     }
 
     /// Returns the baseline's lines, each after a `-`, and the current ones, each after a `+`.
@@ -98,16 +98,12 @@ impl Difference {
         removed.chain(self.added.iter().map(|line| format!("+ {line}")))
     }
 
-    fn headline(&self) -> String {
-        format!("{}: {}", self.title(), self.summary())
-    }
-
     pub(super) fn subject(&self, level: Level) -> Subject {
         let lines: Vec<String> = self.lines().collect();
         let notice =
             Notice::new(level, "baseline-difference", self.headline()).with_details(lines.join("\n"));
-        let notices = vec![located(notice.shown(Shown::InResult), &self.file, 1, 1)];
-        subject(GROUP, &self.title(), &self.file, "", notices)
+        let notice = notice.shown(Shown::InResult).at(&self.file, 1, 1);
+        Subject::new(&self.title(), "", [notice]).within(GROUP, &self.file)
     }
 
     pub(crate) fn to_json(&self) -> Json {
