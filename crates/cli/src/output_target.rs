@@ -50,6 +50,13 @@ pub(crate) fn check_directory(directory: &Path) -> Result<(), CliError> {
     Ok(output::check_directory(directory)?)
 }
 
+/// Creates a directory and its missing parents.
+pub(crate) fn create_directory(directory: &Path) -> Result<(), CliError> {
+    std::fs::create_dir_all(directory).map_err(|error| {
+        CliError::usage(format!("cannot create directory `{}`: {error}", display_path(directory)))
+    })
+}
+
 /// An output file of a command.
 pub(crate) struct OutputTarget(pub OutputFile);
 

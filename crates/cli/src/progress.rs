@@ -45,14 +45,10 @@ impl Progress {
 
     /// Shows how many of `total` seeds are done.
     pub(crate) fn for_seeds(task: &str, total: u64, style: Style) -> Self {
-        Self::with_total(task, total, "seed", style)
+        Self::new(task, Some((total, "seed")), style)
     }
 
-    /// Shows how many of `total` units are done. `unit` is a singular noun.
-    pub(crate) fn with_total(task: &str, total: u64, unit: &'static str, style: Style) -> Self {
-        Self::new(task, Some((total, unit)), style)
-    }
-
+    /// Shows how much of a `total` is done, if that is known. Its unit is a singular noun.
     pub(crate) fn new(task: &str, total: Option<(u64, &'static str)>, style: Style) -> Self {
         let task = text::sanitize(task, style);
         let message = Mutex::default();

@@ -297,9 +297,14 @@ fn parse_failed_cas() -> impl TypedValueParser<Value = FailedCas> {
 
 impl InputArgs {
     /// Converts the arguments to options for the history parser.
-    pub(crate) fn options(&self, format: Option<Format>) -> ReadOptions {
+    pub(crate) fn options(&self) -> ReadOptions {
         let mut options = ReadOptions::default();
-        options.format = format;
+        options.format = match self.input_format {
+            InputFormat::Auto => None,
+            InputFormat::Jsonl => Some(Format::JsonLines),
+            InputFormat::JepsenLog => Some(Format::JepsenLog),
+            InputFormat::Edn => Some(Format::Edn),
+        };
 
         options.keys = self.keys;
         options.names = self
@@ -326,16 +331,4 @@ pub(crate) enum InputFormat {
     JepsenLog,
     /// Events in EDN, including Porcupine's key-value data.
     Edn,
-}
-
-impl InputFormat {
-    /// Returns the format, or `None` to detect it.
-    pub(crate) fn format(self) -> Option<Format> {
-        match self {
-            Self::Auto => None,
-            Self::Jsonl => Some(Format::JsonLines),
-            Self::JepsenLog => Some(Format::JepsenLog),
-            Self::Edn => Some(Format::Edn),
-        }
-    }
 }

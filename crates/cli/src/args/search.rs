@@ -5,11 +5,11 @@ use std::ops::Range;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use anachron::sweeps::{self, Options, Results, RunIdentity, StopAt, Storage};
+use anachron::sweeps::{self, Options, Results, RunIdentity, Shard, StopAt, Storage};
 use anachron_report::notice::{Failure, Notice};
 use clap::Args;
 
-use super::values::{Seeds, Shard, parse_count, parse_seeds, parse_shard, parse_time};
+use super::values::{Seeds, parse_count, parse_seeds, parse_shard, parse_time};
 use crate::exit::CliError;
 
 /// The seeds of a command for which `--seeds N` selects one seed.
@@ -148,7 +148,7 @@ impl SearchArgs {
         options.seeds = seeds.map(|seeds| seeds.first..seeds.end).or(self.seed_count.map(|count| 0..count));
         options.time = self.time;
         options.commit = super::COMMIT;
-        options.shard = self.shard.and_then(|shard| sweeps::Shard::new(shard.number, shard.total));
+        options.shard = self.shard;
         options.stop_at = self.fail_fast.then_some(StopAt::Failure);
         options.storage = match (self.resume.clone(), self.out.clone()) {
             (Some(path), _) => Storage::Resume(path),

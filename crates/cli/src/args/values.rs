@@ -8,6 +8,7 @@ use std::time::Duration;
 use anachron::check::{AnomalyKind, Guarantee, Keys, Value, VerdictKind};
 use anachron::scenarios::{Change, did_you_mean, parse_duration};
 use anachron::studies::{Generator, find_anomaly};
+use anachron::sweeps::Shard;
 use anachron_report::plot::Axis;
 use clap::builder::{PossibleValuesParser, TypedValueParser};
 
@@ -57,12 +58,8 @@ pub(super) fn parse_initial(text: &str) -> Result<Initial, String> {
 
 /// Returns a parser for the names of generators.
 pub(super) fn parse_generator() -> impl TypedValueParser<Value = Generator> {
-    PossibleValuesParser::new(Generator::NAMED.map(|(name, _)| name)).map(|name| {
-        Generator::NAMED
-            .into_iter()
-            .find(|(other, _)| *other == name)
-            .map_or_else(Generator::default, |(_, generator)| generator)
-    })
+    PossibleValuesParser::new(Generator::NAMED.map(|(name, _)| name))
+        .map(|name| Generator::from_name(&name).unwrap_or_default())
 }
 
 /// Returns a parser for the names of [`Keys`].
@@ -232,21 +229,11 @@ pub(super) fn parse_axis(text: &str) -> Result<(String, Axis), String> {
     Ok((name.to_owned(), axis))
 }
 
-/// One shard of a sweep, such as `3/10`.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(crate) struct Shard {
-    /// The shard number, starting at 1.
-    pub number: u64,
-    /// The total number of shards.
-    pub total: u64,
-}
-
 pub(super) fn parse_shard(text: &str) -> Result<Shard, String> {
     let parts =
         text.split_once('/').and_then(|(number, total)| Some((number.parse().ok()?, total.parse().ok()?)));
     parts
-        .filter(|&(number, total)| 0 < number && number <= total)
-        .map(|(number, total)| Shard { number, total })
+        .and_then(|(number, total)| Shard::new(number, total))
         .ok_or_else(|| "expected N/TOTAL with N from 1 to TOTAL, such as `3/10`".to_owned())
 }
 
@@ -416,7 +403,7 @@ mod tests {
 
     #[test]
     fn parses_shards() {
-        assert_eq!(parse_shard("3/10"), Ok(Shard { number: 3, total: 10 }));
+        assert_eq!(parse_shard("3/10"), Ok(Shard::new(3, 10).unwrap()));
         for text in ["0/10", "11/10", "3", "a/b", "1/0", ""] {
             assert!(parse_shard(text).is_err(), "{text}");
         }

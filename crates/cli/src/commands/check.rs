@@ -335,7 +335,7 @@ fn checker(args: &CheckArgs, format: args::Format) -> Checker {
         args::Format::Human => Detail::Summary,
     };
     let mut checker = Checker::new()
-        .read_options(args.input.options(args.input.input_format.format()))
+        .read_options(args.input.options())
         .limits(args.budget.limits())
         .interrupt(&INTERRUPTED)
         .all_levels(args.levels)

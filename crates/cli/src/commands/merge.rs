@@ -81,7 +81,7 @@ pub(crate) fn merge(args: &MergeArgs, output: &mut Output) -> Result<Exit, CliEr
     reports.add_results(&results, source.as_ref(), output)?;
     print_results(&results, output)?;
     print_saved_failures(&results, output)?;
-    reports.grid().map_or(Ok(()), |grid| print_replays(&results, grid, output))?;
+    reports.grid.as_ref().map_or(Ok(()), |grid| print_replays(&results, grid, output))?;
 
     let has_scenario = matches!(results.recorded(), Recorded::Scenario { .. }) && !results.has_programs();
     if args.report.is_some() && source.is_none() && has_scenario {

@@ -43,11 +43,6 @@ pub(super) fn list(output: &mut Output) -> Result<(), CliError> {
     Ok(())
 }
 
-/// Validates and expands the requested metrics.
-pub(super) fn select(requested: &[String], experiment: &Experiment) -> Result<Vec<String>, CliError> {
-    Ok(metrics::select(experiment, requested)?)
-}
-
 /// Prints the selected metrics of one run.
 pub(super) fn print_for_run(
     experiment: &Experiment,

@@ -14,7 +14,7 @@ use serde_json::json;
 use crate::args::{Language, NewArgs};
 use crate::exit::{CliError, Exit};
 use crate::output::Output;
-use crate::output_target::OutputTarget;
+use crate::output_target::{OutputTarget, create_directory};
 use crate::source;
 use nodes::StarterProgram;
 
@@ -120,10 +120,7 @@ fn create_node_program(language: Language, name: &Path, output: &mut Output) -> 
     let StarterProgram { files, commands } = nodes::starter_program(language, &name);
     for (path, text) in &files {
         if let Some(directory) = path.parent().filter(|_| files.len() > 1) {
-            let to_error = |error| {
-                CliError::usage(format!("cannot create directory `{}`: {error}", directory.display()))
-            };
-            std::fs::create_dir_all(directory).map_err(to_error)?;
+            create_directory(directory)?;
         }
         create(path, text)?;
     }

@@ -15,7 +15,7 @@ use crate::args::ReproduceArgs;
 use crate::exit::{CliError, Exit};
 use crate::interrupt::INTERRUPTED;
 use crate::output::{Output, status};
-use crate::output_target::{OutputTarget, display_path};
+use crate::output_target::{OutputTarget, create_directory, display_path};
 use crate::progress::Progress;
 
 const ARTEFACT_HINT: &str = "to reproduce an artefact, pass the directory that contains its `artefact.json`";
@@ -114,11 +114,7 @@ fn rerun_published(args: &ReproduceArgs, output: &mut Output) -> Result<Exit, Cl
         return Err(CliError::usage("none of the selected experiments has a plot")
             .with_hint("select `saturation`, `metastable` or `availability`"));
     }
-    if let Some(directory) = &args.plots {
-        std::fs::create_dir_all(directory).map_err(|error| {
-            CliError::usage(format!("cannot create directory `{}`: {error}", display_path(directory)))
-        })?;
-    }
+    args.plots.as_deref().map_or(Ok(()), create_directory)?;
     let start = Instant::now();
     let mut reproducer = Reproducer::new(crate::strategies(), args.budget.limits());
     let mut measurements = Vec::new();

@@ -99,7 +99,7 @@ fn prepare<'a>(
 
     let experiment = runner.experiment_mut();
     experiment.own.clone_from(&args.define);
-    let metrics = metrics::select(&args.metrics, experiment)?;
+    let metrics = anachron::sweeps::metrics::select(experiment, &args.metrics)?;
     experiment.weighs_messages = !metrics.is_empty();
     if let Some(seed) = seed {
         runner = runner.seed(seed);

@@ -11,7 +11,7 @@ use serde_json::json;
 use crate::args::{self, CompletionsArgs, ManArgs};
 use crate::exit::{self, CliError, Exit};
 use crate::output::{Output, status};
-use crate::output_target::{Outputs, display_path};
+use crate::output_target::{Outputs, create_directory, display_path};
 use crate::program_name;
 
 /// Prints a completion script.
@@ -35,9 +35,7 @@ pub(crate) fn man(args: &ManArgs, output: &mut Output) -> Result<Exit, CliError>
         print("man", program_name(), &page, output)?;
         return Ok(Exit::Success);
     };
-    std::fs::create_dir_all(dir).map_err(|error| {
-        CliError::usage(format!("cannot create directory `{}`: {error}", display_path(dir)))
-    })?;
+    create_directory(dir)?;
     let mut outputs = Outputs::new(&[]);
     let pages = program.get_subcommands().chain([&program]).map(|command| {
         let target = outputs.open(&dir.join(Man::new(command.clone()).get_filename()))?;

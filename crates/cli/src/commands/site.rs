@@ -1,7 +1,6 @@
 //! `anachron site`: writes the course and the scenario catalogue as a static website.
 
 use std::collections::BTreeMap;
-use std::fs;
 use std::io::Write as _;
 use std::path::Path;
 
@@ -14,7 +13,7 @@ use crate::args::SiteArgs;
 use crate::exit::{CliError, Exit};
 use crate::interrupt::{INTERRUPTED, interrupted};
 use crate::output::Output;
-use crate::output_target::{Outputs, check_directory, display_path};
+use crate::output_target::{Outputs, check_directory, create_directory};
 use crate::progress::Progress;
 use crate::source;
 
@@ -52,10 +51,7 @@ fn write(root: &Path, files: &BTreeMap<String, Vec<u8>>) -> Result<(), CliError>
     // Open every file first, so that an invalid path is reported before any file is replaced.
     let (mut outputs, mut targets) = (Outputs::new(&[]), Vec::new());
     for path in files.keys().map(|path| root.join(path)) {
-        let parent = path.parent().unwrap_or(root);
-        fs::create_dir_all(parent).map_err(|error| {
-            CliError::usage(format!("cannot create directory `{}`: {error}", display_path(parent)))
-        })?;
+        create_directory(path.parent().unwrap_or(root))?;
         targets.push(outputs.open(&path)?);
     }
     for (written, (target, bytes)) in targets.into_iter().zip(files.values()).enumerate() {

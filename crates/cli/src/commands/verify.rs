@@ -42,10 +42,8 @@ pub(crate) fn verify(args: &VerifyArgs, output: &mut Output) -> Result<Exit, Cli
 fn load_and_verify(args: &VerifyArgs, style: Style) -> Result<(Certificate, CertificateReport), Refusal> {
     let name = quote_path(&args.certificate, style);
     let certificate = load(&args.certificate, &name)?;
-    let mut checker = Checker::new()
-        .read_options(args.input.options(args.input.input_format.format()))
-        .model(certificate.model())
-        .syntax(FLAGS_OF_CHECK);
+    let mut checker =
+        Checker::new().read_options(args.input.options()).model(certificate.model()).syntax(FLAGS_OF_CHECK);
     if let Some(expected) = args.expect {
         checker = checker.expected(Expected::Verdict(expected.verdict, None));
     }

@@ -37,8 +37,8 @@ pub(crate) struct Reports<'a> {
     plot: Option<PlotFiles>,
     /// The summary in Markdown, unless the caller takes it to write another.
     pub markdown: Option<OutputTarget>,
-    /// The failures and their replay commands, once the results are known and if a file needs them.
-    grid: Option<Grid>,
+    /// The failures and their replay commands, once the results are known and if a file needs them. A merge always has them.
+    pub grid: Option<Grid>,
 }
 
 impl<'a> Reports<'a> {
@@ -103,11 +103,6 @@ impl<'a> Reports<'a> {
         }
         output.add(account);
         Ok(())
-    }
-
-    /// Returns the failures and their replay commands, which a merge always has.
-    pub(crate) fn grid(&self) -> Option<&Grid> {
-        self.grid.as_ref()
     }
 
     /// Writes the files, and returns the exit code of the command's account in these `contexts`.
