@@ -145,23 +145,9 @@ pub mod types;
 
 #[doc(inline)]
 pub use anachron_check::{check, record, stream};
-#[cfg(feature = "simulation")]
-pub use anachron_experiment::strategy::mode::Consistency;
 #[cfg(feature = "html")]
 #[doc(hidden)]
 pub use anachron_page::timeline_svg;
-#[cfg(feature = "simulation")]
-pub use anachron_scenario::{
-    Available, Bounds, Completes, Expectation, ExpectedLevel, InPractice, LinkChange, Network, Occurs,
-    Quantity, Recovery, Regions, SeedRange, SettingLists,
-};
-#[cfg(feature = "simulation")]
-pub use anachron_vocabulary::{Ratio, RatioError};
-#[cfg(feature = "simulation")]
-pub use anachron_world::{
-    AfterTimeout, ClockSettings, DiskSettings, FaultKind, FaultPlan, Generated, Link, OperationKind,
-    OperatorAction, PlannedFault, Retry, UnsyncedTail, Values,
-};
 #[cfg(feature = "simulation")]
 pub use released::root::*;
 #[cfg(feature = "simulation")]

@@ -12,12 +12,20 @@ use anachron_history::History;
 use anachron_trace::{Event, Fingerprint, MAX_EVENTS, TraceLimits};
 
 pub use anachron_experiment::metrics::{Metrics, Sums};
+pub use anachron_experiment::strategy::mode::Consistency;
 pub use anachron_experiment::{ENGINE, Experiment, ExperimentError, LATEST_ENGINE, RunResult};
 pub use anachron_scenario::{
-    ClientPlan, Cluster, Model, NodeChoice, Scenario, ScheduledFault, ScriptedOperation, Strategy, Variant,
+    Available, Bounds, ClientPlan, Cluster, Completes, Expectation, ExpectedLevel, InPractice, LinkChange,
+    Model, Network, NodeChoice, Occurs, Quantity, Recovery, Regions, Scenario, ScheduledFault,
+    ScriptedOperation, SeedRange, SettingLists, Strategy, Variant,
 };
-pub use anachron_vocabulary::{Endpoint, Key, NodeId, Operation, Value, VirtualDuration, VirtualTime};
-pub use anachron_world::{Distribution, Fault, SimulationSettings, Workload};
+pub use anachron_vocabulary::{
+    Endpoint, Key, NodeId, Operation, Ratio, RatioError, Value, VirtualDuration, VirtualTime,
+};
+pub use anachron_world::{
+    AfterTimeout, ClockSettings, DiskSettings, Distribution, Fault, FaultKind, FaultPlan, Generated, Link,
+    OperationKind, OperatorAction, PlannedFault, Retry, SimulationSettings, UnsyncedTail, Values, Workload,
+};
 
 /// An error from running or shrinking a scenario.
 #[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
