@@ -94,7 +94,7 @@ mod renamed;
 pub use renamed::root::*;
 
 /// The values of a program's clocks, in nanoseconds.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub struct Clocks {
     /// The monotonic clock.
     pub monotonic: u64,

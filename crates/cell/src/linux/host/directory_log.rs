@@ -85,6 +85,7 @@ pub(super) struct Record {
     displaced: Displaced,
 }
 
+#[derive(Default)]
 pub(super) struct DirectoryLog {
     /// The directory that holds displaced files.
     backups: PathBuf,

@@ -105,6 +105,7 @@ pub(super) struct StartedSync {
     start: Timestamp,
 }
 
+#[derive(Default)]
 pub(super) struct Disk {
     root: PathBuf,
     pub(super) faults: DiskFaults,
@@ -137,25 +138,7 @@ pub(super) struct Disk {
 
 impl Disk {
     pub(super) fn new(root: PathBuf, backups: PathBuf) -> Self {
-        Self {
-            root,
-            faults: DiskFaults::default(),
-            last_error: None,
-            is_write_through: false,
-            has_writeback_journal: false,
-            lost_changes: Vec::new(),
-            accesses: None,
-            now: Clocks { monotonic: 0, wall: 0 },
-            inodes: BTreeMap::new(),
-            unsynced: BTreeMap::new(),
-            log: DirectoryLog::new(backups),
-            sequence: 0,
-            next_writeback: 0,
-            next_mapping_scan: 0,
-            expected_truncation: None,
-            expects_commit: false,
-            tracking_error: None,
-        }
+        Self { root, log: DirectoryLog::new(backups), ..Self::default() }
     }
 
     /// Returns the real directory.
