@@ -36,6 +36,7 @@ pub(crate) mod splits;
 use anachron_sorted::SortedSet;
 use anachron_vocabulary::OperationId;
 
+use crate::OperationForm::{AsItWas, AsUnknown, AsWrite};
 use crate::decide::call_order;
 use crate::decide::reads_from::Unexplained;
 use crate::machine::Machine;
@@ -69,21 +70,13 @@ const DELTA_TARGET_SIZE: usize = 24;
 /// The maximum number of chunks in delta debugging.
 const MAX_CHUNKS: usize = 64;
 
-/// The form in which a candidate includes an operation.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-enum Form {
-    Unchanged,
-    Write,
-    Unknown,
-    Omitted,
-}
-
 /// Minimizes a counterexample, using the linearizability search to test candidates.
 pub(crate) struct Minimizer<'a, 'b> {
     machine: &'a mut dyn Machine,
     operations: &'a [TimedOperation],
     budget: &'a mut Budget<'b>,
-    forms: Vec<Form>,
+    /// The form in which the candidate includes each operation, or `None` if it omits the operation.
+    forms: Vec<Option<OperationForm>>,
     /// The indices of the operations in the current candidate.
     included: Vec<usize>,
     /// The indices of the mutators, sorted by call time.
@@ -134,7 +127,7 @@ impl<'a, 'b> Minimizer<'a, 'b> {
             machine,
             operations,
             budget,
-            forms: vec![Form::Omitted; operations.len()],
+            forms: vec![None; operations.len()],
             included: Vec::new(),
             mutators,
             latest_returns,
@@ -195,11 +188,7 @@ impl<'a, 'b> Minimizer<'a, 'b> {
         search_cost: u64,
         longest: Vec<OperationId>,
     ) -> Counterexample {
-        let mut by_return: Vec<usize> =
-            (0..self.operations.len()).filter(|&index| self.operations[index].returned.is_some()).collect();
-        anachron_sorted::by_key(&mut by_return, |&index| {
-            (self.operations[index].returned, self.operations[index].id)
-        });
+        let by_return = indices_by_return(self.operations);
         let end = (furthest as usize + 1).min(by_return.len());
         self.phase_budget += search_cost * BUDGET_PER_CONFIGURATION;
         let window_budget = self.phase_budget / self.work_per_configuration() / 2;
@@ -245,7 +234,7 @@ impl<'a, 'b> Minimizer<'a, 'b> {
     /// Replaces the candidate with these operations, unchanged.
     fn reset(&mut self, operations: impl Iterator<Item = usize>) {
         for index in self.included.drain(..) {
-            self.forms[index] = Form::Omitted;
+            self.forms[index] = None;
         }
         for index in operations {
             self.include(index);
@@ -253,16 +242,20 @@ impl<'a, 'b> Minimizer<'a, 'b> {
     }
 
     /// Replaces the candidate with these operations in the given forms.
-    fn restore(&mut self, entries: &[(usize, Form)]) {
+    fn restore(&mut self, entries: &[(usize, OperationForm)]) {
         self.reset(std::iter::empty());
         for &(index, form) in entries {
-            self.forms[index] = form;
+            self.forms[index] = Some(form);
             self.included.push(index);
         }
     }
 
-    fn snapshot(&self) -> Vec<(usize, Form)> {
-        self.included.iter().map(|&index| (index, self.forms[index])).collect()
+    fn snapshot(&self) -> Vec<(usize, OperationForm)> {
+        self.included.iter().map(|&index| (index, self.form(index))).collect()
+    }
+
+    fn form(&self, index: usize) -> OperationForm {
+        self.forms[index].expect("the operation is included")
     }
 
     /// Reduces the candidate, first by delta debugging and then one operation at a time. A stage is skipped
@@ -305,7 +298,7 @@ impl<'a, 'b> Minimizer<'a, 'b> {
     fn try_remove(&mut self, chunk: &[usize]) {
         let before = self.snapshot();
         let chunk: SortedSet<usize> = chunk.iter().copied().collect();
-        let rest: Vec<(usize, Form)> =
+        let rest: Vec<(usize, OperationForm)> =
             before.iter().copied().filter(|(index, _)| !chunk.contains(index)).collect();
         // Charge the budget for computing the dependencies.
         self.explored += (before.len() * before.len() / 100) as u64;
@@ -327,8 +320,8 @@ impl<'a, 'b> Minimizer<'a, 'b> {
     }
 
     fn include(&mut self, index: usize) {
-        let form = if self.operations[index].returned.is_some() { Form::Unchanged } else { Form::Unknown };
-        if std::mem::replace(&mut self.forms[index], form) == Form::Omitted {
+        let form = if self.operations[index].returned.is_some() { AsItWas } else { AsUnknown };
+        if self.forms[index].replace(form).is_none() {
             self.included.push(index);
         }
     }
@@ -384,15 +377,15 @@ impl<'a, 'b> Minimizer<'a, 'b> {
 
     /// Weakens an operation to a blind write, if possible.
     fn weaken_to_write(&mut self, index: usize) {
-        if self.forms[index] == Form::Unchanged && self.as_write(index).is_some() {
-            self.forms[index] = Form::Write;
+        if self.forms[index] == Some(AsItWas) && self.as_write(index).is_some() {
+            self.forms[index] = Some(AsWrite);
         }
     }
 
     /// Reverts `weaken_to_write`.
     fn undo_weakening(&mut self, index: usize) {
-        if self.forms[index] == Form::Write {
-            self.forms[index] = Form::Unchanged;
+        if self.forms[index] == Some(AsWrite) {
+            self.forms[index] = Some(AsItWas);
         }
     }
 
@@ -400,7 +393,7 @@ impl<'a, 'b> Minimizer<'a, 'b> {
     fn class(&self, index: usize) -> u32 {
         let class = self.operations[index].class;
         match self.forms[index] {
-            Form::Write => self.machine.as_write(class).expect("the operation has a write form"),
+            Some(AsWrite) => self.machine.as_write(class).expect("the operation has a write form"),
             _ => class,
         }
     }
@@ -408,8 +401,8 @@ impl<'a, 'b> Minimizer<'a, 'b> {
     /// Returns an operation's return time in its current form, or `i64::MAX` if it is not required.
     fn effective_return(&self, index: usize) -> i64 {
         match self.forms[index] {
-            Form::Unchanged | Form::Write => return_time(&self.operations[index]),
-            Form::Unknown | Form::Omitted => i64::MAX,
+            Some(AsItWas | AsWrite) => return_time(&self.operations[index]),
+            Some(AsUnknown) | None => i64::MAX,
         }
     }
 
@@ -419,7 +412,7 @@ impl<'a, 'b> Minimizer<'a, 'b> {
         let time_range = self.time_range();
         if self.needs_all_mutators {
             // The dependencies of the operation that returned last include those of all the others.
-            let required = self.included.iter().filter(|&&index| self.forms[index] != Form::Unknown);
+            let required = self.included.iter().filter(|&&index| self.forms[index] != Some(AsUnknown));
             if let Some(&last) = required.max_by_key(|&&index| self.effective_return(index)) {
                 self.collect_missing_dependencies(last, time_range, limit, &mut missing);
             }
@@ -476,7 +469,7 @@ impl<'a, 'b> Minimizer<'a, 'b> {
         missing: &mut Vec<usize>,
     ) {
         let opaque = self.machine.is_opaque();
-        if opaque && self.forms[index] == Form::Unknown {
+        if opaque && self.forms[index] == Some(AsUnknown) {
             return;
         }
         let call = self.operations[index].call;
@@ -511,7 +504,7 @@ impl<'a, 'b> Minimizer<'a, 'b> {
             }
             let mutator = self.mutators[position];
             let operation = &self.operations[mutator];
-            if self.forms[mutator] == Form::Omitted
+            if self.forms[mutator].is_none()
                 && return_time(operation) >= cutoff
                 && (opaque || self.machine.may_observe(class, operation.class))
                 && !is_hidden_by_read(operation)
@@ -554,11 +547,7 @@ impl<'a, 'b> Minimizer<'a, 'b> {
         let mut included = self.included.clone();
         included.sort_unstable();
         for index in included {
-            let returned = match self.forms[index] {
-                Form::Unchanged | Form::Write => self.operations[index].returned,
-                Form::Unknown => None,
-                Form::Omitted => unreachable!("included operations are never marked as omitted"),
-            };
+            let returned = if self.form(index) == AsUnknown { None } else { self.operations[index].returned };
             candidate.push(TimedOperation { returned, class: self.class(index), ..self.operations[index] });
         }
         // Most candidates are linearizable, and a register's steps are much cheaper than setting up a search.
@@ -597,15 +586,7 @@ impl<'a, 'b> Minimizer<'a, 'b> {
         let operations = self
             .included
             .iter()
-            .map(|&index| CounterexampleOperation {
-                id: self.operations[index].id,
-                kept: match self.forms[index] {
-                    Form::Unchanged => OperationForm::AsItWas,
-                    Form::Write => OperationForm::AsWrite,
-                    Form::Unknown => OperationForm::AsUnknown,
-                    Form::Omitted => unreachable!("included operations are never marked as omitted"),
-                },
-            })
+            .map(|&index| CounterexampleOperation { id: self.operations[index].id, kept: self.form(index) })
             .collect();
         Counterexample {
             operations,
@@ -618,19 +599,9 @@ impl<'a, 'b> Minimizer<'a, 'b> {
 
 impl CandidateTester for Minimizer<'_, '_> {
     fn test(&mut self, counterexample: &Counterexample) -> Result<(), Option<OperationId>> {
-        let entries: Vec<(usize, Form)> = counterexample
-            .operations
-            .iter()
-            .map(|entry| {
-                let form = match entry.kept {
-                    OperationForm::AsItWas => Form::Unchanged,
-                    OperationForm::AsWrite => Form::Write,
-                    OperationForm::AsUnknown => Form::Unknown,
-                };
-                (self.index_of(entry.id), form)
-            })
-            .collect();
-        if entries.iter().any(|&(index, form)| form == Form::Write && self.as_write(index).is_none()) {
+        let entries: Vec<(usize, OperationForm)> =
+            counterexample.operations.iter().map(|entry| (self.index_of(entry.id), entry.kept)).collect();
+        if entries.iter().any(|&(index, form)| form == AsWrite && self.as_write(index).is_none()) {
             return Err(None);
         }
         self.restore(&entries);
@@ -670,4 +641,12 @@ impl CandidateTester for Minimizer<'_, '_> {
 /// Returns an operation's return time, or `i64::MAX` if it never returned.
 fn return_time(operation: &TimedOperation) -> i64 {
     operation.returned.unwrap_or(i64::MAX)
+}
+
+/// Returns the indices of the operations that returned, in order of return.
+pub(crate) fn indices_by_return(operations: &[TimedOperation]) -> Vec<usize> {
+    let mut by_return: Vec<usize> =
+        (0..operations.len()).filter(|&index| operations[index].returned.is_some()).collect();
+    anachron_sorted::by_key(&mut by_return, |&index| (operations[index].returned, operations[index].id));
+    by_return
 }

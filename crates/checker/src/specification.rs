@@ -256,31 +256,12 @@ impl SubhistoryVerdict {
         events: &[Event<S>],
         budget: &mut Budget<'_>,
     ) -> Self {
-        let global_id = |index: OperationId| ids[index.index()];
-        let renumber = |order: Vec<OperationId>| order.into_iter().map(global_id).collect();
-        let (verdict, configurations) = decide(specification, events, budget);
-        let verdict = match verdict {
-            Verdict::Linearizable(Linearization(order)) => {
-                Verdict::Linearizable(Linearization(renumber(order)))
-            }
-            Verdict::Undecided(progress) => {
-                Verdict::Undecided(Progress { longest_order: renumber(progress.longest_order), ..progress })
-            }
-            Verdict::NotLinearizable(counterexample) => {
-                let longest_order = longest_recorded_order(specification, events, &counterexample, budget);
-                Verdict::NotLinearizable(
-                    Counterexample { longest_order, ..counterexample }.with_ids(global_id),
-                )
-            }
-        };
-        Self {
-            key,
-            operations: events.len(),
-            verdict,
-            road: Algorithm::Search,
-            configurations,
-            initial: None,
+        let (mut verdict, configurations) = decide(specification, events, budget);
+        if let Verdict::NotLinearizable(counterexample) = &mut verdict {
+            counterexample.longest_order =
+                longest_recorded_order(specification, events, counterexample, budget);
         }
+        Self::of_events(key, ids, events.len(), verdict, configurations)
     }
 
     /// Like [`from_specification`](Self::from_specification), but without partitions, and the counterexample is the part of
@@ -293,30 +274,27 @@ impl SubhistoryVerdict {
         events: &[Event<S>],
         budget: &mut Budget<'_>,
     ) -> Self {
-        let global_id = |index: OperationId| ids[index.index()];
-        let renumber = |order: Vec<OperationId>| order.into_iter().map(global_id).collect();
         let (result, configurations, operations) =
             search_events(specification, events, &mut (0..events.len()), budget);
         let verdict = match result {
-            SearchResult::Linearizable(order) => Verdict::Linearizable(Linearization(renumber(order))),
+            SearchResult::Linearizable(order) => Verdict::Linearizable(Linearization(order)),
             SearchResult::LimitReached { limit, longest, linearized } => Verdict::Undecided(Progress {
-                longest_order: renumber(longest),
+                longest_order: longest,
                 placed: linearized as usize,
                 required: events.iter().filter(|event| event.reply.is_some()).count(),
                 limit,
             }),
-            SearchResult::NotLinearizable { furthest, longest } => Verdict::NotLinearizable(
-                prefix_counterexample(&operations, furthest, longest).with_ids(global_id),
-            ),
+            SearchResult::NotLinearizable { furthest, longest } => {
+                Verdict::NotLinearizable(prefix_counterexample(&operations, furthest, longest))
+            }
         };
-        Self {
-            key,
-            operations: events.len(),
-            verdict,
-            road: Algorithm::Search,
-            configurations,
-            initial: None,
-        }
+        Self::of_events(key, ids, events.len(), verdict, configurations)
+    }
+
+    /// Builds a result from a verdict whose operation IDs are indices into `ids`.
+    fn of_events(key: Key, ids: &[OperationId], count: usize, verdict: Verdict, configurations: u64) -> Self {
+        let verdict = verdict.with_ids(|index| ids[index.index()]);
+        Self { key, operations: count, verdict, road: Algorithm::Search, configurations, initial: None }
     }
 }
 

@@ -105,6 +105,14 @@ impl StreamOperation {
         size::text(&self.client) + size::operation(&self.operation) + reply
     }
 
+    fn returned(&self) -> Option<i64> {
+        self.answer.as_ref().map(|&(end, _)| end)
+    }
+
+    fn returned_before(&self, watermark: i64) -> bool {
+        self.returned().is_some_and(|end| is_before(end, watermark))
+    }
+
     /// Applies the outcome of an open operation. Returns `None` if it failed.
     fn with_outcome(self, end: i64, outcome: Outcome) -> Option<Self> {
         match outcome {

@@ -43,6 +43,23 @@ impl Verdict {
             Self::Undecided(_) => VerdictKind::Undecided,
         }
     }
+
+    /// Replaces each operation ID with the result of `map_id`.
+    pub(crate) fn with_ids(self, map_id: impl Fn(OperationId) -> OperationId) -> Self {
+        let renumber = |order: Vec<OperationId>| order.into_iter().map(&map_id).collect();
+        match self {
+            Self::Linearizable(Linearization(order)) => Self::Linearizable(Linearization(renumber(order))),
+            Self::NotLinearizable(counterexample) => Self::NotLinearizable(counterexample.with_ids(&map_id)),
+            Self::Undecided(progress) => {
+                Self::Undecided(Progress { longest_order: renumber(progress.longest_order), ..progress })
+            }
+        }
+    }
+
+    /// Returns the verdict of a check that reached `limit` before it placed any of its `required` operations.
+    pub(crate) fn without_progress(required: usize, limit: Limit) -> Self {
+        Self::Undecided(Progress { longest_order: Vec::new(), placed: 0, required, limit })
+    }
 }
 
 /// A verdict without its certificate.

@@ -9,8 +9,8 @@
 
 use crate::proof::{initial_candidates, verify_with_effort};
 use crate::{
-    Algorithm, Budget, CheckOptions, Counterexample, FoundInitial, Limit, Progress, Subhistory,
-    SubhistoryVerdict, Verdict,
+    Algorithm, Budget, CheckOptions, Counterexample, FoundInitial, Limit, Subhistory, SubhistoryVerdict,
+    Verdict,
 };
 
 /// The verifier's work limit for testing a counterexample against another initial value.
@@ -22,19 +22,8 @@ pub(crate) fn check(subhistory: &Subhistory<'_>, budget: &mut Budget<'_>) -> Sub
     let object = subhistory.records();
     let options = CheckOptions::new(subhistory.model);
     let values = initial_candidates(&object, &options);
-    let mut overall = SubhistoryVerdict {
-        key: subhistory.key,
-        operations: subhistory.len(),
-        verdict: Verdict::Undecided(Progress {
-            longest_order: Vec::new(),
-            placed: 0,
-            required: subhistory.ids.len(),
-            limit: Limit::Configurations,
-        }),
-        road: Algorithm::Zones,
-        configurations: 0,
-        initial: None,
-    };
+    let undecided = Verdict::without_progress(subhistory.ids.len(), Limit::Configurations);
+    let mut overall = subhistory.conclude(undecided, Algorithm::Zones, 0);
     let Some(values) = values else { return overall };
     let mut counterexamples: Vec<(_, Counterexample)> = Vec::new();
     let mut is_undecided = false;

@@ -214,12 +214,7 @@ impl<'m> Recovery<'m> {
     /// Finds every version from which an observed or written value may derive.
     fn find_versions(&mut self) -> Option<()> {
         for text in [None, Some("")] {
-            self.versions.push(Version {
-                text,
-                first_written: i64::MAX,
-                required_by: NO_OPERATION,
-                ..Version::default()
-            });
+            self.add_version(text);
         }
         self.initial = self.version(self.machine.initial())?;
         for (index, operation) in self.operations.iter().enumerate() {

@@ -26,6 +26,7 @@ use std::sync::Arc;
 use anachron_sorted::SortedMap;
 use anachron_vocabulary::{Operation, OperationId, Value};
 
+use super::versions::UnionFind;
 use crate::table::Interner;
 use crate::{Event, Linearization, Model, Specification, Subhistory, Verdict};
 
@@ -66,22 +67,16 @@ fn group_by_element(subhistory: &Subhistory<'_>) -> Option<Vec<Vec<OperationId>>
 /// operation is not a multi-read, multi-write or transaction, or if the operations access no register at all.
 fn group_by_component(subhistory: &Subhistory<'_>) -> Option<Vec<Vec<OperationId>>> {
     let mut names: Interner<&Arc<str>> = Interner::default();
-    let mut parents: Vec<usize> = Vec::new();
+    let mut components = UnionFind(Vec::new());
     let mut first_registers = Vec::with_capacity(subhistory.ids.len());
     for &id in &subhistory.ids {
         let mut first = None;
         let mut join = |name| {
-            let index = names.intern(name) as usize;
-            if index == parents.len() {
-                parents.push(index);
+            let index = names.intern(name);
+            if index as usize == components.0.len() {
+                components.0.push(index);
             }
-            match first {
-                None => first = Some(index),
-                Some(first) => {
-                    let (left, right) = (find_root(&mut parents, first), find_root(&mut parents, index));
-                    parents[left.max(right)] = left.min(right);
-                }
-            }
+            components.union(*first.get_or_insert(index), index);
         };
         match &subhistory.history.record(id).operation {
             Operation::MultiRead(names) => names.iter().for_each(&mut join),
@@ -91,23 +86,14 @@ fn group_by_component(subhistory: &Subhistory<'_>) -> Option<Vec<Vec<OperationId
         }
         first_registers.push(first);
     }
-    let mut groups: Vec<Vec<OperationId>> = vec![Vec::new(); parents.len()];
+    let mut groups: Vec<Vec<OperationId>> = vec![Vec::new(); names.len()];
     for (&id, first) in subhistory.ids.iter().zip(first_registers) {
         // An operation that accesses no register has no constraints, so any group will do.
-        let group = first.map_or(0, |first| find_root(&mut parents, first));
+        let group = first.map_or(0, |first| components.find(first) as usize);
         groups.get_mut(group)?.push(id);
     }
     groups.retain(|group| !group.is_empty());
     Some(groups)
-}
-
-/// Finds the root of a node in a union-find forest, with path halving.
-fn find_root(parents: &mut [usize], mut node: usize) -> usize {
-    while parents[node] != node {
-        parents[node] = parents[parents[node]];
-        node = parents[node];
-    }
-    node
 }
 
 /// Like [`split`], for a custom specification. Returns the indices of the events in each subhistory.

@@ -52,6 +52,7 @@ use anachron_vocabulary::{Operation, OperationId, Outcome, Reply, Value};
 use crate::machine::{GenericMachine, Machine};
 use crate::memory::{Memory, bytes};
 use crate::object::{Grant, Object, ObjectState};
+use crate::operations::{reply_of, token};
 use crate::search::instance::TimedOperation;
 use crate::table::to_u32;
 use crate::{Model, Specification};
@@ -130,6 +131,7 @@ struct Entry {
 /// Operations that can be placed next, ordered by earliest return.
 type Enabled = BinaryHeap<Reverse<(u32, OperationId)>>;
 
+#[derive(Default)]
 struct GreedyPass {
     by_call: Vec<Entry>,
     /// The length of the prefix of `by_call` that is enabled or placed.
@@ -168,20 +170,7 @@ impl GreedyPass {
         release_tokens.sort_unstable();
         let placed = vec![false; by_call.len()];
         let order = Vec::with_capacity(by_call.len());
-        Self {
-            by_call,
-            enabled_count: 0,
-            returns,
-            placed,
-            first_unplaced: 0,
-            acquires: Enabled::new(),
-            releases: Enabled::new(),
-            grants: BTreeMap::new(),
-            token_releases: BTreeMap::new(),
-            grant_tokens,
-            release_tokens,
-            order,
-        }
+        Self { by_call, returns, placed, grant_tokens, release_tokens, order, ..Self::default() }
     }
 
     fn run(mut self) -> LockVerdict {
@@ -266,17 +255,9 @@ impl CertainTokens {
     fn new(history: &History, operations: &[TimedOperation]) -> Self {
         let lock = Object { model: Model::FencingLock, initial: Value::Null };
         let mut certain = Self { lock, granted: BTreeSet::new(), released: BTreeSet::new() };
-        for timed in operations {
-            let record = history.record(timed.id);
-            match (&record.operation, &record.outcome) {
-                (Operation::Acquire, Outcome::Ok(Reply::Value(Value::Integer(token)))) => {
-                    certain.granted.insert(*token);
-                }
-                (Operation::ReleaseToken(token), Outcome::Ok(_)) => {
-                    certain.released.insert(*token);
-                }
-                _ => {}
-            }
+        for (token, is_release) in operations.iter().filter_map(|timed| token(history.record(timed.id))) {
+            let tokens = if is_release { &mut certain.released } else { &mut certain.granted };
+            tokens.insert(token);
         }
         certain
     }
@@ -348,11 +329,7 @@ impl TokenMachine {
         let mut required_states = Vec::new();
         let mut reclassify = |timed: &TimedOperation| {
             let record = history.record(timed.id);
-            let reply = match &record.outcome {
-                Outcome::Ok(reply) => Some(reply),
-                Outcome::Unknown | Outcome::Failed => None,
-            };
-            let class = machine.class(&record.operation, reply);
+            let class = machine.class(&record.operation, reply_of(record));
             if class as usize == required_states.len() {
                 // A release that specifies a granted token is valid only while that grant is held.
                 required_states.push(match record.operation {

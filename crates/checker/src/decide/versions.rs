@@ -290,10 +290,10 @@ impl VersionIds {
 }
 
 /// A union-find forest, stored as the parent of each node.
-struct UnionFind(Vec<u32>);
+pub(super) struct UnionFind(pub(super) Vec<u32>);
 
 impl UnionFind {
-    fn find(&mut self, mut node: u32) -> u32 {
+    pub(super) fn find(&mut self, mut node: u32) -> u32 {
         while self.0[node as usize] != node {
             self.0[node as usize] = self.0[self.0[node as usize] as usize];
             node = self.0[node as usize];
@@ -302,7 +302,7 @@ impl UnionFind {
     }
 
     /// Merges two sets and returns the new root.
-    fn union(&mut self, left: u32, right: u32) -> u32 {
+    pub(super) fn union(&mut self, left: u32, right: u32) -> u32 {
         let (left, right) = (self.find(left), self.find(right));
         self.0[left.max(right) as usize] = left.min(right);
         left.min(right)

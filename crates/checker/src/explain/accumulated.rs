@@ -39,9 +39,7 @@ pub(super) fn explain(subject: &Subject<'_>, operations: &[CounterexampleOperati
             numbered.extend(in_flight.iter().map(|&(id, _)| id));
         }
     }
-    anachron_sorted::by_key(&mut numbered, |&id| {
-        (subject.record(id).call, subject.record(id).returned(), id)
-    });
+    anachron_sorted::by_key(&mut numbered, |&id| subject.call_order(id));
     numbered.dedup();
     // Reports mark the last operation as the anomaly, which must be the read.
     let has_result = |id: &OperationId| matches!(subject.record(*id).outcome, Outcome::Ok(Reply::Value(_)));
@@ -132,9 +130,7 @@ fn describe_in_flight(
     last: OperationId,
 ) -> Sentence {
     let subject = renderer.subject;
-    anachron_sorted::by_key(&mut in_flight, |&(id, _)| {
-        (subject.record(id).call, subject.record(id).returned(), id)
-    });
+    anachron_sorted::by_key(&mut in_flight, |&(id, _)| subject.call_order(id));
     let mut facts = vec![Fact::Did(last)];
     let items: Vec<String> = if in_flight.len() <= MAX_LISTED {
         facts.extend(in_flight.iter().map(|&(id, _)| Fact::Did(id)));

@@ -12,12 +12,11 @@
 use anachron_sorted::{SortedMap, SortedSet};
 use anachron_vocabulary::{Operation, OperationId};
 
-use super::candidate::Candidate;
+use super::candidate::{Candidate, step_after};
 use super::fact::Fact;
 use super::kind::AnomalyKind;
 use super::render::Renderer;
 use super::subject::{Subject, value_text};
-use crate::CounterexampleOperation;
 
 /// The largest product of string length and number of distinct suffix lengths for which a split is attempted.
 const MAX_SPLIT_COST: usize = 1_000_000_000;
@@ -111,27 +110,17 @@ pub(crate) fn appends_by_suffix(
     }))
 }
 
-/// Returns the counterexample's operations that observed a value, by return time.
-fn observers(subject: &Subject<'_>, counterexample: &[CounterexampleOperation]) -> Vec<OperationId> {
-    let mut ids: Vec<OperationId> =
-        counterexample.iter().map(|op| op.id).filter(|&id| subject.observed_value(id).is_some()).collect();
-    anachron_sorted::by_key(&mut ids, |&id| (subject.record(id).returned(), id));
-    ids
-}
-
 /// Returns whether the object has any appends. If not, the register detectors are sufficient.
 pub(crate) fn has_appends(subject: &Subject<'_>) -> bool {
     subject.non_failed().any(|id| matches!(subject.record(id).operation, Operation::Append(_)))
 }
 
 /// Finds a read of a value that no sequence of writes and appends can produce.
-pub(crate) fn find_garbage_read(
-    subject: &Subject<'_>,
-    counterexample: &[CounterexampleOperation],
-) -> Vec<Candidate> {
+pub(crate) fn find_garbage_read(subject: &Subject<'_>, ids: &[OperationId]) -> Vec<Candidate> {
     let renderer = Renderer::new(subject);
     let impossible = |read: &OperationId| split_read(subject, *read) == Split::Impossible;
-    observers(subject, counterexample)
+    subject
+        .observers(ids)
         .into_iter()
         .find(impossible)
         .map(|read| {
@@ -155,12 +144,9 @@ pub(crate) fn find_garbage_read(
 
 /// Finds a read that contains a suffix more often than it can have been appended by the time the read
 /// returned. If no append of the suffix had started, this is a read of a future value.
-pub(crate) fn find_duplicate_append(
-    subject: &Subject<'_>,
-    counterexample: &[CounterexampleOperation],
-) -> Vec<Candidate> {
+pub(crate) fn find_duplicate_append(subject: &Subject<'_>, ids: &[OperationId]) -> Vec<Candidate> {
     let renderer = Renderer::new(subject);
-    for read in observers(subject, counterexample) {
+    for read in subject.observers(ids) {
         let Split::Unique(segments) = split_read(subject, read) else { continue };
         let by_suffix = appends_by_suffix(subject, read);
         for (suffix, copies) in SortedMap::grouped(segments.iter().skip(1).map(|segment| (segment, ()))) {
@@ -194,13 +180,10 @@ pub(crate) fn find_duplicate_append(
 }
 
 /// Finds an acknowledged append that is missing from a later read.
-pub(crate) fn find_lost_append(
-    subject: &Subject<'_>,
-    counterexample: &[CounterexampleOperation],
-) -> Vec<Candidate> {
+pub(crate) fn find_lost_append(subject: &Subject<'_>, ids: &[OperationId]) -> Vec<Candidate> {
     let renderer = Renderer::new(subject);
-    for read in observers(subject, counterexample) {
-        for append in counterexample.iter().map(|op| op.id) {
+    for read in subject.observers(ids) {
+        for &append in ids {
             let Operation::Append(suffix) = &subject.record(append).operation else { continue };
             let missing = subject.is_ok(append)
                 && subject.precedes(append, read)
@@ -240,15 +223,12 @@ pub(crate) fn find_lost_append(
 
 /// Finds two reads of an append-only string such that neither result is a prefix of the other (incompatible
 /// order), or the later result is a proper prefix of the earlier one (stale read).
-pub(crate) fn find_prefix_violation(
-    subject: &Subject<'_>,
-    counterexample: &[CounterexampleOperation],
-) -> Vec<Candidate> {
+pub(crate) fn find_prefix_violation(subject: &Subject<'_>, ids: &[OperationId]) -> Vec<Candidate> {
     if !Fact::OnlyGrows.holds(subject, &[]) {
         return Vec::new();
     }
     let renderer = Renderer::new(subject);
-    let reads = observers(subject, counterexample);
+    let reads = subject.observers(ids);
     let result =
         |id: OperationId| value_text(subject.observed_value(id).expect("an observer has an observed value"));
     for (index, &second) in reads.iter().enumerate() {
@@ -258,29 +238,29 @@ pub(crate) fn find_prefix_violation(
                 continue;
             }
             let shrank = result(first).starts_with(&result(second));
-            let (kind, headline) = if shrank {
-                let headline = format!(
-                    "{} after {} had read a longer value",
-                    renderer.operation(second),
-                    renderer.client(first)
-                );
-                (AnomalyKind::StaleRead, headline)
-            } else {
-                let headline = format!(
-                    "{} and {}, but neither is a prefix of the other",
-                    renderer.operation(first),
-                    renderer.operation(second)
-                );
-                (AnomalyKind::AppendFork, headline)
-            };
-            let mut second_step = vec![Fact::Did(second)];
-            if subject.precedes(first, second) {
-                second_step.push(Fact::FinishedBefore { earlier: first, later: second });
-            }
+            let (kind, headline) = diverging_reads(&renderer, first, second, shrank);
+            let second_step = step_after(subject, Some(first), second);
             let sentences =
                 vec![vec![Fact::Did(first)], second_step, vec![Fact::OnlyGrows], vec![conclusion]];
             return vec![Candidate { kind, headline, sentences }];
         }
     }
     Vec::new()
+}
+
+/// Returns the kind and headline for two reads of which the second does not extend the first. `shrank` says
+/// whether it is a prefix of the first.
+pub(super) fn diverging_reads(
+    renderer: &Renderer<'_>,
+    first: OperationId,
+    second: OperationId,
+    shrank: bool,
+) -> (AnomalyKind, String) {
+    let later = renderer.operation(second);
+    if shrank {
+        (AnomalyKind::StaleRead, format!("{later} after {} had read a longer value", renderer.client(first)))
+    } else {
+        let earlier = renderer.operation(first);
+        (AnomalyKind::AppendFork, format!("{earlier} and {later}, but neither is a prefix of the other"))
+    }
 }

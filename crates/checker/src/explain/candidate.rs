@@ -3,12 +3,13 @@
 use anachron_vocabulary::OperationId;
 
 use super::explanation::{Explanation, Sentence, all_hold};
-use super::fact::Fact;
+use super::fact::{Fact, Point};
 use super::kind::AnomalyKind;
 use super::render::Renderer;
 use super::sentences::polls::PollAnomaly;
 use super::sentences::siblings::SiblingRead;
 use super::subject::Subject;
+use crate::CounterexampleOperation;
 
 /// An explanation that has not been checked yet.
 pub(crate) struct Candidate {
@@ -28,9 +29,7 @@ impl Candidate {
     pub(super) fn into_explanation(self, subject: &Subject<'_>) -> Explanation {
         let mut numbered: Vec<OperationId> =
             self.sentences.iter().flatten().flat_map(Fact::operations).collect();
-        anachron_sorted::by_key(&mut numbered, |&id| {
-            (subject.record(id).call, subject.record(id).returned(), id)
-        });
+        anachron_sorted::by_key(&mut numbered, |&id| subject.call_order(id));
         numbered.dedup();
         let renderer = Renderer::numbered(subject, &numbered);
         let garbage_read = match self.sentences.first().map(Vec::as_slice) {
@@ -54,4 +53,15 @@ impl Candidate {
             };
         Explanation { kind: self.kind, headline, sentences, numbered, extent: None }
     }
+}
+
+/// Returns the step that presents `id`, and that says so if `previous` returned before it started.
+pub(super) fn step_after(subject: &Subject<'_>, previous: Point, id: OperationId) -> Vec<Fact> {
+    let predecessor = previous.filter(|&previous| subject.precedes(previous, id));
+    let order = predecessor.map(|earlier| Fact::FinishedBefore { earlier, later: id });
+    std::iter::once(Fact::Did(id)).chain(order).collect()
+}
+
+pub(super) fn ids_of(counterexample: &[CounterexampleOperation]) -> Vec<OperationId> {
+    counterexample.iter().map(|op| op.id).collect()
 }

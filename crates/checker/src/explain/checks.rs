@@ -1,6 +1,7 @@
 //! Checks [facts](super::fact) about registers and strings by scanning the history, independently of the
 //! detectors that propose them.
 
+use anachron_sorted::SortedSet;
 use anachron_vocabulary::{Operation, OperationId, Outcome, Value};
 
 use super::fact::{Fact, Observation, Point};
@@ -8,13 +9,11 @@ use super::subject::{Observed, Subject, value_text};
 
 /// Returns whether `ids` and `others` contain the same operations, ignoring order and duplicates.
 pub(super) fn same_set(ids: &[OperationId], others: impl IntoIterator<Item = OperationId>) -> bool {
-    let mut ids = ids.to_vec();
-    let mut others: Vec<OperationId> = others.into_iter().collect();
-    ids.sort_unstable();
-    ids.dedup();
-    others.sort_unstable();
-    others.dedup();
-    ids == others
+    ids.iter().copied().collect::<SortedSet<_>>() == others.into_iter().collect()
+}
+
+pub(super) fn count_distinct(ids: &[OperationId]) -> usize {
+    ids.iter().copied().collect::<SortedSet<_>>().len()
 }
 
 /// Returns whether the operation implies the observation.
@@ -244,10 +243,7 @@ pub(super) fn are_conflicting_updates(
     let changes_value = |id: &OperationId| {
         subject.includes(*id) && subject.state_before(*id).is(value) && subject.state_after(*id).is_not(value)
     };
-    let mut distinct = winners.to_vec();
-    anachron_sorted::ascending(&mut distinct);
-    distinct.dedup();
-    distinct.len() == winners.len()
+    count_distinct(winners) == winners.len()
         && winners.iter().all(changes_value)
         && facts.iter().any(|fact| {
             matches!(fact, Fact::OnlyMakers { value: v, starts: is_initial, makers: writers, until: None }
@@ -266,12 +262,9 @@ pub(super) fn is_missing_append(subject: &Subject<'_>, append: OperationId, read
 
 /// Returns whether the operations are distinct, all succeeded and are of the same kind.
 pub(super) fn all_ok_and_same_kind(subject: &Subject<'_>, ids: &[OperationId]) -> bool {
-    let mut distinct = ids.to_vec();
-    anachron_sorted::ascending(&mut distinct);
-    distinct.dedup();
     let first = ids.first().map(|&id| subject.record(id).operation.name());
     let is_match = |&id: &OperationId| {
         subject.includes(id) && subject.is_ok(id) && Some(subject.record(id).operation.name()) == first
     };
-    !ids.is_empty() && distinct.len() == ids.len() && ids.iter().all(is_match)
+    !ids.is_empty() && count_distinct(ids) == ids.len() && ids.iter().all(is_match)
 }

@@ -17,6 +17,7 @@
 //! A source is determined only if real-time order excludes every other writer of the value, so repeated
 //! values are handled correctly. Choices between several possible sources are left to the exhaustive search.
 
+use std::collections::VecDeque;
 use std::sync::Arc;
 
 use anachron_sorted::SortedMap;
@@ -29,7 +30,6 @@ use super::fact::{Exclusion, Fact, Point};
 use super::kind::AnomalyKind;
 use super::render::{Renderer, cycle};
 use super::subject::Subject;
-use crate::CounterexampleOperation;
 use crate::transactions::Dependency;
 
 /// The maximum number of operations in the graph. It is limited because the search takes cubic time.
@@ -143,11 +143,7 @@ pub(crate) fn cycle_holds(points: &[Point], facts: &[Fact]) -> bool {
 // ---- Cycle search ----
 
 /// Returns the [`Fact::Source`] of a read if all other writers of its value can be excluded.
-fn unique_source(
-    subject: &Subject<'_>,
-    counterexample: &[CounterexampleOperation],
-    read: OperationId,
-) -> Option<Fact> {
+fn unique_source(subject: &Subject<'_>, ids: &[OperationId], read: OperationId) -> Option<Fact> {
     let value = subject.observed_value(read)?;
     let mut candidates: Vec<Point> = subject.writers(value).into_iter().map(Some).collect();
     candidates.extend((subject.initial() == value).then_some(None));
@@ -155,7 +151,7 @@ fn unique_source(
     let mut remaining = Vec::new();
     for point in candidates {
         let find_overwriter = || {
-            counterexample.iter().map(|op| op.id).find(|&overwriter| {
+            ids.iter().copied().find(|&overwriter| {
                 subject.precedes(overwriter, read)
                     && subject.implies_other_value(overwriter, value)
                     && point.is_none_or(|writer| subject.precedes(writer, overwriter))
@@ -209,43 +205,27 @@ impl PrecedenceGraph {
     fn shortest_path(&self, from: Point, to: Point) -> Option<Vec<Point>> {
         let (start, goal) = (self.nodes[&from], self.nodes[&to]);
         let mut came_from: SortedMap<NodeIndex, NodeIndex> = SortedMap::new();
-        let mut frontier = vec![start];
-        while !frontier.is_empty() {
-            let mut next = Vec::new();
-            for node in frontier {
-                let mut targets: Vec<NodeIndex> = self.graph.edges(node).map(|e| e.target()).collect();
-                anachron_sorted::ascending(&mut targets);
-                for target in targets {
-                    if came_from.contains_key(&target) {
-                        continue;
-                    }
-                    came_from.insert(target, node);
-                    if target == goal {
-                        return Some(self.reconstruct_path(&came_from, start, goal));
-                    }
-                    next.push(target);
+        let mut queue = VecDeque::from([start]);
+        while let Some(node) = queue.pop_front() {
+            let mut targets: Vec<NodeIndex> = self.graph.edges(node).map(|e| e.target()).collect();
+            anachron_sorted::ascending(&mut targets);
+            for target in targets {
+                if came_from.contains_key(&target) {
+                    continue;
                 }
+                if target == goal {
+                    let back =
+                        std::iter::successors(Some(node), |node| (*node != start).then(|| came_from[node]));
+                    let mut path: Vec<Point> =
+                        [goal].into_iter().chain(back).map(|node| self.graph[node]).collect();
+                    path.reverse();
+                    return Some(path);
+                }
+                came_from.insert(target, node);
+                queue.push_back(target);
             }
-            frontier = next;
         }
         None
-    }
-
-    fn reconstruct_path(
-        &self,
-        came_from: &SortedMap<NodeIndex, NodeIndex>,
-        start: NodeIndex,
-        goal: NodeIndex,
-    ) -> Vec<Point> {
-        let mut path = vec![self.graph[goal]];
-        let mut node = came_from[&goal];
-        while node != start {
-            path.push(self.graph[node]);
-            node = came_from[&node];
-        }
-        path.push(self.graph[start]);
-        path.reverse();
-        path
     }
 
     /// Returns the shortest cycle, without repeating its first point. Ties go to the cycle with the most
@@ -288,12 +268,9 @@ impl PrecedenceGraph {
 }
 
 /// Finds a cycle among the counterexample's operations on a single register.
-pub(crate) fn find_cycle(
-    subject: &Subject<'_>,
-    counterexample: &[CounterexampleOperation],
-) -> Vec<Candidate> {
+pub(crate) fn find_cycle(subject: &Subject<'_>, ids: &[OperationId]) -> Vec<Candidate> {
     let views = [(Arc::from(""), subject.clone())];
-    find_cycle_across(subject, &views, counterexample, &|_, fact| fact)
+    find_cycle_across(subject, &views, ids, &|_, fact| fact)
         .map(|(_, candidate)| candidate)
         .into_iter()
         .collect()
@@ -304,22 +281,20 @@ pub(crate) fn find_cycle(
 pub(crate) fn find_cycle_across(
     subject: &Subject<'_>,
     views: &[(Arc<str>, Subject<'_>)],
-    counterexample: &[CounterexampleOperation],
+    ids: &[OperationId],
     wrap: &dyn Fn(&Arc<str>, Fact) -> Fact,
 ) -> Option<(Vec<Point>, Candidate)> {
     // The source facts of each view, not yet wrapped.
     let sources: Vec<Vec<Fact>> = views
         .iter()
         .map(|(_, view)| {
-            let in_view = counterexample.iter().filter(|op| view.includes(op.id));
-            let mut sources: Vec<Fact> =
-                in_view.filter_map(|op| unique_source(view, counterexample, op.id)).collect();
+            let in_view = ids.iter().filter(|&&id| view.includes(id));
+            let mut sources: Vec<Fact> = in_view.filter_map(|&id| unique_source(view, ids, id)).collect();
             anachron_sorted::by_key(&mut sources, Fact::operations);
             sources
         })
         .collect();
-    let mut ids: Vec<OperationId> =
-        counterexample.iter().map(|op| op.id).filter(|&id| subject.is_ok(id)).collect();
+    let mut ids: Vec<OperationId> = ids.iter().copied().filter(|&id| subject.is_ok(id)).collect();
     ids.extend(sources.iter().flatten().filter_map(|fact| match fact {
         Fact::Source { source, .. } => *source,
         _ => None,

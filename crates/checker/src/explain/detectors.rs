@@ -1,6 +1,8 @@
 //! The detectors for each model, in the order in which they are tried.
 
-use super::candidate::Candidate;
+use anachron_vocabulary::OperationId;
+
+use super::candidate::{Candidate, ids_of};
 use super::explanation::Explanation;
 use super::registers::{self, ObserverKind};
 use super::subject::Subject;
@@ -10,8 +12,8 @@ use Detector::{Bounded, Polling};
 
 /// A function that proposes candidate explanations of a counterexample.
 pub(crate) enum Detector {
-    /// Does a bounded amount of work, so it does not poll the budget.
-    Bounded(fn(&Subject<'_>, &[CounterexampleOperation]) -> Vec<Candidate>),
+    /// Does a bounded amount of work, so it does not poll the budget. It takes the IDs of the counterexample's operations.
+    Bounded(fn(&Subject<'_>, &[OperationId]) -> Vec<Candidate>),
     /// Polls the budget, and returns what it has found when asked to stop.
     Polling(fn(&Subject<'_>, &[CounterexampleOperation], &mut Budget<'_>) -> Vec<Candidate>),
 }
@@ -24,7 +26,7 @@ impl Detector {
         budget: &mut Budget<'_>,
     ) -> Vec<Candidate> {
         match self {
-            Bounded(detect) => detect(subject, counterexample),
+            Bounded(detect) => detect(subject, &ids_of(counterexample)),
             Polling(detect) => detect(subject, counterexample, budget),
         }
     }
@@ -36,17 +38,11 @@ impl Detector {
 pub(super) const REGISTER_DETECTORS: [Detector; 12] = [
     Bounded(registers::find_garbage_read),
     Bounded(registers::find_future_read),
-    Bounded(|subject, counterexample| {
-        registers::find_stale_read(subject, counterexample, ObserverKind::Read)
-    }),
-    Bounded(|subject, counterexample| registers::find_flip_flop(subject, counterexample, ObserverKind::Read)),
+    Bounded(|subject, ids| registers::find_stale_read(subject, ids, ObserverKind::Read)),
+    Bounded(|subject, ids| registers::find_flip_flop(subject, ids, ObserverKind::Read)),
     Bounded(registers::find_conflicting_updates),
-    Bounded(|subject, counterexample| {
-        registers::find_stale_read(subject, counterexample, ObserverKind::CompareAndSet)
-    }),
-    Bounded(|subject, counterexample| {
-        registers::find_flip_flop(subject, counterexample, ObserverKind::CompareAndSet)
-    }),
+    Bounded(|subject, ids| registers::find_stale_read(subject, ids, ObserverKind::CompareAndSet)),
+    Bounded(|subject, ids| registers::find_flip_flop(subject, ids, ObserverKind::CompareAndSet)),
     Bounded(registers::find_zone_conflict),
     Bounded(registers::find_spurious_failure),
     Bounded(succession::find_unorderable_pair),
@@ -60,10 +56,8 @@ pub(super) const APPEND_DETECTORS: [Detector; 10] = [
     Bounded(appends::find_duplicate_append),
     Bounded(registers::find_garbage_read),
     Bounded(registers::find_future_read),
-    Bounded(|subject, counterexample| {
-        registers::find_stale_read(subject, counterexample, ObserverKind::Read)
-    }),
-    Bounded(|subject, counterexample| registers::find_flip_flop(subject, counterexample, ObserverKind::Read)),
+    Bounded(|subject, ids| registers::find_stale_read(subject, ids, ObserverKind::Read)),
+    Bounded(|subject, ids| registers::find_flip_flop(subject, ids, ObserverKind::Read)),
     Bounded(appends::find_lost_append),
     Bounded(appends::find_prefix_violation),
     Bounded(registers::find_zone_conflict),
@@ -102,14 +96,10 @@ pub(super) const LEADER_DETECTORS: [Detector; 10] = [
     Bounded(registers::find_garbage_read),
     Bounded(registers::find_future_read),
     Bounded(succession::find_unorderable_pair),
-    Bounded(|subject, counterexample| {
-        registers::find_stale_read(subject, counterexample, ObserverKind::Read)
-    }),
-    Bounded(|subject, counterexample| registers::find_flip_flop(subject, counterexample, ObserverKind::Read)),
+    Bounded(|subject, ids| registers::find_stale_read(subject, ids, ObserverKind::Read)),
+    Bounded(|subject, ids| registers::find_flip_flop(subject, ids, ObserverKind::Read)),
     Bounded(registers::find_conflicting_updates),
-    Bounded(|subject, counterexample| {
-        registers::find_stale_read(subject, counterexample, ObserverKind::CompareAndSet)
-    }),
+    Bounded(|subject, ids| registers::find_stale_read(subject, ids, ObserverKind::CompareAndSet)),
     Bounded(registers::find_spurious_failure),
     Polling(counting::detectors::find_count_violation),
     Bounded(cycle::find_cycle),

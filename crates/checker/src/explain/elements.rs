@@ -19,11 +19,12 @@ pub(crate) mod detectors;
 
 use anachron_vocabulary::{Operation, OperationId, Outcome, Reply, Value};
 
-use super::checks::same_set;
+use super::checks::{count_distinct, same_set};
 use super::fact::{ElementFact, Fact};
 use super::subject::Subject;
 use crate::Model;
 use crate::object::elements;
+use crate::operations::{element_to_insert, removes_next, result_of};
 
 /// Returns the element that an operation inserts if it takes effect. An add that returned false inserts none.
 pub(crate) fn inserted_element<'a>(subject: &Subject<'a>, id: OperationId) -> Option<&'a Value> {
@@ -31,15 +32,7 @@ pub(crate) fn inserted_element<'a>(subject: &Subject<'a>, id: OperationId) -> Op
     if record.outcome == Outcome::Ok(Reply::Answer(false)) {
         return None;
     }
-    match &record.operation {
-        Operation::Enqueue(element)
-        | Operation::Push(element)
-        | Operation::PushAt(_, element)
-        | Operation::Insert(element)
-        | Operation::Add(element)
-        | Operation::Append(element) => Some(element),
-        _ => None,
-    }
+    element_to_insert(&record.operation)
 }
 
 /// Returns whether the operation may have removed the element.
@@ -50,32 +43,24 @@ pub(crate) fn may_remove(subject: &Subject<'_>, id: OperationId, element: &Value
         (Operation::Remove(removed), outcome) => {
             removed == element && *outcome != Outcome::Ok(Reply::Answer(false))
         }
-        (
-            Operation::Dequeue | Operation::Pop | Operation::ExtractMin | Operation::PopAt(_),
-            Outcome::Ok(Reply::Value(removed)),
-        ) => removed == element,
-        (Operation::Dequeue | Operation::Pop | Operation::ExtractMin | Operation::PopAt(_), _) => true,
-        _ => false,
+        (operation, Outcome::Ok(Reply::Value(removed))) if removes_next(operation) => removed == element,
+        (operation, _) => removes_next(operation),
     }
 }
 
 /// Returns the elements that a read of the entire collection returned.
 pub(crate) fn read_elements(subject: &Subject<'_>, id: OperationId) -> Option<Vec<Value>> {
     let record = subject.record(id);
-    match (&record.operation, &record.outcome) {
-        (Operation::Read, Outcome::Ok(Reply::Value(value))) => elements(value),
-        _ => None,
-    }
+    if record.operation == Operation::Read { elements(result_of(record)?) } else { None }
 }
 
 /// Returns the element that the operation removed, according to its result.
 pub(crate) fn removed_element<'a>(subject: &Subject<'a>, id: OperationId) -> Option<&'a Value> {
     let record = subject.record(id);
     match (&record.operation, &record.outcome) {
-        (
-            Operation::Dequeue | Operation::Pop | Operation::ExtractMin | Operation::PopAt(_),
-            Outcome::Ok(Reply::Value(element)),
-        ) => (*element != Value::Null).then_some(element),
+        (operation, Outcome::Ok(Reply::Value(element))) if removes_next(operation) => {
+            (*element != Value::Null).then_some(element)
+        }
         (Operation::Remove(element), Outcome::Ok(Reply::Answer(true))) => Some(element),
         _ => None,
     }
@@ -87,14 +72,8 @@ fn observed_presence(subject: &Subject<'_>, id: OperationId, element: &Value) ->
     let record = subject.record(id);
     let Outcome::Ok(reply) = &record.outcome else { return None };
     match (&record.operation, reply) {
-        (
-            Operation::Dequeue | Operation::Pop | Operation::ExtractMin | Operation::PopAt(_),
-            Reply::Value(Value::Null),
-        ) => Some(false),
-        (
-            Operation::Dequeue | Operation::Pop | Operation::ExtractMin | Operation::PopAt(_),
-            Reply::Value(removed),
-        ) => (removed == element).then_some(true),
+        (operation, Reply::Value(Value::Null)) if removes_next(operation) => Some(false),
+        (operation, Reply::Value(removed)) if removes_next(operation) => (removed == element).then_some(true),
         (Operation::Contains(argument) | Operation::Remove(argument), Reply::Answer(result)) => {
             (argument == element).then_some(*result)
         }
@@ -192,13 +171,10 @@ impl ElementFact {
                     && same_set(inserts, inserts_of(subject, element, *until))
             }
             Self::TooOften { element, takers: observers, times, inserts } => {
-                let mut distinct = observers.clone();
-                anachron_sorted::ascending(&mut distinct);
-                distinct.dedup();
                 let is_removal = |id: &OperationId| removed_element(subject, *id) == Some(element);
                 let actual: usize = observers.iter().map(|&id| observed_count(subject, id, element)).sum();
                 let return_time = |id: OperationId| subject.record(id).returned();
-                distinct.len() == observers.len()
+                count_distinct(observers) == observers.len()
                     && (observers.len() == 1 || observers.iter().all(is_removal))
                     && observers.iter().all(|&id| subject.includes(id) && subject.is_ok(id))
                     && actual == *times
@@ -211,11 +187,8 @@ impl ElementFact {
                     })
             }
             Self::AllTaken { element, inserts, takers: removals } => {
-                let mut distinct = removals.clone();
-                anachron_sorted::ascending(&mut distinct);
-                distinct.dedup();
                 subject.model() != Model::List
-                    && distinct.len() == inserts.len()
+                    && count_distinct(removals) == inserts.len()
                     && removals
                         .iter()
                         .all(|&id| subject.includes(id) && removed_element(subject, id) == Some(element))

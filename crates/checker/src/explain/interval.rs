@@ -15,7 +15,8 @@ use std::collections::BTreeMap;
 use anachron_history::Timestamp;
 use anachron_vocabulary::{Operation, OperationId};
 
-use super::subject::{Subject, token};
+use super::subject::Subject;
+use crate::operations::token;
 
 /// The start of an interval.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -60,7 +61,7 @@ pub(super) struct TimeBounds<'s> {
 impl<'s> TimeBounds<'s> {
     pub(super) fn new(subject: &'s Subject<'s>) -> Self {
         let mut tokens: Vec<((i64, bool), OperationId)> =
-            subject.non_failed().filter_map(|id| Some((token(subject, id)?, id))).collect();
+            subject.non_failed().filter_map(|id| Some((token(subject.record(id))?, id))).collect();
         anachron_sorted::ascending(&mut tokens);
         let mut by_token = BTreeMap::new();
         let mut call = None;

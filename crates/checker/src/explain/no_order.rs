@@ -21,6 +21,7 @@ use super::omitted::{self, MAX_LISTED, weakened_operations_step};
 use super::render::{Renderer, these_operations};
 use super::subject::Subject;
 use crate::object::{Object, ObjectState};
+use crate::operations::reply_of;
 use crate::{Budget, CounterexampleOperation, Model, OperationForm, Specification};
 
 /// The maximum number of configurations to visit.
@@ -131,11 +132,7 @@ fn step(
             _ => None,
         };
     }
-    let reply = match &record.outcome {
-        Outcome::Ok(reply) => Some(reply),
-        _ => None,
-    };
-    object(subject).step(state, &record.operation, reply)
+    object(subject).step(state, &record.operation, reply_of(record))
 }
 
 /// Returns the state after `order`, or `None` if it violates the model or real-time order.
@@ -333,9 +330,7 @@ pub(crate) fn explain(
 ) -> Option<Candidate> {
     // Sort into the order in which the operations are labelled (`op1`, `op2` and so on).
     let mut counterexample = counterexample.to_vec();
-    anachron_sorted::by_key(&mut counterexample, |op| {
-        (subject.record(op.id).call, subject.record(op.id).returned(), op.id)
-    });
+    anachron_sorted::by_key(&mut counterexample, |op| subject.call_order(op.id));
     let mut filter = element_filter(subject, &counterexample);
     let mut result = search(subject, &counterexample, &filter, budget);
     if result.linearization.is_some() && !filter.is_empty() {

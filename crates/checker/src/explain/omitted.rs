@@ -62,9 +62,7 @@ pub(super) fn explain(
     mut operations: Vec<CounterexampleOperation>,
     start: Start,
 ) -> Option<Candidate> {
-    anachron_sorted::by_key(&mut operations, |op| {
-        (subject.record(op.id).call, subject.record(op.id).returned(), op.id)
-    });
+    anachron_sorted::by_key(&mut operations, |op| subject.call_order(op.id));
     let headline = format!(
         "{} on {} cannot be linearized, regardless of the other {}",
         these_operations(operations.len()),

@@ -17,7 +17,7 @@ use anachron_history::{History, Names};
 use anachron_sorted::SortedSet;
 use anachron_vocabulary::{Key, Operation, OperationId, Outcome, Reply, Value};
 
-use super::candidate::Candidate;
+use super::candidate::{Candidate, ids_of};
 use super::cycle;
 use super::detectors::REGISTER_DETECTORS;
 use super::fact::Fact;
@@ -100,10 +100,9 @@ pub(crate) fn describe(renderer: &Renderer<'_>, register: &str, fact: &Fact) -> 
 }
 
 /// Returns the registers that the counterexample's operations access.
-fn registers(subject: &Subject<'_>, counterexample: &[CounterexampleOperation]) -> SortedSet<Arc<str>> {
-    counterexample
-        .iter()
-        .flat_map(|op| match &subject.record(op.id).operation {
+fn registers(subject: &Subject<'_>, ids: &[OperationId]) -> SortedSet<Arc<str>> {
+    ids.iter()
+        .flat_map(|&id| match &subject.record(id).operation {
             Operation::MultiRead(names) => names.to_vec(),
             Operation::MultiWrite(pairs) => pairs.iter().map(|(name, _)| Arc::clone(name)).collect(),
             _ => Vec::new(),
@@ -127,7 +126,7 @@ pub(crate) fn find_per_register(
     budget: &mut Budget<'_>,
 ) -> Vec<Candidate> {
     let mut candidates = Vec::new();
-    for register in registers(subject, counterexample) {
+    for register in registers(subject, &ids_of(counterexample)) {
         let history = project(subject, &register);
         let projection = projected_subject(&history, subject);
         let counterexample: Vec<CounterexampleOperation> =
@@ -145,19 +144,15 @@ pub(crate) fn find_per_register(
 }
 
 /// Finds a cycle across several registers. A cycle of one read and one write is a fractured read.
-pub(crate) fn find_cycle(
-    subject: &Subject<'_>,
-    counterexample: &[CounterexampleOperation],
-) -> Vec<Candidate> {
-    let names: Vec<Arc<str>> = registers(subject, counterexample).into_iter().collect();
+pub(crate) fn find_cycle(subject: &Subject<'_>, ids: &[OperationId]) -> Vec<Candidate> {
+    let names: Vec<Arc<str>> = registers(subject, ids).into_iter().collect();
     let histories: Vec<History> = names.iter().map(|name| project(subject, name)).collect();
     let projections: Vec<(Arc<str>, Subject<'_>)> = names
         .iter()
         .cloned()
         .zip(histories.iter().map(|history| projected_subject(history, subject)))
         .collect();
-    let Some((points, mut candidate)) =
-        cycle::find_cycle_across(subject, &projections, counterexample, &wrap_fact)
+    let Some((points, mut candidate)) = cycle::find_cycle_across(subject, &projections, ids, &wrap_fact)
     else {
         return Vec::new();
     };

@@ -24,7 +24,7 @@ use super::fact::{Fact, Observation, Point};
 use super::kind::AnomalyKind;
 use super::render::{Renderer, format_occurrences, format_value};
 use super::subject::{Observed, Subject};
-use crate::{CounterexampleOperation, Model};
+use crate::Model;
 
 /// The maximum number of writers of a value that are listed individually.
 const MAX_LISTED_WRITERS: usize = 3;
@@ -39,18 +39,9 @@ pub(crate) enum ObserverKind {
 }
 
 /// Returns the counterexample's operations of this kind that observed a value, sorted by return time.
-fn observers(
-    subject: &Subject<'_>,
-    counterexample: &[CounterexampleOperation],
-    kind: ObserverKind,
-) -> Vec<OperationId> {
-    let is_match = |id: &OperationId| {
-        subject.observed_value(*id).is_some()
-            && subject.record(*id).operation.is_read() == (kind == ObserverKind::Read)
-    };
-    let mut ids: Vec<OperationId> = counterexample.iter().map(|op| op.id).filter(is_match).collect();
-    anachron_sorted::by_key(&mut ids, |&id| (subject.record(id).returned(), id));
-    ids
+fn observers(subject: &Subject<'_>, ids: &[OperationId], kind: ObserverKind) -> Vec<OperationId> {
+    let is_match = |&id: &OperationId| subject.record(id).operation.is_read() == (kind == ObserverKind::Read);
+    subject.observers(ids).into_iter().filter(is_match).collect()
 }
 
 /// Returns the value that `read` observed. Panics if it observed none.
@@ -111,14 +102,11 @@ fn writers_fact(subject: &Subject<'_>, value: &Value, until: Option<OperationId>
 }
 
 /// Finds reads of values that were never written.
-pub(crate) fn find_garbage_read(
-    subject: &Subject<'_>,
-    counterexample: &[CounterexampleOperation],
-) -> Vec<Candidate> {
+pub(crate) fn find_garbage_read(subject: &Subject<'_>, ids: &[OperationId]) -> Vec<Candidate> {
     let renderer = Renderer::new(subject);
     let mut candidates = Vec::new();
     for kind in [ObserverKind::Read, ObserverKind::CompareAndSet] {
-        for read in observers(subject, counterexample, kind) {
+        for read in observers(subject, ids, kind) {
             let value = observed_value(subject, read);
             let Some((values, writers)) = unreachable_values(subject, &value) else { continue };
             let mut premises = if writers.is_empty() {
@@ -188,19 +176,15 @@ fn unreachable_values(subject: &Subject<'_>, value: &Value) -> Option<(Vec<Value
 
 /// Finds a spurious failure: an operation whose result implies that the object did not have a value that it
 /// must have had.
-pub(crate) fn find_spurious_failure(
-    subject: &Subject<'_>,
-    counterexample: &[CounterexampleOperation],
-) -> Vec<Candidate> {
+pub(crate) fn find_spurious_failure(subject: &Subject<'_>, ids: &[OperationId]) -> Vec<Candidate> {
     let renderer = Renderer::new(subject);
     let excludes_a_value =
         |at: &OperationId| matches!(subject.state_before(*at), Observed::IsNot(_) | Observed::OtherLeader(_));
-    for at in counterexample.iter().map(|op| op.id).filter(excludes_a_value) {
+    for at in ids.iter().copied().filter(excludes_a_value) {
         let contradicts = |since: &Point| {
             required_value(subject, at, *since).is_some_and(|value| subject.state_before(at).is_not(value))
         };
-        let mut witnesses: Vec<Point> =
-            counterexample.iter().map(|op| Some(op.id)).filter(contradicts).collect();
+        let mut witnesses: Vec<Point> = ids.iter().copied().map(Some).filter(contradicts).collect();
         anachron_sorted::by_key(&mut witnesses, |&id| {
             id.map(|id| (std::cmp::Reverse(subject.record(id).call), id))
         });
@@ -218,14 +202,11 @@ pub(crate) fn find_spurious_failure(
 }
 
 /// Finds reads that returned before any write of their value started.
-pub(crate) fn find_future_read(
-    subject: &Subject<'_>,
-    counterexample: &[CounterexampleOperation],
-) -> Vec<Candidate> {
+pub(crate) fn find_future_read(subject: &Subject<'_>, ids: &[OperationId]) -> Vec<Candidate> {
     let renderer = Renderer::new(subject);
     let mut candidates = Vec::new();
     for kind in [ObserverKind::Read, ObserverKind::CompareAndSet] {
-        for read in observers(subject, counterexample, kind) {
+        for read in observers(subject, ids, kind) {
             let value = observed_value(subject, read);
             let writers = subject.writers(&value);
             let all_later = writers.iter().all(|&writer| subject.precedes(read, writer));
@@ -258,16 +239,16 @@ pub(crate) fn find_future_read(
 /// returned, and must have returned or been observed before the read started.
 pub(crate) fn find_stale_read(
     subject: &Subject<'_>,
-    counterexample: &[CounterexampleOperation],
+    ids: &[OperationId],
     kind: ObserverKind,
 ) -> Vec<Candidate> {
     let mut cache = WriterCache::new(subject);
-    for read in observers(subject, counterexample, kind) {
+    for read in observers(subject, ids, kind) {
         let value = observed_value(subject, read);
         let writers = cache.writers_until(&value, read);
-        let mut witnesses: Vec<OperationId> = counterexample
+        let mut witnesses: Vec<OperationId> = ids
             .iter()
-            .map(|op| op.id)
+            .copied()
             .filter(|&id| subject.precedes(id, read) && subject.implies_other_value(id, &value))
             .collect();
         // Prefer writes to reads, and then the latest, because that is what the read should have observed.
@@ -280,34 +261,21 @@ pub(crate) fn find_stale_read(
             // witness is a read, the `else` branch argues from the write that it observed instead. A read is
             // used directly in two cases: the stale value has no writers, or the counterexample has only two
             // operations and so omits that write.
-            if subject.may_change(witness) || writers.is_empty() || counterexample.len() == 2 {
+            if subject.may_change(witness) || writers.is_empty() || ids.len() == 2 {
                 if all_precede(subject, &writers, witness, read)
                     && subject.state_after(witness).is_not(&value)
                 {
-                    let is_included = |writer: &OperationId| counterexample.iter().any(|op| op.id == *writer);
-                    let max_listed = if writers.iter().all(is_included) { MAX_LISTED_WRITERS } else { 0 };
-                    return vec![stale_read_candidate(
-                        subject,
-                        read,
-                        &value,
-                        (&writers, max_listed),
-                        witness,
-                        None,
-                    )];
+                    let are_included = writers.iter().all(|writer| ids.contains(writer));
+                    let listed = (&writers[..], if are_included { MAX_LISTED_WRITERS } else { 0 });
+                    return vec![stale_read_candidate(subject, read, &value, listed, witness, None)];
                 }
             } else if let Observed::Is(newer) = subject.state_after(witness)
                 && subject.initial() != newer
                 && let [overwriter] = cache.writers(newer)
                 && writers.iter().all(|&writer| subject.precedes(writer, *overwriter))
             {
-                return vec![stale_read_candidate(
-                    subject,
-                    read,
-                    &value,
-                    (&writers, MAX_LISTED_WRITERS),
-                    witness,
-                    Some(*overwriter),
-                )];
+                let listed = (&writers[..], MAX_LISTED_WRITERS);
+                return vec![stale_read_candidate(subject, read, &value, listed, witness, Some(*overwriter))];
             }
         }
     }
@@ -318,15 +286,15 @@ pub(crate) fn find_stale_read(
 /// its expected value. The overwriting operation is one of `recent`.
 pub(crate) fn find_stale_read_despite_cas(
     subject: &Subject<'_>,
-    counterexample: &[CounterexampleOperation],
-    recent: &[CounterexampleOperation],
+    ids: &[OperationId],
+    recent: &[OperationId],
 ) -> Option<Candidate> {
-    for read in observers(subject, counterexample, ObserverKind::Read) {
+    for read in observers(subject, ids, ObserverKind::Read) {
         let value = observed_value(subject, read);
         let writers = writers_until(subject, &value, read);
         let is_witness =
             |&id: &OperationId| subject.precedes(id, read) && subject.state_after(id).is_not(&value);
-        let mut witnesses: Vec<OperationId> = recent.iter().map(|op| op.id).filter(is_witness).collect();
+        let mut witnesses: Vec<OperationId> = recent.iter().copied().filter(is_witness).collect();
         anachron_sorted::by_key(&mut witnesses, |&id| {
             (!subject.may_change(id), std::cmp::Reverse(subject.record(id).call), id)
         });
@@ -381,26 +349,19 @@ fn stale_read_candidate(
         }
         _ => format!("{} after {event}", renderer.operation(read)),
     };
+    let are_listed = writers.len() <= max_listed;
     let mut premises = Vec::new();
-    if writers.len() <= max_listed {
+    if are_listed {
         premises.push(writers_fact(subject, value, Some(read)));
-        if let Some(overwriter) = overwriter {
-            let newer = observed_value(subject, witness);
-            premises.push(writers_fact(subject, &newer, None));
-            premises.extend(
-                writers.iter().map(|&writer| Fact::FinishedBefore { earlier: writer, later: overwriter }),
-            );
-        } else {
-            premises.extend(
-                writers.iter().map(|&writer| Fact::FinishedBefore { earlier: writer, later: witness }),
-            );
-        }
-    } else if let Some(overwriter) = overwriter {
-        let newer = observed_value(subject, witness);
-        premises.push(writers_fact(subject, &newer, None));
-        premises.push(Fact::NoMakerBetween { value: value.clone(), from: overwriter, until: read });
+    }
+    if overwriter.is_some() {
+        premises.push(writers_fact(subject, &observed_value(subject, witness), None));
+    }
+    let later = overwriter.unwrap_or(witness);
+    if are_listed {
+        premises.extend(writers.iter().map(|&earlier| Fact::FinishedBefore { earlier, later }));
     } else {
-        premises.push(Fact::NoMakerBetween { value: value.clone(), from: witness, until: read });
+        premises.push(Fact::NoMakerBetween { value: value.clone(), from: later, until: read });
     }
     let still = unchanged_value(subject, witness, read).map(|_| witness);
     Candidate {
@@ -431,12 +392,11 @@ fn other_observation(subject: &Subject<'_>, id: OperationId, value: &Value) -> O
 /// Finds a flip-flop: one value, then another, then the first again.
 pub(crate) fn find_flip_flop(
     subject: &Subject<'_>,
-    counterexample: &[CounterexampleOperation],
+    ids: &[OperationId],
     kind: ObserverKind,
 ) -> Vec<Candidate> {
-    let ids: Vec<OperationId> = counterexample.iter().map(|op| op.id).collect();
     let mut cache = WriterCache::new(subject);
-    for third in observers(subject, counterexample, kind) {
+    for third in observers(subject, ids, kind) {
         let value = observed_value(subject, third);
         let writers = cache.writers_until(&value, third);
         let once = writers.len() + usize::from(*subject.initial() == value) == 1;
@@ -521,18 +481,15 @@ struct Zone {
 }
 
 /// Finds two values that were each set only once and would each have to precede the other.
-pub(crate) fn find_zone_conflict(
-    subject: &Subject<'_>,
-    counterexample: &[CounterexampleOperation],
-) -> Vec<Candidate> {
+pub(crate) fn find_zone_conflict(subject: &Subject<'_>, ids: &[OperationId]) -> Vec<Candidate> {
     let renderer = Renderer::new(subject);
     let mut zones: SortedMap<&Value, Zone> = SortedMap::new();
-    for op in counterexample {
-        let record = subject.record(op.id);
+    for &id in ids {
+        let record = subject.record(id);
         let Some(returned) = record.returned() else { continue };
-        for state in [subject.state_before(op.id), subject.state_after(op.id)] {
+        for state in [subject.state_before(id), subject.state_after(id)] {
             let Observed::Is(value) = state else { continue };
-            let (end, call) = ((returned, op.id), (record.call, op.id));
+            let (end, call) = ((returned, id), (record.call, id));
             let zone = zones.entry(value).or_insert(Zone { earliest: end, latest: call });
             zone.earliest = zone.earliest.min(end);
             zone.latest = zone.latest.max(call);
@@ -631,13 +588,10 @@ fn zone_conflict_headline(renderer: &Renderer<'_>, mut last: [(&Value, Operation
 
 /// Finds conflicting updates: the number of compare-and-sets that replaced a value exceeds the number of
 /// times that the value can have been set.
-pub(crate) fn find_conflicting_updates(
-    subject: &Subject<'_>,
-    counterexample: &[CounterexampleOperation],
-) -> Vec<Candidate> {
+pub(crate) fn find_conflicting_updates(subject: &Subject<'_>, ids: &[OperationId]) -> Vec<Candidate> {
     let renderer = Renderer::new(subject);
     let mut by_value: SortedMap<&Value, Vec<OperationId>> = SortedMap::new();
-    for id in observers(subject, counterexample, ObserverKind::CompareAndSet) {
+    for id in observers(subject, ids, ObserverKind::CompareAndSet) {
         if let Some(value) = subject.observed_value(id)
             && subject.state_after(id).is_not(value)
         {

@@ -21,6 +21,7 @@ use anachron_vocabulary::{End, Operation, OperationId, Outcome, Reply, Step, Val
 use super::fact::Point;
 use super::subject::{Subject, is_acquire};
 use crate::Model;
+use crate::operations::result_of;
 
 /// Formats a number as a circled number, ① to ㊿. Numbers outside that range get parentheses: `(51)`.
 pub fn circled(number: usize) -> String {
@@ -294,10 +295,7 @@ impl<'a> Renderer<'a> {
         let object = self.object();
         let office = self.office();
         let unknown = record.outcome == Outcome::Unknown;
-        let result = match &record.outcome {
-            Outcome::Ok(Reply::Value(value)) => Some(value),
-            _ => None,
-        };
+        let result = result_of(record);
         let returned_true = record.outcome == Outcome::Ok(Reply::Answer(true));
         let returned_false = record.outcome == Outcome::Ok(Reply::Answer(false));
         let with_element = |verb: &str, noun: &str, element: &Value, preposition: &str| {
@@ -397,10 +395,7 @@ impl<'a> Renderer<'a> {
         let client = format_name(self.subject.history().client_name(record.client), "client");
         let object = self.object();
         let unknown = record.outcome == Outcome::Unknown;
-        let result = match &record.outcome {
-            Outcome::Ok(Reply::Value(value)) => Some(value),
-            _ => None,
-        };
+        let result = result_of(record);
         match &record.operation {
             Operation::AcquireAs(_) | Operation::ReleaseAs(_) if unknown => {
                 format!(

@@ -163,6 +163,23 @@ impl<'a> Subject<'a> {
         matches!(self.record(id).outcome, Outcome::Ok(_))
     }
 
+    /// Returns a key that sorts operations by call time, and then by return time.
+    pub(crate) fn call_order(&self, id: OperationId) -> (Timestamp, Option<Timestamp>, OperationId) {
+        (self.record(id).call, self.record(id).returned(), id)
+    }
+
+    /// Returns the successful operations among `ids`, sorted by return time.
+    pub(crate) fn ok_by_return(&self, ids: &[OperationId]) -> Vec<OperationId> {
+        let mut ids: Vec<OperationId> = ids.iter().copied().filter(|&id| self.is_ok(id)).collect();
+        anachron_sorted::by_key(&mut ids, |&id| (self.record(id).returned(), id));
+        ids
+    }
+
+    /// Returns the operations among `ids` that observed a value, sorted by return time.
+    pub(crate) fn observers(&self, ids: &[OperationId]) -> Vec<OperationId> {
+        self.ok_by_return(ids).into_iter().filter(|&id| self.observed_value(id).is_some()).collect()
+    }
+
     /// Returns the object's operations whose outcome is ok or unknown, in history order.
     pub(crate) fn non_failed(&self) -> impl Iterator<Item = OperationId> + '_ {
         self.operations.iter().copied().filter(|&id| self.record(id).outcome != Outcome::Failed)
@@ -326,14 +343,4 @@ pub(crate) fn value_text(value: &Value) -> String {
 /// Returns whether the operation acquires a lock or semaphore permits.
 pub(crate) fn is_acquire(operation: &Operation) -> bool {
     matches!(operation, Operation::Acquire | Operation::AcquireAs(_) | Operation::AcquirePermits(_))
-}
-
-/// Returns the token that a successful operation acquired or released, and whether it is a release.
-pub(super) fn token(subject: &Subject<'_>, id: OperationId) -> Option<(i64, bool)> {
-    let record = subject.record(id);
-    match (&record.operation, &record.outcome) {
-        (Operation::Acquire, Outcome::Ok(Reply::Value(Value::Integer(token)))) => Some((*token, false)),
-        (Operation::ReleaseToken(token), Outcome::Ok(_)) => Some((*token, true)),
-        _ => None,
-    }
 }

@@ -13,13 +13,13 @@
 
 use anachron_vocabulary::{Operation, OperationId, Outcome, Reply, Value};
 
-use super::candidate::Candidate;
+use super::candidate::{Candidate, step_after};
 use super::checks::preserves;
 use super::fact::{Fact, Point, SuccessionFact, Transition};
 use super::kind::AnomalyKind;
 use super::render::Renderer;
 use super::subject::{Observed, Subject};
-use crate::{CounterexampleOperation, Model};
+use crate::Model;
 
 /// Returns the leader that a successful claim installed. Such a claim observed either no leader or that same
 /// leader.
@@ -145,12 +145,8 @@ const MAX_COMPARED: usize = 120;
 
 /// Finds a pair that cannot be linearized in either order, such as two successful claims with no resignation
 /// between them. The initial state can be one of the pair.
-pub(crate) fn find_unorderable_pair(
-    subject: &Subject<'_>,
-    counterexample: &[CounterexampleOperation],
-) -> Vec<Candidate> {
-    let mut ids: Vec<OperationId> =
-        counterexample.iter().map(|op| op.id).filter(|&id| subject.is_ok(id)).collect();
+pub(crate) fn find_unorderable_pair(subject: &Subject<'_>, ids: &[OperationId]) -> Vec<Candidate> {
+    let mut ids: Vec<OperationId> = ids.iter().copied().filter(|&id| subject.is_ok(id)).collect();
     // Sort successful claims first, because two claims make a clearer argument than a read and a claim.
     anachron_sorted::by_key(&mut ids, |&id| {
         (claimed_leader(subject, id).is_none(), subject.record(id).call, id)
@@ -241,11 +237,7 @@ fn build_candidate(
         }
     };
     let mut sentences: Vec<Vec<Fact>> = first.iter().map(|&first| vec![Fact::Did(first)]).collect();
-    let mut second_step = vec![Fact::Did(second)];
-    if let Some(earlier) = first.filter(|_| is_ordered) {
-        second_step.push(Fact::FinishedBefore { earlier, later: second });
-    }
-    sentences.push(second_step);
+    sentences.push(step_after(subject, first, second));
     let orders = [Some((first, second)), first.map(|first| (Some(second), first))];
     for (transition, (first, second)) in transitions.into_iter().zip(orders.into_iter().flatten()) {
         sentences.push(vec![Fact::Succession(SuccessionFact::CannotFollow {

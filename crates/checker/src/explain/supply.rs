@@ -23,9 +23,7 @@ pub(super) fn explain(subject: &Subject<'_>, operations: &[CounterexampleOperati
     let Shortage { condition, readers, replacing, writers, is_initial } =
         find_shortage(&object, &options, operations)?;
     let mut numbered: Vec<OperationId> = operations.iter().map(|entry| entry.id).collect();
-    anachron_sorted::by_key(&mut numbered, |&id| {
-        (subject.record(id).call, subject.record(id).returned(), id)
-    });
+    anachron_sorted::by_key(&mut numbered, |&id| subject.call_order(id));
     let renderer = Renderer::numbered(subject, &numbered);
     let describe = |&(register, value): &(&str, _)| {
         if register.is_empty() {

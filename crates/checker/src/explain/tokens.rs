@@ -11,17 +11,20 @@
 
 use anachron_vocabulary::{Operation, OperationId};
 
-use super::candidate::Candidate;
+use super::candidate::{Candidate, step_after};
 use super::fact::Fact;
 use super::kind::AnomalyKind;
 use super::render::Renderer;
-use super::subject::{Subject, token};
-use crate::{CounterexampleOperation, Model};
+use super::subject::Subject;
+use crate::Model;
+use crate::operations::token;
 
 /// Checks [`Fact::TokensFall`]: the same token was granted or released twice, or `first` precedes `second` in
 /// real time but follows it in token order.
 pub(crate) fn is_regression(subject: &Subject<'_>, first: OperationId, second: OperationId) -> bool {
-    let (Some(first_token), Some(second_token)) = (token(subject, first), token(subject, second)) else {
+    let (Some(first_token), Some(second_token)) =
+        (token(subject.record(first)), token(subject.record(second)))
+    else {
         return false;
     };
     subject.model() == Model::FencingLock
@@ -30,20 +33,14 @@ pub(crate) fn is_regression(subject: &Subject<'_>, first: OperationId, second: O
 }
 
 /// Finds two operations whose tokens are duplicated or decrease.
-pub(crate) fn find_regression(
-    subject: &Subject<'_>,
-    counterexample: &[CounterexampleOperation],
-) -> Vec<Candidate> {
+pub(crate) fn find_regression(subject: &Subject<'_>, ids: &[OperationId]) -> Vec<Candidate> {
     let renderer = Renderer::new(subject);
     let mut ids: Vec<OperationId> =
-        counterexample.iter().map(|op| op.id).filter(|&id| token(subject, id).is_some()).collect();
+        ids.iter().copied().filter(|&id| token(subject.record(id)).is_some()).collect();
     anachron_sorted::by_key(&mut ids, |&id| (subject.record(id).call, id));
     for &second in &ids {
         let Some(&first) = ids.iter().find(|&&first| is_regression(subject, first, second)) else { continue };
-        let mut second_step = vec![Fact::Did(second)];
-        if subject.precedes(first, second) {
-            second_step.push(Fact::FinishedBefore { earlier: first, later: second });
-        }
+        let second_step = step_after(subject, Some(first), second);
         let headline = format!(
             "{} and {}, but fencing tokens must be unique and increasing",
             renderer.operation(first),
@@ -61,18 +58,15 @@ pub(crate) fn is_never_granted(subject: &Subject<'_>, release: OperationId) -> b
     let Operation::ReleaseToken(released) = subject.record(release).operation else { return false };
     let may_grant = |id: OperationId| {
         subject.record(id).operation == Operation::Acquire
-            && token(subject, id).is_none_or(|(token, _)| token == released)
+            && token(subject.record(id)).is_none_or(|(token, _)| token == released)
             && !subject.precedes(release, id)
     };
     subject.includes(release) && subject.is_ok(release) && !subject.non_failed().any(may_grant)
 }
 
 /// Finds a release of a token that was never granted.
-pub(crate) fn find_unmatched_release(
-    subject: &Subject<'_>,
-    counterexample: &[CounterexampleOperation],
-) -> Vec<Candidate> {
-    let release = counterexample.iter().map(|op| op.id).find(|&id| is_never_granted(subject, id));
+pub(crate) fn find_unmatched_release(subject: &Subject<'_>, ids: &[OperationId]) -> Vec<Candidate> {
+    let release = ids.iter().copied().find(|&id| is_never_granted(subject, id));
     let to_candidate = |release| Candidate {
         kind: AnomalyKind::ReleaseWithoutHold,
         headline: format!(

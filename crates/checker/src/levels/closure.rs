@@ -65,12 +65,6 @@ pub(super) enum ClosureError {
     LimitReached(Limit),
 }
 
-impl From<Limit> for ClosureError {
-    fn from(limit: Limit) -> Self {
-        Self::LimitReached(limit)
-    }
-}
-
 /// A transitively closed precedence relation over the operations.
 #[derive(Clone, Debug)]
 pub(super) struct Closure<'r> {

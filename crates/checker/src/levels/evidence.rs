@@ -181,7 +181,7 @@ impl Evidence {
 
     /// Formats the evidence as text, one item per line, using the client and key names of `history`.
     pub fn describe<'a>(&'a self, history: &'a History) -> impl fmt::Display + 'a {
-        EvidenceDisplay { evidence: self, history }
+        fmt::from_fn(move |f| write_evidence(f, self, history))
     }
 
     /// Returns the distinct operations involved in a violation, in order of first mention. The list is empty
@@ -231,100 +231,90 @@ impl Evidence {
     }
 }
 
-struct EvidenceDisplay<'a> {
-    evidence: &'a Evidence,
-    history: &'a History,
-}
-
-impl fmt::Display for EvidenceDisplay<'_> {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Self { evidence, history } = *self;
-        let show = |id: &OperationId| OperationDisplay { id: *id, history };
-        let list = |f: &mut fmt::Formatter<'_>, ids: &[OperationId]| {
-            for (index, id) in ids.iter().enumerate() {
-                write!(f, "{}{}", if index == 0 { "" } else { "; " }, show(id))?;
-            }
-            Ok(())
-        };
-        let path = |f: &mut fmt::Formatter<'_>, links: &[Link]| {
-            links.iter().try_for_each(|link| write!(f, "\n  {}", LinkDisplay { link: *link, history }))
-        };
-        let perspective = |f: &mut fmt::Formatter<'_>, client: Option<ClientId>| match client {
-            Some(client) => write!(f, " from the perspective of {}", history.client_name(client)),
-            None => Ok(()),
-        };
-        match evidence {
-            Evidence::Judgement(verdict) => match verdict.violation() {
-                Some((_, counterexample)) => {
-                    let ids: Vec<OperationId> = counterexample.operations.iter().map(|op| op.id).collect();
-                    f.write_str("these operations have no valid order: ")?;
-                    list(f, &ids)
-                }
-                None => f.write_str("a linearization for each object"),
-            },
-            Evidence::Order(order) => {
-                f.write_str("valid order: ")?;
-                list(f, order)
-            }
-            Evidence::Orders(orders) => orders.iter().enumerate().try_for_each(|(index, (key, order))| {
-                let separator = if index == 0 { "" } else { "\n" };
-                write!(f, "{separator}valid order for {}: ", history.key_name(*key))?;
-                list(f, order)
-            }),
-            Evidence::Views(views) => views.iter().enumerate().try_for_each(|(index, view)| {
-                let separator = if index == 0 { "" } else { "\n" };
-                write!(f, "{separator}valid order as seen by {}: ", history.client_name(view.client))?;
-                list(f, &view.order)
-            }),
-            Evidence::Versions(versions) => {
-                versions.iter().enumerate().try_for_each(|(index, version_order)| {
-                    if index > 0 {
-                        f.write_str("\n")?;
-                    }
-                    if let Some(client) = version_order.client {
-                        write!(f, "for {}, ", history.client_name(client))?;
-                    }
-                    write!(f, "write order of {}: ", history.key_name(version_order.key))?;
-                    list(f, &version_order.order)
-                })
-            }
-            Evidence::EveryReadFits => f.write_str("every read returns a permitted value"),
-            Evidence::ThinAir { read } => {
-                write!(f, "read of a value that was never written: {}", show(read))
-            }
-            Evidence::Cycle { client, links } => {
-                f.write_str("cyclic ordering constraints")?;
-                perspective(f, *client)?;
-                path(f, links)
-            }
-            Evidence::InitialOverwritten { client, links } => {
-                f.write_str("read of the initial value after a write")?;
-                perspective(f, *client)?;
-                path(f, links)
-            }
-            Evidence::Overwritten { by, links } => {
-                write!(f, "read of a value overwritten by {}", show(by))?;
-                path(f, links)
-            }
-            Evidence::FromTheFuture { read, write } => {
-                write!(f, "{} returned before {} started", show(read), show(write))
-            }
-            Evidence::Stale { read, write, by } => {
-                write!(f, "{} observed {}", show(read), EndpointDisplay { endpoint: *write, history })?;
-                write!(f, ", but {} overwrote that value before the read started", show(by))
-            }
-            Evidence::Behind { read, write, between } => {
-                write!(f, "{} observed {}", show(read), EndpointDisplay { endpoint: *write, history })?;
-                f.write_str(", but these writes came in between: ")?;
-                list(f, between)
-            }
-            Evidence::Clash(ids) => {
+fn write_evidence(f: &mut fmt::Formatter<'_>, evidence: &Evidence, history: &History) -> fmt::Result {
+    let show = |id: &OperationId| display_operation(history, *id);
+    let list = |f: &mut fmt::Formatter<'_>, ids: &[OperationId]| {
+        for (index, id) in ids.iter().enumerate() {
+            write!(f, "{}{}", if index == 0 { "" } else { "; " }, show(id))?;
+        }
+        Ok(())
+    };
+    let path = |f: &mut fmt::Formatter<'_>, links: &[Link]| {
+        links.iter().try_for_each(|link| write!(f, "\n  {}", display_link(history, *link)))
+    };
+    let perspective = |f: &mut fmt::Formatter<'_>, client: Option<ClientId>| match client {
+        Some(client) => write!(f, " from the perspective of {}", history.client_name(client)),
+        None => Ok(()),
+    };
+    match evidence {
+        Evidence::Judgement(verdict) => match verdict.violation() {
+            Some((_, counterexample)) => {
+                let ids: Vec<OperationId> = counterexample.operations.iter().map(|op| op.id).collect();
                 f.write_str("these operations have no valid order: ")?;
-                list(f, ids)
+                list(f, &ids)
             }
-            Evidence::NoOrder { configurations } => {
-                write!(f, "an exhaustive search of {configurations} states found no valid order")
+            None => f.write_str("a linearization for each object"),
+        },
+        Evidence::Order(order) => {
+            f.write_str("valid order: ")?;
+            list(f, order)
+        }
+        Evidence::Orders(orders) => orders.iter().enumerate().try_for_each(|(index, (key, order))| {
+            let separator = if index == 0 { "" } else { "\n" };
+            write!(f, "{separator}valid order for {}: ", history.key_name(*key))?;
+            list(f, order)
+        }),
+        Evidence::Views(views) => views.iter().enumerate().try_for_each(|(index, view)| {
+            let separator = if index == 0 { "" } else { "\n" };
+            write!(f, "{separator}valid order as seen by {}: ", history.client_name(view.client))?;
+            list(f, &view.order)
+        }),
+        Evidence::Versions(versions) => versions.iter().enumerate().try_for_each(|(index, version_order)| {
+            if index > 0 {
+                f.write_str("\n")?;
             }
+            if let Some(client) = version_order.client {
+                write!(f, "for {}, ", history.client_name(client))?;
+            }
+            write!(f, "write order of {}: ", history.key_name(version_order.key))?;
+            list(f, &version_order.order)
+        }),
+        Evidence::EveryReadFits => f.write_str("every read returns a permitted value"),
+        Evidence::ThinAir { read } => {
+            write!(f, "read of a value that was never written: {}", show(read))
+        }
+        Evidence::Cycle { client, links } => {
+            f.write_str("cyclic ordering constraints")?;
+            perspective(f, *client)?;
+            path(f, links)
+        }
+        Evidence::InitialOverwritten { client, links } => {
+            f.write_str("read of the initial value after a write")?;
+            perspective(f, *client)?;
+            path(f, links)
+        }
+        Evidence::Overwritten { by, links } => {
+            write!(f, "read of a value overwritten by {}", show(by))?;
+            path(f, links)
+        }
+        Evidence::FromTheFuture { read, write } => {
+            write!(f, "{} returned before {} started", show(read), show(write))
+        }
+        Evidence::Stale { read, write, by } => {
+            write!(f, "{} observed {}", show(read), display_endpoint(history, *write))?;
+            write!(f, ", but {} overwrote that value before the read started", show(by))
+        }
+        Evidence::Behind { read, write, between } => {
+            write!(f, "{} observed {}", show(read), display_endpoint(history, *write))?;
+            f.write_str(", but these writes came in between: ")?;
+            list(f, between)
+        }
+        Evidence::Clash(ids) => {
+            f.write_str("these operations have no valid order: ")?;
+            list(f, ids)
+        }
+        Evidence::NoOrder { configurations } => {
+            write!(f, "an exhaustive search of {configurations} states found no valid order")
         }
     }
 }
@@ -342,17 +332,12 @@ fn format_time(unit: TimeUnit, time: Timestamp) -> String {
 }
 
 /// Displays an operation's client, name, key, values and time interval.
-struct OperationDisplay<'a> {
-    id: OperationId,
-    history: &'a History,
-}
-
-impl fmt::Display for OperationDisplay<'_> {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let record = self.history.record(self.id);
-        write!(f, "{} ", self.history.client_name(record.client))?;
+fn display_operation(history: &History, id: OperationId) -> impl fmt::Display {
+    fmt::from_fn(move |f| {
+        let record = history.record(id);
+        write!(f, "{} ", history.client_name(record.client))?;
         f.write_str(record.operation.name())?;
-        match self.history.key_name(record.key) {
+        match history.key_name(record.key) {
             "" => {}
             key => write!(f, " {key}")?,
         }
@@ -367,43 +352,30 @@ impl fmt::Display for OperationDisplay<'_> {
             }
             Outcome::Ok(Reply::Done) | Outcome::Failed | Outcome::Unknown => {}
         }
-        let at = |time: Timestamp| match self.history.time_unit {
-            TimeUnit::Unstated => self.history.format_unitless(time.0),
+        let at = |time: Timestamp| match history.time_unit {
+            TimeUnit::Unstated => history.format_unitless(time.0),
             unit => format_time(unit, time),
         };
-        let unit = if self.history.time_unit == TimeUnit::Nanoseconds { " ms" } else { "" };
+        let unit = if history.time_unit == TimeUnit::Nanoseconds { " ms" } else { "" };
         match record.returned() {
             Some(returned) => write!(f, " @{}-{}{unit}", at(record.call), at(returned)),
             None => write!(f, " @{}-?{unit}", at(record.call)),
         }
-    }
+    })
 }
 
-struct EndpointDisplay<'a> {
-    endpoint: Endpoint,
-    history: &'a History,
+fn display_endpoint(history: &History, endpoint: Endpoint) -> impl fmt::Display {
+    fmt::from_fn(move |f| match endpoint {
+        Some(id) => write!(f, "{}", display_operation(history, id)),
+        None => f.write_str("the initial value"),
+    })
 }
 
-impl fmt::Display for EndpointDisplay<'_> {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self.endpoint {
-            Some(id) => OperationDisplay { id, history: self.history }.fmt(f),
-            None => f.write_str("the initial value"),
-        }
-    }
-}
-
-struct LinkDisplay<'a> {
-    link: Link,
-    history: &'a History,
-}
-
-impl fmt::Display for LinkDisplay<'_> {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Self { link, history } = *self;
-        let show = |id| OperationDisplay { id, history };
-        write!(f, "{} precedes ", EndpointDisplay { endpoint: link.from, history })?;
-        write!(f, "{}: ", EndpointDisplay { endpoint: link.to, history })?;
+fn display_link(history: &History, link: Link) -> impl fmt::Display {
+    fmt::from_fn(move |f| {
+        let show = |id| display_operation(history, id);
+        write!(f, "{} precedes ", display_endpoint(history, link.from))?;
+        write!(f, "{}: ", display_endpoint(history, link.to))?;
         match link.why {
             LinkReason::Initial => f.write_str("the initial value precedes all writes"),
             LinkReason::Session => f.write_str("session order"),
@@ -422,5 +394,5 @@ impl fmt::Display for LinkDisplay<'_> {
                 )
             }
         }
-    }
+    })
 }

@@ -73,46 +73,37 @@ impl Level {
     /// Returns the level's name in machine-readable output and in the catalogue. Δ-atomicity is `delta_ms`
     /// regardless of the history's time unit.
     pub fn name(self) -> &'static str {
-        match self {
-            Self::Linearizable => "linearizable",
-            Self::Sequential => "sequential",
-            Self::CausalMemory => "causal_memory",
-            Self::CausalConvergence => "causal_convergence",
-            Self::WeakCausal => "weak_causal",
-            Self::Pram => "pram",
-            Self::ReadYourWrites => "read_your_writes",
-            Self::MonotonicReads => "monotonic_reads",
-            Self::MonotonicWrites => "monotonic_writes",
-            Self::WritesFollowReads => "writes_follow_reads",
-            Self::FourSessionGuaranteesOneOrderEach => "four_session_guarantees_one_order_each",
-            Self::FourSessionGuaranteesOneOrderForAll => "four_session_guarantees_one_order_for_all",
-            Self::Regular => "regular",
-            Self::Safe => "safe",
-            Self::KAtomicity => "k_atomicity",
-            Self::DeltaAtomicity => "delta_ms",
-        }
+        self.name_and_title().0
     }
 
     /// Returns the level's display name, which for the causal levels includes the abbreviation used in the
     /// literature.
     pub fn title(self) -> &'static str {
+        self.name_and_title().1
+    }
+
+    fn name_and_title(self) -> (&'static str, &'static str) {
         match self {
-            Self::Linearizable => "linearizable",
-            Self::Sequential => "sequential",
-            Self::CausalMemory => "causal memory (CM)",
-            Self::CausalConvergence => "causal convergence (CCv)",
-            Self::WeakCausal => "weak causal (CC)",
-            Self::Pram => "PRAM",
-            Self::ReadYourWrites => "read your writes",
-            Self::MonotonicReads => "monotonic reads",
-            Self::MonotonicWrites => "monotonic writes",
-            Self::WritesFollowReads => "writes follow reads",
-            Self::FourSessionGuaranteesOneOrderEach => "all four, separate orders",
-            Self::FourSessionGuaranteesOneOrderForAll => "all four, shared order",
-            Self::Regular => "regular",
-            Self::Safe => "safe",
-            Self::KAtomicity => "k-atomicity",
-            Self::DeltaAtomicity => "\u{394}-atomicity",
+            Self::Linearizable => ("linearizable", "linearizable"),
+            Self::Sequential => ("sequential", "sequential"),
+            Self::CausalMemory => ("causal_memory", "causal memory (CM)"),
+            Self::CausalConvergence => ("causal_convergence", "causal convergence (CCv)"),
+            Self::WeakCausal => ("weak_causal", "weak causal (CC)"),
+            Self::Pram => ("pram", "PRAM"),
+            Self::ReadYourWrites => ("read_your_writes", "read your writes"),
+            Self::MonotonicReads => ("monotonic_reads", "monotonic reads"),
+            Self::MonotonicWrites => ("monotonic_writes", "monotonic writes"),
+            Self::WritesFollowReads => ("writes_follow_reads", "writes follow reads"),
+            Self::FourSessionGuaranteesOneOrderEach => {
+                ("four_session_guarantees_one_order_each", "all four, separate orders")
+            }
+            Self::FourSessionGuaranteesOneOrderForAll => {
+                ("four_session_guarantees_one_order_for_all", "all four, shared order")
+            }
+            Self::Regular => ("regular", "regular"),
+            Self::Safe => ("safe", "safe"),
+            Self::KAtomicity => ("k_atomicity", "k-atomicity"),
+            Self::DeltaAtomicity => ("delta_ms", "\u{394}-atomicity"),
         }
     }
 

@@ -57,8 +57,8 @@ mod sessions;
 use anachron_history::History;
 
 use crate::{
-    Budget, CheckOptions, HistoryVerdict, InvalidOperation, Limit, Subhistory, SubhistoryVerdict, Verdict,
-    VerdictKind, combine, partition,
+    Budget, CheckOptions, HistoryVerdict, InvalidOperation, Limit, Subhistory, Verdict, VerdictKind,
+    check_within, partition,
 };
 use closure::{Closure, base_edges};
 use registers::Registers;
@@ -89,10 +89,7 @@ pub fn classify(
     options: &CheckOptions,
     budget: &mut Budget<'_>,
 ) -> Result<LevelResults, InvalidOperation> {
-    let subhistories = partition(history, options)?;
-    let verdict = combine(
-        subhistories.iter().map(|subhistory| subhistory.check(budget)).collect::<Vec<SubhistoryVerdict>>(),
-    );
+    let verdict = check_within(history, options, budget)?;
     classify_with_verdict(history, options, verdict, budget, &mut |_| {})
 }
 

@@ -66,25 +66,18 @@ pub(super) fn check_sequential(
         return LevelResult::Violated(Evidence::ThinAir { read: registers.id(read) });
     }
     let base = base_edges(registers, true);
-    let saturated =
-        Closure::new(registers, &base, budget).map_err(ClosureError::from).and_then(|mut closure| {
-            match closure.saturate(RuleScope::All, budget) {
-                Err(ClosureError::Contradiction(contradiction)) => {
-                    Ok(Err(closure.evidence(contradiction, RuleScope::All)))
-                }
-                Err(error) => Err(error),
-                Ok(()) => Ok(Ok(closure)),
-            }
-        });
-    match saturated {
-        Ok(Ok(closure)) => Search::new(history, subhistories, Some((registers, &closure))).run(budget),
-        Ok(Err(evidence)) => LevelResult::Violated(evidence),
-        // The closure did not fit in memory, but the search also works without it.
-        Err(ClosureError::LimitReached(Limit::Memory)) => {
-            Search::new(history, subhistories, None).run(budget)
+    let mut closure = match Closure::new(registers, &base, budget) {
+        Ok(closure) => closure,
+        // The closure does not fit in memory, but the search also works without it.
+        Err(Limit::Memory) => return Search::new(history, subhistories, None).run(budget),
+        Err(limit) => return LevelResult::Undecided(limit),
+    };
+    match closure.saturate(RuleScope::All, budget) {
+        Ok(()) => Search::new(history, subhistories, Some((registers, &closure))).run(budget),
+        Err(ClosureError::Contradiction(contradiction)) => {
+            LevelResult::Violated(closure.evidence(contradiction, RuleScope::All))
         }
         Err(ClosureError::LimitReached(limit)) => LevelResult::Undecided(limit),
-        Err(ClosureError::Contradiction(_)) => unreachable!("contradictions were handled above"),
     }
 }
 

@@ -1,7 +1,5 @@
 //! Compiles one object's operations for the search: selects a machine and interns the states and classes.
 
-use std::sync::Arc;
-
 use anachron_vocabulary::{Operation, OperationId, Outcome, Reply, Value};
 
 use super::register::{Class, Classes};
@@ -211,25 +209,7 @@ fn compile_text(subhistory: &Subhistory<'_>) -> (Compiled, Vec<TimedOperation>) 
     let mut machine = TextMachine::new(&subhistory.initial);
     let mut classes: Interner<TextClass> = Interner::default();
     let operations = timed_operations(subhistory, |operation, reply| {
-        let class = match (operation, reply) {
-            (Operation::Read, Some(Reply::Value(value))) => TextClass::Read(machine.intern(value)),
-            (Operation::Read, None) => return None,
-            (Operation::Write(value), _) => TextClass::Write(machine.intern(value)),
-            (Operation::Append(Value::Text(suffix)), _) => TextClass::Append(Arc::clone(suffix)),
-            (Operation::Delete, _) => TextClass::Write(machine.intern(&Value::Null)),
-            (Operation::CompareAndSet { expected, .. }, Some(Reply::Answer(false))) => {
-                TextClass::FailedSwap(machine.intern(expected))
-            }
-            (Operation::CompareAndSet { expected, new }, _) => {
-                match (machine.intern(expected), machine.intern(new)) {
-                    (expected, new) if expected == new && reply.is_none() => return None,
-                    (expected, new) if expected == new => TextClass::Read(new),
-                    (expected, new) => TextClass::Swap(expected, new),
-                }
-            }
-            _ => unreachable!("`subhistory::partition` rejects unsupported operations"),
-        };
-        Some(classes.intern(class))
+        Some(classes.intern(machine.classify(operation, reply)?))
     });
     for id in 0..classes.len() {
         machine.add_class(classes.get(to_u32(id)).clone());

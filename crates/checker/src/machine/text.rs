@@ -13,7 +13,7 @@
 use std::rc::Rc;
 use std::sync::Arc;
 
-use anachron_vocabulary::Value;
+use anachron_vocabulary::{Operation, Reply, Value};
 
 use super::{ILLEGAL, Machine};
 use crate::memory::{Memory, bytes};
@@ -98,6 +98,28 @@ impl TextMachine {
         self.has_cas |= matches!(class, TextClass::FailedSwap(_) | TextClass::Swap(..));
         self.classes.push(class);
         id
+    }
+
+    /// Returns the class of an operation on a key, or `None` if its outcome is unknown and it cannot change the state.
+    pub(crate) fn classify(&mut self, operation: &Operation, reply: Option<&Reply>) -> Option<TextClass> {
+        Some(match (operation, reply) {
+            (Operation::Read, Some(Reply::Value(value))) => TextClass::Read(self.intern(value)),
+            (Operation::Read, None) => return None,
+            (Operation::Write(value), _) => TextClass::Write(self.intern(value)),
+            (Operation::Append(Value::Text(suffix)), _) => TextClass::Append(Arc::clone(suffix)),
+            (Operation::Delete, _) => TextClass::Write(self.intern(&Value::Null)),
+            (Operation::CompareAndSet { expected, .. }, Some(Reply::Answer(false))) => {
+                TextClass::FailedSwap(self.intern(expected))
+            }
+            (Operation::CompareAndSet { expected, new }, _) => {
+                match (self.intern(expected), self.intern(new)) {
+                    (expected, new) if expected == new && reply.is_none() => return None,
+                    (expected, new) if expected == new => TextClass::Read(new),
+                    (expected, new) => TextClass::Swap(expected, new),
+                }
+            }
+            _ => unreachable!("the operation was validated"),
+        })
     }
 
     /// Returns the classes, indexed by ID.

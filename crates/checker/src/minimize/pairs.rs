@@ -17,9 +17,11 @@ use anachron_history::{Record, Timestamp};
 use anachron_vocabulary::{Operation, OperationId, Outcome, Reply, Value};
 
 use super::proposals::Proposer;
+use super::scans::build_candidate;
 use crate::decide::SMALL_OBJECT;
+use crate::operations::result_of;
 use crate::proof::need_overwrite;
-use crate::{Budget, Counterexample, CounterexampleOperation, Model, OperationForm, Start, Subhistory};
+use crate::{Budget, Counterexample, Model, OperationForm, Start, Subhistory};
 
 /// A pair is preferred if the original counterexample's time span is at least this many times the pair's.
 const MIN_DURATION_RATIO: i64 = 10;
@@ -187,20 +189,12 @@ pub(crate) fn find_missed_update(
 
 /// Builds a counterexample of two unchanged operations that holds from any state.
 fn pair_counterexample(first: OperationId, second: OperationId) -> Counterexample {
-    let operations = [first, second].map(|id| CounterexampleOperation { id, kept: OperationForm::AsItWas });
-    Counterexample {
-        operations: operations.to_vec(),
-        start: Start::Any,
-        minimal: true,
-        ..Counterexample::default()
-    }
+    let operations = [first, second].map(|id| (id, OperationForm::AsItWas));
+    Counterexample { minimal: true, ..build_candidate(Start::Any, operations) }
 }
 
 fn read_value(record: &Record) -> Option<&Value> {
-    match &record.outcome {
-        Outcome::Ok(Reply::Value(seen)) if record.operation == Operation::Read => Some(seen),
-        _ => None,
-    }
+    if record.operation == Operation::Read { result_of(record) } else { None }
 }
 
 /// Returns whether the operation is a successful write or read of a value other than `value`.

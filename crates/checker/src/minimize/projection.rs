@@ -11,8 +11,9 @@ use anachron_history::{History, Record};
 use anachron_sorted::{SortedMap, SortedSet};
 use anachron_vocabulary::{Key, Operation, OperationId, Outcome, Reply, Value};
 
-use super::proposals::{self, Proposer, element_of};
+use super::proposals::{self, Proposer};
 use crate::decide::SMALL_OBJECT;
+use crate::operations::{element_of, element_to_insert, removes_next};
 use crate::{Budget, CheckOptions, Counterexample, Model, Subhistory, Verdict, partition};
 
 /// The maximum number of search configurations to visit when checking one projection.
@@ -38,24 +39,18 @@ pub(super) struct Projection {
 fn observed_contents(record: &Record) -> Option<&[Value]> {
     match (&record.operation, &record.outcome) {
         (Operation::Read, Outcome::Ok(Reply::Value(Value::List(elements)))) => Some(elements),
-        (
-            Operation::Read
-            | Operation::Dequeue
-            | Operation::Pop
-            | Operation::ExtractMin
-            | Operation::PopAt(_),
-            Outcome::Ok(Reply::Value(Value::Null)),
-        ) => Some(&[]),
+        (operation, Outcome::Ok(Reply::Value(Value::Null)))
+            if *operation == Operation::Read || removes_next(operation) =>
+        {
+            Some(&[])
+        }
         _ => None,
     }
 }
 
 /// Returns whether the operation is a removal of unknown outcome.
 fn is_unknown_removal(record: &Record) -> bool {
-    matches!(
-        record.operation,
-        Operation::Dequeue | Operation::Pop | Operation::ExtractMin | Operation::PopAt(_)
-    ) && record.outcome == Outcome::Unknown
+    removes_next(&record.operation) && record.outcome == Outcome::Unknown
 }
 
 impl Projection {
@@ -316,13 +311,11 @@ pub(super) fn find_for_two_elements(
         let Some(element) = element_of(access) else { continue };
         // Pair this element with each element that is definitely present when `access` takes effect.
         let is_present = |ids: &[OperationId]| {
-            let inserts = ids
-                .iter()
-                .filter(|&&id| proposals::is_insert(&record(id).operation) && record(id).precedes(access));
-            let removes = ids.iter().filter(|&&id| {
-                observed_contents(record(id)).is_none()
-                    && !proposals::is_insert(&record(id).operation)
-                    && !access.precedes(record(id))
+            let records = || ids.iter().map(|&id| record(id));
+            let is_insert = |other: &Record| element_to_insert(&other.operation).is_some();
+            let inserts = records().filter(|other| is_insert(other) && other.precedes(access));
+            let removes = records().filter(|other| {
+                observed_contents(other).is_none() && !is_insert(other) && !access.precedes(other)
             });
             inserts.count() > removes.count()
         };

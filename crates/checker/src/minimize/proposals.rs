@@ -10,12 +10,13 @@
 
 use anachron_history::Record;
 use anachron_sorted::SortedSet;
-use anachron_vocabulary::{Operation, OperationId, Outcome, Reply, Value};
+use anachron_vocabulary::{OperationId, Outcome, Reply, Value};
 
 use super::greedy::{self, CandidateTester};
 use super::projection::{self, Projection};
 use super::{MAX_UNKNOWN, lock_windows, scans};
 use crate::decide::LARGE_OBJECT;
+use crate::operations::element_of;
 use crate::proof::{Flaw, ObjectRecords, verify_with_effort};
 use crate::{
     Budget, CheckOptions, Counterexample, CounterexampleOperation, Model, OperationForm, Start, Subhistory,
@@ -72,19 +73,6 @@ pub(super) fn is_collection(model: Model) -> bool {
             | Model::Multiset
             | Model::List
             | Model::Deque
-    )
-}
-
-/// Returns whether the operation inserts an element into a collection.
-pub(crate) fn is_insert(operation: &Operation) -> bool {
-    matches!(
-        operation,
-        Operation::Enqueue(_)
-            | Operation::Push(_)
-            | Operation::PushAt(..)
-            | Operation::Insert(_)
-            | Operation::Add(_)
-            | Operation::Append(_)
     )
 }
 
@@ -273,35 +261,13 @@ fn find_by_proposals(
 }
 
 /// Returns an operation unchanged if it succeeded, and otherwise with an unknown outcome.
-fn strongest_form(id: OperationId, record: &Record) -> CounterexampleOperation {
+pub(super) fn strongest_form(id: OperationId, record: &Record) -> CounterexampleOperation {
     let form = if matches!(record.outcome, Outcome::Ok(_)) {
         OperationForm::AsItWas
     } else {
         OperationForm::AsUnknown
     };
     CounterexampleOperation { id, kept: form }
-}
-
-/// Returns the element that an operation inserts, removes or tests for membership. Returns `None` for peeks.
-pub(crate) fn element_of(record: &Record) -> Option<&Value> {
-    match (&record.operation, &record.outcome) {
-        (
-            Operation::Enqueue(element)
-            | Operation::Push(element)
-            | Operation::PushAt(_, element)
-            | Operation::Insert(element)
-            | Operation::Add(element)
-            | Operation::Append(element)
-            | Operation::Remove(element)
-            | Operation::Contains(element),
-            _,
-        ) => Some(element),
-        (
-            Operation::Dequeue | Operation::Pop | Operation::ExtractMin | Operation::PopAt(_),
-            Outcome::Ok(Reply::Value(element)),
-        ) => (*element != Value::Null).then_some(element),
-        _ => None,
-    }
 }
 
 impl<'a, 'h, 'b> Proposer<'a, 'h, 'b> {

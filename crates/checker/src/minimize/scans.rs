@@ -18,7 +18,8 @@ use anachron_history::Record;
 use anachron_sorted::SortedMap;
 use anachron_vocabulary::{Operation, OperationId, Outcome, Reply, Value};
 
-use super::proposals::element_of;
+use super::proposals::strongest_form;
+use crate::operations::{element_of, removes_next, token};
 use crate::{Budget, Counterexample, CounterexampleOperation, Model, OperationForm, Start, Subhistory};
 
 /// The maximum number of candidates passed to the verifier.
@@ -60,15 +61,8 @@ pub(super) fn return_time(record: &Record) -> i64 {
 /// Finds two grants or two releases with the same fencing token, and pairs of operations whose real-time
 /// order contradicts their tokens.
 fn scan_tokens(subhistory: &Subhistory<'_>) -> Vec<Counterexample> {
-    let mut ranked: Vec<((i64, bool), OperationId, &Record)> = records(subhistory)
-        .filter_map(|(id, record)| match (&record.operation, &record.outcome) {
-            (Operation::Acquire, Outcome::Ok(Reply::Value(Value::Integer(token)))) => {
-                Some(((*token, false), id, record))
-            }
-            (Operation::ReleaseToken(token), Outcome::Ok(_)) => Some(((*token, true), id, record)),
-            _ => None,
-        })
-        .collect();
+    let mut ranked: Vec<((i64, bool), OperationId, &Record)> =
+        records(subhistory).filter_map(|(id, record)| Some((token(record)?, id, record))).collect();
     anachron_sorted::by_key(&mut ranked, |&(rank, id, record)| (rank, record.call, id));
     let pair = |a: OperationId, b: OperationId| {
         build_candidate(Start::Any, [(a, OperationForm::AsItWas), (b, OperationForm::AsItWas)])
@@ -98,10 +92,7 @@ fn scan_tokens(subhistory: &Subhistory<'_>) -> Vec<Counterexample> {
 fn scan_removals(subhistory: &Subhistory<'_>) -> Vec<Counterexample> {
     let by_element =
         SortedMap::grouped(records(subhistory).filter_map(|(id, record)| Some((element_of(record)?, id))));
-    let is_removal = |id: &OperationId| {
-        let operation = &subhistory.history.record(*id).operation;
-        matches!(operation, Operation::Dequeue | Operation::Pop | Operation::ExtractMin | Operation::PopAt(_))
-    };
+    let is_removal = |id: &OperationId| removes_next(&subhistory.history.record(*id).operation);
     let call = |id: &OperationId| subhistory.history.record(*id).call.0;
     let end = |id: &OperationId| return_time(subhistory.history.record(*id));
     let mut candidates = Vec::new();
@@ -236,10 +227,7 @@ fn scan_list(subhistory: &Subhistory<'_>, budget: &mut Budget<'_>) -> Vec<Counte
         .into_iter()
         .map(|(reads, elements)| {
             let appends = elements.iter().flat_map(|element| appends_of(element));
-            let with_form = |&id: &OperationId| {
-                let ok = matches!(subhistory.history.record(id).outcome, Outcome::Ok(_));
-                (id, if ok { OperationForm::AsItWas } else { OperationForm::AsUnknown })
-            };
+            let with_form = |&id: &OperationId| (id, strongest_form(id, subhistory.history.record(id)).kept);
             build_candidate(Start::Initial, reads.iter().chain(appends).map(with_form))
         })
         .collect()

@@ -25,14 +25,13 @@
 
 use std::collections::BTreeMap;
 
-use anachron_sorted::SortedSet;
 use anachron_vocabulary::{Key, Operation, OperationId, Outcome, Reply, Value};
 
 use super::frontier::Frontier;
 use super::retention::{self, Lifetime, NEVER, Removal};
 use super::{END, StreamOperation, Violation, ViolationKind, is_before, size, transactions};
 use crate::collections::{self, Action, BuildError, Collection, CollectionVerdict, Event};
-use crate::table::{Interner, to_u32};
+use crate::table::Interner;
 use crate::{Budget, CheckOptions, Limit, Model, Specification};
 
 /// The minimum number of new operations between two checks, unless a check is eager or the stream has ended.
@@ -84,10 +83,6 @@ fn inserted(operation: &Operation) -> Option<&Value> {
         Operation::Enqueue(element) | Operation::Push(element) | Operation::Insert(element) => Some(element),
         _ => None,
     }
-}
-
-fn return_time(op: &StreamOperation) -> Option<i64> {
-    op.answer.as_ref().map(|&(end, _)| end)
 }
 
 /// Returns the result of a removal: the element, or `null` if the collection was empty. Returns `None` if the
@@ -236,7 +231,7 @@ impl Elements {
                 }
             } else if let Some(element) = removed(op).filter(|element| **element != Value::Null) {
                 let remove = &mut values.entry(element).or_default().remove;
-                if remove.is_none_or(|other| return_time(op) < return_time(&self.ops[other])) {
+                if remove.is_none_or(|other| op.returned() < self.ops[other].returned()) {
                     *remove = Some(position);
                 }
             }
@@ -252,16 +247,15 @@ impl Elements {
             return CheckResult::Unsupported;
         }
         let Some(values) = self.ops_by_element() else { return CheckResult::Unsupported };
-        let has_returned = |op: &StreamOperation| return_time(op).is_some_and(|end| is_before(end, cut));
         let mut subhistory = open;
         for op in &self.ops {
             let is_included = match (inserted(&op.operation), removed(op)) {
                 // Include an insertion with its removal or, if there is none, once it has returned.
                 (Some(element), _) => match values[element].remove {
-                    Some(remove) => has_returned(&self.ops[remove]),
-                    None => has_returned(op),
+                    Some(remove) => self.ops[remove].returned_before(cut),
+                    None => op.returned_before(cut),
                 },
-                (None, Some(_)) => has_returned(op),
+                (None, Some(_)) => op.returned_before(cut),
                 (None, None) => is_before(op.call, cut),
             };
             if is_included {
@@ -274,7 +268,7 @@ impl Elements {
         let Err(contradiction) = verdict else { return CheckResult::Passed };
         let mut window: Vec<StreamOperation> =
             contradiction.into_iter().map(|id| subhistory[id.index()].clone()).collect();
-        anachron_sorted::by_key(&mut window, |op| (return_time(op).unwrap_or(i64::MAX), op.mark));
+        anachron_sorted::by_key(&mut window, |op| (op.returned().unwrap_or(i64::MAX), op.mark));
         let last = window
             .iter()
             .rfind(|op| op.answer.is_some())
@@ -292,9 +286,9 @@ impl Elements {
             let (insert, remove) = (&self.ops[pair.insert?], pair.remove.map(|remove| &self.ops[remove]));
             let lifetime = Lifetime {
                 insert_call: insert.call,
-                insert_return: return_time(insert).unwrap_or(NEVER),
+                insert_return: insert.returned().unwrap_or(NEVER),
                 remove_call: remove.map_or(NEVER, |remove| remove.call),
-                remove_return: remove.and_then(return_time).unwrap_or(NEVER),
+                remove_return: remove.and_then(StreamOperation::returned).unwrap_or(NEVER),
             };
             is_before(lifetime.present_from(), cut).then_some((pair, lifetime))
         };
@@ -306,15 +300,14 @@ impl Elements {
             .filter_map(|remove| {
                 Some(Removal {
                     call: remove.call,
-                    returned: return_time(remove)?,
+                    returned: remove.returned()?,
                     found_empty: found_empty(remove),
                 })
             })
             .collect();
         let cutoff = retention::cutoff(model, &lifetimes, &removals, has_unknown_removal, cut);
-        let is_finished_empty = |remove: &StreamOperation| {
-            found_empty(remove) && return_time(remove).is_some_and(|end| is_before(end, cutoff))
-        };
+        let is_finished_empty =
+            |remove: &StreamOperation| found_empty(remove) && remove.returned_before(cutoff);
         let mut is_discarded: Vec<bool> = self.ops.iter().map(is_finished_empty).collect();
         for pair in retention::discardable(model, &lifetimes, cutoff).into_iter().map(|index| pairs[index]) {
             pair.insert.into_iter().chain(pair.remove).for_each(|position| is_discarded[position] = true);
@@ -345,20 +338,10 @@ fn check_collection(model: Model, subhistory: &[&StreamOperation]) -> Option<Res
             id: OperationId::from_index(index),
             action,
             call: op.call,
-            returned: return_time(op),
+            returned: op.returned(),
         });
     }
-    let sorted_elements: SortedSet<(&Value, u32)> =
-        (0..to_u32(elements.len())).map(|number| (*elements.get(number), number)).collect();
-    let mut ranks = vec![0; elements.len()];
-    for (rank, (_, number)) in (0..).zip(sorted_elements) {
-        ranks[number as usize] = rank;
-    }
-    for event in &mut events {
-        if let Action::Insert { value, rank } = &mut event.action {
-            *rank = ranks[*value as usize];
-        }
-    }
+    collections::assign_ranks(&mut events, &elements);
     let collection = match Collection::from_events(&events) {
         Ok(collection) => collection,
         Err(BuildError::Clash(contradiction)) => return Some(Err(contradiction)),

@@ -24,7 +24,7 @@ const MAX_MERGED_CONFIGURATIONS: usize = 1 << 16;
 const SETUP_BYTES_PER_OP: usize = 200;
 
 /// The search state of one object.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Default)]
 pub(super) struct Frontier {
     /// The configurations after the last checked return. Non-empty unless the object has been abandoned.
     entries: Vec<FrontierEntry>,
@@ -49,28 +49,13 @@ pub(super) struct Frontier {
 impl Frontier {
     /// Creates a frontier in `state`, which reflects every operation that returned before `since`.
     pub(super) fn starting_at(state: ObjectState, since: Option<i64>) -> Self {
-        Self {
-            entries: vec![FrontierEntry::new(state)],
-            since,
-            is_abandoned: false,
-            entries_bytes: size_of::<FrontierEntry>(),
-            ..Self::abandoned(BTreeMap::new())
-        }
+        let entries = vec![FrontierEntry::new(state)];
+        Self { entries, since, entries_bytes: size_of::<FrontierEntry>(), ..Self::default() }
     }
 
     /// Creates a frontier that is no longer checked. It still accepts the outcomes of the `open` operations.
     pub(super) fn abandoned(open: BTreeMap<u64, StreamOperation>) -> Self {
-        Self {
-            entries: Vec::new(),
-            spanning: Vec::new(),
-            waiting: Vec::new(),
-            unknown: Vec::new(),
-            open,
-            late_id: None,
-            since: None,
-            is_abandoned: true,
-            entries_bytes: 0,
-        }
+        Self { open, is_abandoned: true, ..Self::default() }
     }
 
     /// Returns whether `state` is the only possible state and no operation is outstanding.
@@ -195,10 +180,8 @@ impl Frontier {
         }
         let first_open = self.open.values().map(|op| op.call).min();
         let watermark = first_open.map_or(watermark, |call| call.min(watermark));
-        let has_returned =
-            |op: &&StreamOperation| op.answer.as_ref().is_some_and(|&(end, _)| is_before(end, watermark));
-        let ready = self.waiting.iter().filter(has_returned).count()
-            + self.spanning.iter().filter(has_returned).count();
+        let ready =
+            self.waiting.iter().chain(&self.spanning).filter(|op| op.returned_before(watermark)).count();
         let threshold =
             if eager { 1 } else { MIN_BATCH_SIZE.max((self.spanning.len() + self.waiting.len()) / 4) };
         if ready < threshold {
@@ -256,9 +239,7 @@ impl Frontier {
             return None;
         }
         let called = |op: &&StreamOperation| is_before(op.call, watermark);
-        let has_returned =
-            |op: &StreamOperation| op.answer.as_ref().is_some_and(|&(end, _)| is_before(end, watermark));
-        if !self.spanning.iter().chain(&self.waiting).any(has_returned) {
+        if !self.spanning.iter().chain(&self.waiting).any(|op| op.returned_before(watermark)) {
             return None;
         }
         let window: Vec<StreamOperation> =
@@ -285,7 +266,7 @@ impl Frontier {
         open: &[StreamOperation],
         culprit: usize,
     ) -> Violation {
-        let end = |op: &StreamOperation| op.answer.as_ref().map_or(i64::MAX, |&(end, _)| end);
+        let end = |op: &StreamOperation| op.returned().unwrap_or(i64::MAX);
         let culprit_return = end(&window[culprit]);
         let mut operations: Vec<StreamOperation> =
             window.iter().filter(|op| op.call <= culprit_return).cloned().collect();

@@ -110,9 +110,7 @@ impl ObjectChecker {
     ) -> Option<Violation> {
         let Self::Clusters(clusters) = self else { return None };
         let (mut window, kind): Contradiction = clusters.on_end(key, id, now, discarded)?;
-        anachron_sorted::by_key(&mut window, |op| {
-            (op.answer.as_ref().map_or(i64::MAX, |&(end, _)| end), op.mark)
-        });
+        anachron_sorted::by_key(&mut window, |op| (op.returned().unwrap_or(i64::MAX), op.mark));
         self.abandon();
         Some(Violation { key, at: id, window, why: kind })
     }
@@ -175,17 +173,12 @@ impl ObjectChecker {
 
     /// Stops checking the object and frees everything except its open operations.
     pub(super) fn abandon(&mut self) {
-        match self {
-            Self::Clusters(clusters) => {
-                let open = std::mem::take(clusters).into_open();
-                *self = Self::Frontier(Frontier::abandoned(open));
-            }
-            Self::Elements(elements) => {
-                let open = std::mem::take(elements).into_open();
-                *self = Self::Frontier(Frontier::abandoned(open));
-            }
-            Self::Frontier(frontier) => frontier.abandon(),
-        }
+        let open = match self {
+            Self::Clusters(clusters) => std::mem::take(clusters).into_open(),
+            Self::Elements(elements) => std::mem::take(elements).into_open(),
+            Self::Frontier(frontier) => return frontier.abandon(),
+        };
+        *self = Self::Frontier(Frontier::abandoned(open));
     }
 
     pub(super) fn configurations(&self) -> usize {

@@ -173,7 +173,7 @@ impl Window<'_> {
         }
     }
 
-    fn run<B: MachineBuilder>(&self, mut builder: B, budget: &mut Budget<'_>) -> WindowVerdict {
+    fn run(&self, mut builder: impl MachineBuilder, budget: &mut Budget<'_>) -> WindowVerdict {
         let mut operations = Vec::with_capacity(self.operations.len());
         for op in self.operations {
             let (end, reply) = op.answer.as_ref().expect("required operations have a result");
@@ -204,8 +204,8 @@ impl Window<'_> {
                 )
             })
             .collect();
-        let mut machine = builder.build();
-        let instance = Instance::new(B::machine(&machine), &operations);
+        let machine = builder.build();
+        let instance = Instance::new(machine, &operations);
         let mut required_indices = vec![0; self.operations.len()];
         for (index, required) in instance.required.iter().enumerate() {
             required_indices[required.id.index()] = to_u32(index);
@@ -226,16 +226,17 @@ impl Window<'_> {
             operations[required.id.index()].returned.is_some_and(|end| is_before(end, self.watermark))
         };
         let until = to_u32(instance.required.partition_point(has_returned));
-        match advance(&instance, B::machine_mut(&mut machine), &from, until, budget) {
+        match advance(&instance, machine, &from, until, budget) {
             WindowResult::Violation(number) => {
                 WindowVerdict::Violation(instance.required[number as usize].id.index())
             }
             WindowResult::LimitReached(limit) => WindowVerdict::LimitReached(limit),
             WindowResult::Frontier(frontier) => {
+                let mut available = budget.memory.saturating_sub(machine.bytes());
                 let entry = |configuration: Configuration| FrontierEntry {
-                    state: B::decode_state(&machine, configuration.state),
+                    state: builder.decode_state(configuration.state),
                     before_unknown: (configuration.before_pending != ILLEGAL)
-                        .then(|| B::decode_state(&machine, configuration.before_pending)),
+                        .then(|| builder.decode_state(configuration.before_pending)),
                     linearized: configuration.linearized.iter().map(|&number| number - until).collect(),
                     used: configuration
                         .used
@@ -244,7 +245,6 @@ impl Window<'_> {
                         .collect(),
                 };
                 // Entries store full states instead of IDs, so they may exceed the memory limit.
-                let mut available = budget.memory.saturating_sub(B::machine(&machine).bytes());
                 let mut entries = Vec::with_capacity(frontier.len());
                 for entry in frontier.into_iter().map(entry) {
                     let Some(rest) = available.checked_sub(entry.bytes()) else {
@@ -253,9 +253,8 @@ impl Window<'_> {
                     available = rest;
                     entries.push(entry);
                 }
-                let frontier = entries;
                 let spanning = instance.required[until as usize..].iter().map(|required| required.id.index());
-                WindowVerdict::Advanced { frontier, spanning: spanning.collect() }
+                WindowVerdict::Advanced { frontier: entries, spanning: spanning.collect() }
             }
         }
     }
@@ -297,17 +296,13 @@ impl GroupMap {
 
 /// Assigns IDs to states and operation classes, and builds the machine that uses them.
 trait MachineBuilder {
-    type Built;
-    type Machine: Machine;
-
     /// Returns the class of an operation with this reply, or `None` if its outcome is unknown and it cannot
     /// change the state.
     fn class(&mut self, operation: &Operation, reply: Option<&Reply>) -> Option<u32>;
     fn encode_state(&mut self, state: &ObjectState) -> u32;
-    fn build(self) -> Self::Built;
-    fn machine(built: &Self::Built) -> &Self::Machine;
-    fn machine_mut(built: &mut Self::Built) -> &mut Self::Machine;
-    fn decode_state(built: &Self::Built, state: u32) -> ObjectState;
+    /// Finishes the machine. Call it once, after assigning all classes.
+    fn build(&mut self) -> &mut dyn Machine;
+    fn decode_state(&self, state: u32) -> ObjectState;
 }
 
 /// The builder for registers, mutexes, and key-value objects whose window has no appends.
@@ -317,6 +312,7 @@ struct RegisterBuilder {
     /// The operation classes, each with a flag that is set for a delete of unknown outcome. The flag
     /// distinguishes it from a write of `null`, because each group needs a distinct class.
     classes: Interner<(Class, bool)>,
+    machine: Option<RegisterMachine>,
 }
 
 impl RegisterBuilder {
@@ -326,9 +322,6 @@ impl RegisterBuilder {
 }
 
 impl MachineBuilder for RegisterBuilder {
-    type Built = (RegisterMachine, Interner<ObjectState>);
-    type Machine = RegisterMachine;
-
     fn class(&mut self, operation: &Operation, reply: Option<&Reply>) -> Option<u32> {
         let swap_class =
             |expected, new| if expected == new { Class::Read(new) } else { Class::Swap(expected, new) };
@@ -359,21 +352,13 @@ impl MachineBuilder for RegisterBuilder {
         self.states.intern(state.clone())
     }
 
-    fn build(self) -> Self::Built {
+    fn build(&mut self) -> &mut dyn Machine {
         let classes = (0..self.classes.len()).map(|number| self.classes.get(to_u32(number)).0).collect();
-        (RegisterMachine { initial: 0, classes, writes: Vec::new() }, self.states)
+        self.machine.insert(RegisterMachine { initial: 0, classes, writes: Vec::new() })
     }
 
-    fn machine(built: &Self::Built) -> &RegisterMachine {
-        &built.0
-    }
-
-    fn machine_mut(built: &mut Self::Built) -> &mut RegisterMachine {
-        &mut built.0
-    }
-
-    fn decode_state(built: &Self::Built, state: u32) -> ObjectState {
-        built.1.get(state).clone()
+    fn decode_state(&self, state: u32) -> ObjectState {
+        self.states.get(state).clone()
     }
 }
 
@@ -391,31 +376,10 @@ impl TextBuilder {
 }
 
 impl MachineBuilder for TextBuilder {
-    type Built = TextMachine;
-    type Machine = TextMachine;
-
     fn class(&mut self, operation: &Operation, reply: Option<&Reply>) -> Option<u32> {
-        let machine = &mut self.machine;
-        let class = match (operation, reply) {
-            (Operation::Read, Some(Reply::Value(value))) => TextClass::Read(machine.intern(value)),
-            (Operation::Write(value), _) => TextClass::Write(machine.intern(value)),
-            (Operation::Delete, _) => TextClass::Write(machine.intern(&Value::Null)),
-            (Operation::Append(Value::Text(suffix)), _) => TextClass::Append(Arc::clone(suffix)),
-            (Operation::CompareAndSet { expected, .. }, Some(Reply::Answer(false))) => {
-                TextClass::FailedSwap(machine.intern(expected))
-            }
-            (Operation::CompareAndSet { expected, new }, _) => {
-                match (machine.intern(expected), machine.intern(new)) {
-                    (expected, new) if expected == new => TextClass::Read(new),
-                    (expected, new) => TextClass::Swap(expected, new),
-                }
-            }
-            (Operation::Read, None) => return None,
-            _ => unreachable!("the operation was validated"),
-        };
-        let observes = matches!(class, TextClass::Read(_) | TextClass::FailedSwap(_));
+        let class = self.machine.classify(operation, reply)?;
         let is_unknown_delete = reply.is_none() && *operation == Operation::Delete;
-        (reply.is_some() || !observes).then(|| self.classes.intern((class, is_unknown_delete)))
+        Some(self.classes.intern((class, is_unknown_delete)))
     }
 
     fn encode_state(&mut self, state: &ObjectState) -> u32 {
@@ -423,23 +387,15 @@ impl MachineBuilder for TextBuilder {
         self.machine.intern(value)
     }
 
-    fn build(mut self) -> TextMachine {
+    fn build(&mut self) -> &mut dyn Machine {
         for number in 0..self.classes.len() {
             self.machine.add_class(self.classes.get(to_u32(number)).0.clone());
         }
-        self.machine
+        &mut self.machine
     }
 
-    fn machine(built: &TextMachine) -> &TextMachine {
-        built
-    }
-
-    fn machine_mut(built: &mut TextMachine) -> &mut TextMachine {
-        built
-    }
-
-    fn decode_state(built: &TextMachine, state: u32) -> ObjectState {
-        ObjectState::Holds(built.value(state))
+    fn decode_state(&self, state: u32) -> ObjectState {
+        ObjectState::Holds(self.machine.value(state))
     }
 }
 
@@ -450,9 +406,6 @@ struct GenericBuilder {
 }
 
 impl MachineBuilder for GenericBuilder {
-    type Built = GenericMachine<PrunedObject>;
-    type Machine = GenericMachine<PrunedObject>;
-
     fn class(&mut self, operation: &Operation, reply: Option<&Reply>) -> Option<u32> {
         let is_relevant = reply.is_some() || !self.object.is_observer(operation, reply);
         is_relevant.then(|| self.machine.class(operation, reply))
@@ -462,19 +415,11 @@ impl MachineBuilder for GenericBuilder {
         self.machine.intern(state)
     }
 
-    fn build(self) -> Self::Built {
-        self.machine
+    fn build(&mut self) -> &mut dyn Machine {
+        &mut self.machine
     }
 
-    fn machine(built: &Self::Built) -> &Self::Machine {
-        built
-    }
-
-    fn machine_mut(built: &mut Self::Built) -> &mut Self::Machine {
-        built
-    }
-
-    fn decode_state(built: &Self::Built, state: u32) -> ObjectState {
-        built.state(state).clone()
+    fn decode_state(&self, state: u32) -> ObjectState {
+        self.machine.state(state).clone()
     }
 }

@@ -9,9 +9,10 @@ use anachron_vocabulary::{OperationId, Outcome, Value};
 
 use crate::decide::{check_without_hints, lengths, presence};
 use crate::machine::compile_object;
+use crate::operations::reply_of;
 use crate::proof::Relaxation;
 use crate::{
-    Algorithm, Budget, FoundInitial, Limit, Linearization, Object, Progress, Specification, Subhistory,
+    Algorithm, Budget, FoundInitial, Limit, Linearization, Object, Specification, Subhistory,
     SubhistoryVerdict, Verdict,
 };
 
@@ -53,13 +54,7 @@ impl Subhistory<'_> {
                 };
             }
         }
-        let progress = Progress {
-            longest_order: Vec::new(),
-            placed: 0,
-            required: self.ids.len(),
-            limit: Limit::Configurations,
-        };
-        self.search_verdict(Verdict::Undecided(progress), 0)
+        self.conclude(Verdict::without_progress(self.ids.len(), Limit::Configurations), Algorithm::Search, 0)
     }
 
     fn search_from(&self, initial: Value, budget: &mut Budget<'_>) -> SubhistoryVerdict {
@@ -72,7 +67,7 @@ impl Subhistory<'_> {
             let (mut machine, operations) = compile_object(&object);
             check_without_hints(&mut machine, &operations, budget)
         });
-        self.search_verdict(verdict, configurations)
+        self.conclude(verdict, Algorithm::Search, configurations)
     }
 
     /// Searches with a machine that is specific to the commands, if there is one.
@@ -85,36 +80,18 @@ impl Subhistory<'_> {
         })
     }
 
-    fn search_verdict(&self, verdict: Verdict, configurations: u64) -> SubhistoryVerdict {
-        SubhistoryVerdict {
-            key: self.key,
-            operations: self.len(),
-            verdict,
-            road: Algorithm::Search,
-            configurations,
-            initial: None,
-        }
-    }
-
     /// Returns the verdict on the relaxation, with the original IDs, if there is a relaxation and it is decided.
     fn check_relaxation(&self, budget: &mut Budget<'_>) -> Option<SubhistoryVerdict> {
         let records = self.ids.iter().map(|&id| (id, self.history.record(id)));
         let Relaxation { history, ids, model } = Relaxation::new(records, self.model)?;
         let relaxed = Subhistory { model, ..self.derived(&history) };
         // A relaxation can be harder than the object, so it must not use up the budget.
-        let limit = budget.configurations;
-        budget.configurations = limit.min(RELAXATION_LIMIT.0 * ids.len() as u64 + RELAXATION_LIMIT.1);
-        let mut result = relaxed.check(budget);
-        budget.configurations = limit;
+        let limit = budget.configurations.min(RELAXATION_LIMIT.0 * ids.len() as u64 + RELAXATION_LIMIT.1);
+        let mut result = budget.limited(limit, |budget| relaxed.check(budget));
         let original = |id: OperationId| ids[id.index()];
         result.verdict = match result.verdict {
-            Verdict::Linearizable(Linearization(order)) => {
-                Verdict::Linearizable(Linearization(order.into_iter().map(original).collect()))
-            }
-            Verdict::NotLinearizable(counterexample) => {
-                Verdict::NotLinearizable(counterexample.with_ids(original))
-            }
             Verdict::Undecided(_) => return None,
+            decided => decided.with_ids(original),
         };
         for (_, counterexample) in result.initial.iter_mut().flat_map(|found| &mut found.others) {
             *counterexample = counterexample.with_ids(original);
@@ -124,10 +101,7 @@ impl Subhistory<'_> {
 
     /// Returns whether an order that respects real time has every successful operation and is legal.
     fn accepts(&self, order: &[OperationId], initial: &Value) -> bool {
-        let reply = |id: OperationId| match &self.history.record(id).outcome {
-            Outcome::Ok(reply) => Some(reply),
-            Outcome::Failed | Outcome::Unknown => None,
-        };
+        let reply = |id: OperationId| reply_of(self.history.record(id));
         let count = |ids: &[OperationId]| ids.iter().filter_map(|&id| reply(id)).count();
         let object = Object { model: self.model, initial: initial.clone() };
         let step = |state, &id| object.step(&state, &self.history.record(id).operation, reply(id));

@@ -10,6 +10,7 @@
 use anachron_history::{History, Record, Timestamp};
 use anachron_vocabulary::{OperationId, Outcome, Reply};
 
+use crate::operations::reply_of;
 use crate::{Budget, Object, Specification, Subhistory, SubhistoryVerdict, Verdict, VerdictKind};
 
 const REJECTED: Reply = Reply::Answer(false);
@@ -69,8 +70,7 @@ fn fit(object: &Object, order: &[&Record], rejections: &[&Record]) -> bool {
         }
 
         let Some(record) = order.get(position) else { break };
-        let reply = if let Outcome::Ok(reply) = &record.outcome { Some(reply) } else { None };
-        match object.step(&state, &record.operation, reply) {
+        match object.step(&state, &record.operation, reply_of(record)) {
             Some(next) if record.call <= deadline => state = next,
             _ => return false,
         }

@@ -220,19 +220,12 @@ fn ids(history: &History, key: Key) -> Vec<OperationId> {
 }
 
 fn undecided(subhistory: &Subhistory<'_>, limit: Limit) -> SubhistoryVerdict {
-    let progress = Progress { longest_order: Vec::new(), placed: 0, required: subhistory.ids.len(), limit };
-    subhistory_verdict(subhistory, Verdict::Undecided(progress))
+    subhistory_verdict(subhistory, Verdict::without_progress(subhistory.ids.len(), limit))
 }
 
 fn subhistory_verdict(subhistory: &Subhistory<'_>, verdict: Verdict) -> SubhistoryVerdict {
     // Each key may have started with a different value, so there is no single one to report.
     let violates_any_initial = subhistory.any_initial && verdict.kind() == VerdictKind::NotLinearizable;
-    SubhistoryVerdict {
-        key: subhistory.key,
-        operations: subhistory.len(),
-        verdict,
-        road: Algorithm::Dependencies,
-        configurations: 0,
-        initial: violates_any_initial.then(|| FoundInitial { value: Value::Null, others: Vec::new() }),
-    }
+    let initial = violates_any_initial.then(|| FoundInitial { value: Value::Null, others: Vec::new() });
+    SubhistoryVerdict { initial, ..subhistory.conclude(verdict, Algorithm::Dependencies, 0) }
 }

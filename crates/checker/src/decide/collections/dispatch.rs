@@ -76,17 +76,22 @@ fn events(subhistory: &Subhistory<'_>) -> Vec<Event> {
         events.push(Event { id, action, call: record.call.0, returned });
     }
     if subhistory.model == Model::PriorityQueue {
-        let mut ascending: Vec<u32> = (0..to_u32(elements.len())).collect();
-        anachron_sorted::by_key(&mut ascending, |&value_id| *elements.get(value_id));
-        let mut ranks = vec![0; elements.len()];
-        for (rank, &value_id) in (0..).zip(&ascending) {
-            ranks[value_id as usize] = rank;
-        }
-        for event in &mut events {
-            if let Action::Insert { value, rank } = &mut event.action {
-                *rank = ranks[*value as usize];
-            }
-        }
+        assign_ranks(&mut events, &elements);
     }
     events
+}
+
+/// Sets the rank of each insert to the position of its element among the sorted `elements`.
+pub(crate) fn assign_ranks(events: &mut [Event], elements: &Interner<&Value>) {
+    let mut ascending: Vec<u32> = (0..to_u32(elements.len())).collect();
+    anachron_sorted::by_key(&mut ascending, |&value_id| *elements.get(value_id));
+    let mut ranks = vec![0; elements.len()];
+    for (rank, &value_id) in (0..).zip(&ascending) {
+        ranks[value_id as usize] = rank;
+    }
+    for event in events {
+        if let Action::Insert { value, rank } = &mut event.action {
+            *rank = ranks[*value as usize];
+        }
+    }
 }

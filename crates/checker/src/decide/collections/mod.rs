@@ -55,8 +55,7 @@ mod queue;
 mod stack;
 pub mod testing;
 
-pub(crate) use dispatch::ObjectVerdict;
-pub(crate) use dispatch::decide;
+pub(crate) use dispatch::{ObjectVerdict, assign_ranks, decide};
 pub use events::{Action, BuildError, Event};
 
 pub use crate::renamed::collections::*;

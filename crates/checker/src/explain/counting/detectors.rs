@@ -10,7 +10,7 @@ use super::{
     Bounds, counter_change, end_bound, has_subset_sum, increments, is_beyond, is_still_held, permit_count,
     total_delta, violates_bound,
 };
-use crate::explain::candidate::Candidate;
+use crate::explain::candidate::{Candidate, ids_of};
 use crate::explain::elements::{detectors, removed_element};
 use crate::explain::fact::{CountFact, Fact, Quantity};
 use crate::explain::interval::{Interval, IntervalEnd, IntervalStart, TimeBounds};
@@ -93,21 +93,14 @@ fn quantities(subject: &Subject<'_>, counterexample: &[CounterexampleOperation])
 }
 
 /// Returns the counterexample's operations that can serve as interval endpoints, by return time.
-fn endpoints(
-    subject: &Subject<'_>,
-    counterexample: &[CounterexampleOperation],
-    quantity: &Quantity,
-) -> Vec<OperationId> {
+fn endpoints(subject: &Subject<'_>, ids: &[OperationId], quantity: &Quantity) -> Vec<OperationId> {
     let limits = quantity.limits(subject);
     let is_endpoint = |&id: &OperationId| match quantity {
         // Other detectors handle reads of registers.
         Quantity::Holds(_) => quantity.delta(subject, id) == [-1, -1],
         _ => quantity.observed_bounds(subject, id) != [limits, limits],
     };
-    let mut ids: Vec<OperationId> =
-        counterexample.iter().map(|op| op.id).filter(|&id| subject.is_ok(id)).filter(is_endpoint).collect();
-    anachron_sorted::by_key(&mut ids, |&id| (subject.record(id).returned(), id));
-    ids
+    subject.ok_by_return(ids).into_iter().filter(is_endpoint).collect()
 }
 
 /// Returns all intervals that end at one of the first `max` endpoints, and start at one of them or at the
@@ -233,7 +226,7 @@ pub(crate) fn find_count_violation(
             .map(|id| (id, quantity.delta(subject, id)))
             .filter(|(_, delta)| *delta != [0, 0])
             .collect();
-        let endpoints = endpoints(subject, counterexample, &quantity);
+        let endpoints = endpoints(subject, &ids_of(counterexample), &quantity);
         let intervals =
             if endpoints.len() <= MAX_ENDPOINTS && endpoints.len().pow(2) * deltas.len() <= MAX_VISITS {
                 candidate_intervals(subject, &endpoints, MAX_ENDPOINTS)
@@ -509,12 +502,9 @@ fn collection_headline(
 }
 
 /// Finds a change in a counter that no subset of the increments accounts for.
-pub(crate) fn find_unreachable_sum(
-    subject: &Subject<'_>,
-    counterexample: &[CounterexampleOperation],
-) -> Vec<Candidate> {
+pub(crate) fn find_unreachable_sum(subject: &Subject<'_>, ids: &[OperationId]) -> Vec<Candidate> {
     let timing = TimeBounds::new(subject);
-    let endpoints = endpoints(subject, counterexample, &Quantity::Count);
+    let endpoints = endpoints(subject, ids, &Quantity::Count);
     for interval in candidate_intervals(subject, &endpoints, subject.pairwise_limit(MAX_ENDPOINTS)) {
         let Some(delta) = counter_change(subject, interval).filter(|_| interval.is_valid(&timing)) else {
             continue;

@@ -9,24 +9,14 @@ use super::{
     all_removed_fact, implies_presence, inserted_element, inserts_of, may_contain_initially,
     must_be_removed_first, observed_count, observed_presence, read_elements, removed_element,
 };
-use crate::explain::candidate::Candidate;
+use crate::explain::appends::diverging_reads;
+use crate::explain::candidate::{Candidate, ids_of, step_after};
 use crate::explain::fact::{ElementFact, Fact};
 use crate::explain::kind::AnomalyKind;
 use crate::explain::render::{Renderer, format_occurrences};
 use crate::explain::subject::Subject;
-use crate::minimize::proposals::element_of;
+use crate::operations::element_of;
 use crate::{Budget, CounterexampleOperation, Model};
-
-/// Returns the counterexample's successful operations, sorted by return time.
-pub(super) fn ok_operations(
-    subject: &Subject<'_>,
-    counterexample: &[CounterexampleOperation],
-) -> Vec<OperationId> {
-    let mut ids: Vec<OperationId> =
-        counterexample.iter().map(|op| op.id).filter(|&id| subject.is_ok(id)).collect();
-    anachron_sorted::by_key(&mut ids, |&id| (subject.record(id).returned(), id));
-    ids
-}
 
 /// Returns the distinct elements that the counterexample involves.
 pub(crate) fn involved_elements(
@@ -83,17 +73,10 @@ pub(super) fn element_step(fact: ElementFact) -> Vec<Fact> {
 /// a step's operation started, the step also states that.
 pub(crate) fn operation_steps(subject: &Subject<'_>, ids: &[OperationId]) -> Vec<Vec<Fact>> {
     let mut ids = ids.to_vec();
-    anachron_sorted::by_key(&mut ids, |&id| (subject.record(id).call, subject.record(id).returned(), id));
+    anachron_sorted::by_key(&mut ids, |&id| subject.call_order(id));
     ids.dedup();
-    ids.iter()
-        .enumerate()
-        .map(|(index, &id)| {
-            let previous = index.checked_sub(1).map(|index| ids[index]);
-            let predecessor = previous.filter(|&previous| subject.precedes(previous, id));
-            let order = predecessor.map(|earlier| Fact::FinishedBefore { earlier, later: id });
-            std::iter::once(Fact::Did(id)).chain(order).collect()
-        })
-        .collect()
+    let previous = std::iter::once(None).chain(ids.iter().copied().map(Some));
+    previous.zip(&ids).map(|(previous, &id)| step_after(subject, previous, id)).collect()
 }
 
 /// The maximum number of insertions described individually.
@@ -107,7 +90,7 @@ pub(crate) fn find_excess_copies(
     budget: &mut Budget<'_>,
 ) -> Vec<Candidate> {
     let renderer = Renderer::new(subject);
-    let ok_ops = ok_operations(subject, counterexample);
+    let ok_ops = subject.ok_by_return(&ids_of(counterexample));
     let mut candidates = Vec::new();
     for value in involved_elements(subject, counterexample) {
         if budget.stopped() {
@@ -180,14 +163,10 @@ pub(crate) fn find_excess_copies(
 }
 
 /// Finds an add to a multiset that returned false.
-pub(crate) fn find_rejected_add(
-    subject: &Subject<'_>,
-    counterexample: &[CounterexampleOperation],
-) -> Vec<Candidate> {
+pub(crate) fn find_rejected_add(subject: &Subject<'_>, ids: &[OperationId]) -> Vec<Candidate> {
     let renderer = Renderer::new(subject);
-    let rejected = ok_operations(subject, counterexample)
-        .into_iter()
-        .find(|&add| ElementFact::Refused(add).holds(subject, &[]));
+    let rejected =
+        subject.ok_by_return(ids).into_iter().find(|&add| ElementFact::Refused(add).holds(subject, &[]));
     let to_candidate = |add: OperationId| Candidate {
         kind: AnomalyKind::FalseRefusal,
         headline: format!("{}, but a multiset accepts duplicates", renderer.operation(add)),
@@ -215,7 +194,7 @@ pub(crate) fn find_missing_element(
     budget: &mut Budget<'_>,
 ) -> Vec<Candidate> {
     let renderer = Renderer::new(subject);
-    let ok_ops = ok_operations(subject, counterexample);
+    let ok_ops = subject.ok_by_return(&ids_of(counterexample));
     for value in involved_elements(subject, counterexample) {
         if budget.stopped() {
             break;
@@ -266,7 +245,7 @@ pub(crate) fn find_reordering(
     budget: &mut Budget<'_>,
 ) -> Vec<Candidate> {
     let renderer = Renderer::new(subject);
-    let ok_ops = ok_operations(subject, counterexample);
+    let ok_ops = subject.ok_by_return(&ids_of(counterexample));
     for &at in &ok_ops {
         let Some(removed) = removed_element(subject, at) else { continue };
         if budget.stopped() {
@@ -325,7 +304,7 @@ pub(crate) fn find_list_anomaly(
     budget: &mut Budget<'_>,
 ) -> Vec<Candidate> {
     let renderer = Renderer::new(subject);
-    let ok_ops = ok_operations(subject, counterexample);
+    let ok_ops = subject.ok_by_return(&ids_of(counterexample));
     let reads: Vec<OperationId> =
         ok_ops.iter().copied().filter(|&id| read_elements(subject, id).is_some()).collect();
     let appends: Vec<OperationId> =
@@ -363,23 +342,7 @@ pub(crate) fn find_list_anomaly(
             let shrank = read_elements(subject, first).is_some_and(|first| {
                 read_elements(subject, second).is_some_and(|second| first.starts_with(&second))
             });
-            let (kind, headline) = if shrank {
-                (
-                    AnomalyKind::StaleRead,
-                    format!(
-                        "{} after {} had read a longer value",
-                        renderer.operation(second),
-                        renderer.client(first)
-                    ),
-                )
-            } else {
-                let headline = format!(
-                    "{} and {}, but neither is a prefix of the other",
-                    renderer.operation(first),
-                    renderer.operation(second)
-                );
-                (AnomalyKind::AppendFork, headline)
-            };
+            let (kind, headline) = diverging_reads(&renderer, first, second, shrank);
             let mut sentences = operation_steps(subject, &[first, second]);
             sentences.push(element_step(disagree));
             return vec![Candidate { kind, headline, sentences }];

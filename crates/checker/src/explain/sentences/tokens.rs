@@ -3,7 +3,7 @@
 use anachron_vocabulary::OperationId;
 
 use crate::explain::render::Renderer;
-use crate::explain::subject::token;
+use crate::operations::token;
 
 /// Returns the sentence for a token that decreased or was used twice (`Fact::TokensFall`).
 pub(crate) fn describe_regression(
@@ -11,7 +11,8 @@ pub(crate) fn describe_regression(
     first: OperationId,
     second: OperationId,
 ) -> String {
-    let (first_token, second_token) = (token(renderer.subject, first), token(renderer.subject, second));
+    let (first_token, second_token) =
+        (token(renderer.subject.record(first)), token(renderer.subject.record(second)));
     let (Some((greater, is_release)), Some((smaller, _))) = (first_token, second_token) else {
         return String::new();
     };
