@@ -25,6 +25,7 @@ static DESCRIPTION: Description =
     Description::new(ENTRY, OPTIONS, promises).situations(&[Situation::UNSYNCED_RESTART]);
 
 /// Returns what a search checks. With failover, use `with_elections(subject.nodes(), true)` instead of the assignment.
+/// Pass `false` if a node with faulty links can disrupt the leader.
 fn promises(_subject: Subject<'_>) -> Promises {
     let mut promises = Promises::state_machine(true);
     promises.tolerates_minority = false;
