@@ -1,5 +1,7 @@
 //! Breadth-first search over all interleavings, so the first violation found has a shortest path.
 
+use anachron_node::Claim;
+
 use crate::dead_messages::DeadMessages;
 use crate::election::elect;
 use crate::nodes::{Input, MessageId, Nodes};
@@ -111,9 +113,12 @@ impl<'a> Search<'a> {
         self.space.steps.monitors.has_obligations = true;
     }
 
-    /// Returns whether a message has made a [claim](anachron_node::Claim).
-    pub fn has_claims(&self) -> bool {
-        self.space.steps.monitors.observed().any(|observation| matches!(observation, Observation::Claim(_)))
+    /// Returns the claims that messages have made, on any path.
+    pub fn claims(&self) -> impl Iterator<Item = Claim> {
+        self.space.steps.monitors.observed().filter_map(|observation| match observation {
+            Observation::Claim(claim) => Some(*claim),
+            _ => None,
+        })
     }
 
     /// Returns whether a node has shown a [log](anachron_node::AuditedLog).

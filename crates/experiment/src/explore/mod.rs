@@ -280,7 +280,8 @@ fn explore_delayed_syncs(
         return Ok(None);
     }
     let offsets = scope.clock_offsets.last().expect("there is at least one search");
-    let found = (&mut SortedSet::new(), &mut InvariantScope { delays_syncs: true, ..scope.invariants });
+    let found =
+        (&mut SortedSet::new(), &mut InvariantScope { delays_syncs: true, ..scope.invariants.clone() });
     let within_budget =
         &mut |progress: Progress| progress.states < DELAYED_SYNC_STATES && should_continue(progress);
     let search =
@@ -352,7 +353,7 @@ fn explore_within(
     let mut report = search.run(should_continue);
     let timers = search.fired_timers().to_vec();
     let initial_sends = search.initial_messages();
-    invariants.has_claims |= search.has_claims();
+    search.claims().for_each(|claim| invariants.add_claim(claim));
     invariants.has_log |= search.has_log();
     drop(search);
     if let Some(panic) = nodes.startup_panic.take() {

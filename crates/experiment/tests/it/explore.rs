@@ -334,3 +334,17 @@ fn declared_invariants_are_checked_and_replayed() {
         );
     }
 }
+
+#[test]
+fn a_pass_names_only_the_invariants_about_its_claims() {
+    for (strategy, named, omitted) in [
+        ("raft", "One Vote per Term, Election Quorum", ["Ballot", "Fencing"]),
+        ("multi-paxos", "Ballot Monotonicity", ["One Vote per Term", "Fencing"]),
+    ] {
+        let entry = STRATEGIES.iter().find(|entry| entry.name == strategy).unwrap();
+        let (_, scope) = explore_up_to(3_000, &faultless(entry, &entry.modes[0], &[]), Settings::default());
+        let text = scope.unchecked_invariants().concat();
+        assert!(text.contains(named), "{text}");
+        assert!(!omitted.iter().any(|name| text.contains(name)), "{text}");
+    }
+}
