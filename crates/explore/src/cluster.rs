@@ -263,12 +263,7 @@ impl Nodes for Cluster {
         for output in outputs {
             match output {
                 Output::Reply { to, answer } => {
-                    let existing = self.responses.iter().position(|existing| *existing == answer);
-                    let id = existing.unwrap_or_else(|| {
-                        self.responses.push(answer);
-                        self.responses.len() - 1
-                    });
-                    step.answers.push((self.request_index(to), to_u16(id)));
+                    step.answers.push((self.request_index(to), intern(&mut self.responses, answer)));
                 }
                 Output::Send { .. } | Output::Multicast { .. } | Output::Note(_) => {}
                 Output::Broken { invariant, text } => {
@@ -314,11 +309,7 @@ impl Nodes for Cluster {
     }
 
     fn moment(&mut self, time: VirtualTime) -> u16 {
-        let existing = self.times.iter().position(|existing| *existing == time);
-        to_u16(existing.unwrap_or_else(|| {
-            self.times.push(time);
-            self.times.len() - 1
-        }))
+        intern(&mut self.times, time)
     }
 
     fn counts(&self) -> Counts {
@@ -361,6 +352,14 @@ impl fmt::Write for HashWriter<'_> {
         self.0.word(rest.iter().fold(piece.len() as u64, |word, &byte| word << 8 | u64::from(byte)));
         Ok(())
     }
+}
+
+/// Returns the index of `value` in a short list, to which it is added if it is new.
+fn intern<T: PartialEq>(values: &mut Vec<T>, value: T) -> u16 {
+    to_u16(values.iter().position(|existing| *existing == value).unwrap_or_else(|| {
+        values.push(value);
+        values.len() - 1
+    }))
 }
 
 fn to_u16(number: usize) -> u16 {

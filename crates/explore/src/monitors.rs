@@ -84,11 +84,8 @@ impl Monitors {
         if observations == 0 {
             return None;
         }
-        match self
-            .transitions
-            .get(*monitor, observations)
-            .map_or_else(|| self.compute(*monitor, observations), Ok)
-        {
+        let known = self.transitions.get(*monitor, observations);
+        match known.map_or_else(|| self.compute(*monitor, observations), Ok) {
             Ok(next) => *monitor = next,
             Err(name) => return Some(Violation::Invariant { name, text: String::new() }),
         }

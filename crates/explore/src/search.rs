@@ -4,7 +4,7 @@ use anachron_node::Claim;
 
 use crate::dead_messages::DeadMessages;
 use crate::election::elect;
-use crate::nodes::{Input, MessageId, Nodes};
+use crate::nodes::{MessageId, Nodes};
 use crate::observations::Observation;
 use crate::path::{reconstruct_path, replay};
 use crate::plan::{Plan, ResponseChecker};
@@ -152,13 +152,8 @@ impl<'a> Search<'a> {
 
     /// Returns the messages that the nodes send when they first boot.
     pub fn initial_messages(&mut self) -> Vec<MessageId> {
-        let mut sent = Vec::new();
-        for node in 0..usize::from(self.space.plan.nodes) {
-            let unbooted = self.space.steps.unbooted_state(node);
-            let id = self.space.steps.step_id(unbooted, Input::Boot);
-            sent.extend(&self.space.steps.details(id).sends);
-        }
-        sent
+        let (_, sent, _) = self.space.boot();
+        sent.into_iter().map(MessageId).collect()
     }
 
     /// Runs one pass from the initial state. Returns `None` if it dropped a live message and must restart.

@@ -87,6 +87,13 @@ struct Event {
     advances_time: bool,
 }
 
+impl Event {
+    /// Creates an event that does nothing but take a step.
+    fn new(node: usize, input: Input, step: usize) -> Self {
+        Self { node, input, step, delivered: None, counter_increment: 0, call: None, advances_time: false }
+    }
+}
+
 /// The step ID for a message that is lost because its receiver is down.
 const LOST: usize = usize::MAX;
 
@@ -138,7 +145,7 @@ impl<'a> StateSpace<'a> {
             let step = self.steps.get(id);
             header[node] = step.next;
             sent.extend_from_slice(self.steps.sends(step));
-            violation = violation.or(self.advance_monitor(&mut header, id));
+            violation = violation.or(self.reported_violation(id)).or(self.advance_monitor(&mut header, id));
         }
         (header, sent, violation)
     }
@@ -284,15 +291,7 @@ impl<'a> StateSpace<'a> {
                 continue;
             }
             let (node, input) = (link.1, Input::Message(MessageId(message)));
-            let mut event = Event {
-                node,
-                input,
-                step: LOST,
-                delivered: Some(index),
-                counter_increment: 0,
-                call: None,
-                advances_time: false,
-            };
+            let mut event = Event { delivered: Some(index), ..Event::new(node, input, LOST) };
             if self.steps.flags(state[node]).is_up {
                 event.step = self.steps.step_id(state[node], input);
                 let step = self.steps.get(event.step);
@@ -345,18 +344,10 @@ impl<'a> StateSpace<'a> {
                 for node in 0..self.node_count() {
                     if deadline(self, node) == Some(earliest) {
                         let step = self.steps.step_id(advanced[node], Input::Timer);
-                        let input = Input::Timer;
+                        let event = Event::new(node, Input::Timer, step);
                         self.add_successor(
                             &advanced,
-                            &Event {
-                                node,
-                                input,
-                                step,
-                                delivered: None,
-                                counter_increment: TIMEOUT,
-                                call: None,
-                                advances_time: true,
-                            },
+                            &Event { counter_increment: TIMEOUT, advances_time: true, ..event },
                         );
                     }
                 }
@@ -379,18 +370,9 @@ impl<'a> StateSpace<'a> {
                     let input = Input::Request(call);
                     let step = self.steps.step_id(state[node], input);
                     if !self.only_rejects(step, call) {
-                        let call = Some(call);
                         self.add_successor(
                             state,
-                            &Event {
-                                node,
-                                input,
-                                step,
-                                delivered: None,
-                                counter_increment: 0,
-                                call,
-                                advances_time: false,
-                            },
+                            &Event { call: Some(call), ..Event::new(node, input, step) },
                         );
                     }
                 }
@@ -400,18 +382,7 @@ impl<'a> StateSpace<'a> {
 
     fn add_local_step(&mut self, state: &[u32], node: usize, input: Input, counter_increment: u32) {
         let step = self.steps.step_id(state[node], input);
-        self.add_successor(
-            state,
-            &Event {
-                node,
-                input,
-                step,
-                delivered: None,
-                counter_increment,
-                call: None,
-                advances_time: false,
-            },
-        );
+        self.add_successor(state, &Event { counter_increment, ..Event::new(node, input, step) });
     }
 
     /// Records that a node took `step` from state `before`.

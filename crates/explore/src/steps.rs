@@ -1,11 +1,15 @@
 //! A cache of node transitions, so that each is computed only once.
+//!
+//! A replica's panic becomes a step that leaves the state unchanged and violates [`PANIC_INVARIANT`].
 
 use std::collections::BTreeSet;
 
+use anachron_sim::{PANIC_INVARIANT, catch_panic};
 use anachron_vocabulary::NodeId;
 
 use crate::monitors::Monitors;
 use crate::nodes::{Input, MessageId, NodeSummary, Nodes, StateId, Step};
+use crate::observations::Observations;
 use crate::report::Violation;
 use crate::table::{BitMatrix, PairMap};
 
@@ -115,7 +119,15 @@ impl<'a> StepCache<'a> {
 
     #[cold]
     fn compute(&mut self, state: u32, input: Input) -> usize {
-        let (step, observations) = self.nodes.observed_step(StateId(state), input);
+        // The search can continue after a panic, because a step consumes the replica that it runs on.
+        let (step, observations) = catch_panic(|| self.nodes.observed_step(StateId(state), input))
+            .unwrap_or_else(|panic| {
+                let broken = Some((PANIC_INVARIANT, panic.to_string()));
+                (
+                    Step { next: StateId(state), sends: Vec::new(), answers: Vec::new(), broken },
+                    Observations::default(),
+                )
+            });
         self.refresh();
         let unchanged = step.next.0 == state;
         let first = to_u32(self.sends.len());
@@ -151,12 +163,18 @@ impl<'a> StepCache<'a> {
         &self.details[id]
     }
 
+    /// Returns whether [`broken_promise`](Self::broken_promise) has already found no violation for this state and message.
+    #[inline]
+    pub(crate) fn is_known_to_uphold(&self, state: u32, message: u32) -> bool {
+        self.upheld.contains(state, message)
+    }
+
     /// Returns the violation if a node in `state` does not uphold a message that it has sent.
     pub(crate) fn broken_promise(&mut self, state: u32, message: u32) -> Option<Violation> {
-        if self.upheld.contains(state, message) {
-            return None;
-        }
-        let violation = self.nodes.broken_promise(StateId(state), MessageId(message));
+        let violation = catch_panic(|| self.nodes.broken_promise(StateId(state), MessageId(message)))
+            .unwrap_or_else(|panic| {
+                Some(Violation::Invariant { name: PANIC_INVARIANT, text: panic.to_string() })
+            });
         if violation.is_none() {
             self.upheld.insert(state, message);
         }

@@ -10,7 +10,6 @@
 
 mod checker;
 mod invariants;
-mod panics;
 mod schedule;
 mod scope;
 mod simplify;
@@ -35,7 +34,6 @@ use crate::{Experiment, ExperimentError};
 pub use anachron_explore::{Clocks, Outcome, PathStep, Progress, Report, Violation};
 use checker::IncrementalChecker;
 use invariants::InvariantScope;
-use panics::CatchPanics;
 use schedule::{Path, schedule_path};
 use simplify::simplify_scenario;
 
@@ -210,159 +208,154 @@ pub fn explore_with_scope(
     (settings, start): (Settings, Start),
     should_continue: &mut dyn FnMut(Progress) -> bool,
 ) -> Result<(Exploration, Scope), ExploreError> {
-    let mut scope = Scope {
-        incomplete: Vec::new(),
-        ignored: scope::ignored(scenario),
-        clock_offsets: Vec::new(),
-        invariants: InvariantScope { delays_syncs: settings.crashes > 0, ..InvariantScope::default() },
-    };
-    let mut completed = SortedSet::new();
-    let mut total: Option<Exploration> = None;
-    for offsets in scope::clock_offsets(scenario) {
-        let mut next = explore_within(
-            strategies,
-            scenario,
-            variant,
-            (settings, start),
-            &offsets,
-            (&mut completed, &mut scope.invariants),
-            should_continue,
-        )?;
-        scope.clock_offsets.push(offsets);
-        if let Some(Exploration { report, .. }) = &total {
-            next.report.progress.states += report.progress.states;
-            next.report.steps += report.steps;
-            next.report.answered |= report.answered;
-        }
-        if next.report.outcome != Outcome::Sound {
-            return Ok((next, scope));
-        }
-        total = Some(next);
-    }
-    for (call, index) in client_calls(scenario, variant)?.iter().zip(0..) {
-        if !completed.contains(&index) {
-            scope.incomplete.push(format!("{}'s {}", scenario.clients[call.client].name, call.describe()));
-        }
-    }
-    if scope.incomplete.is_empty() || settings.timeouts.is_some() {
-        let delayed = explore_delayed_syncs(
-            strategies,
-            scenario,
-            variant,
-            (settings, start),
-            &mut scope,
-            should_continue,
-        )?;
-        return Ok((delayed.or(total).expect("there is at least one search"), scope));
-    }
-    let settings = Settings { timeouts: Some(1), ..settings };
-    let (wider, mut wider_scope) =
-        explore_with_scope(strategies, scenario, variant, (settings, start), should_continue)?;
-    if wider.report.outcome == Outcome::Stopped {
-        wider_scope.incomplete = scope.incomplete;
-    }
-    Ok((wider, wider_scope))
+    Explorer { strategies, scenario, variant, settings, start }.explore(should_continue)
 }
 
-/// Repeats the last search that has passed, now with each sync as a step of its own, and returns it if it finds a violation.
-///
-/// An acknowledgement that precedes its sync violates an invariant of logs even without a crash. Delaying syncs multiplies the
-/// states by ten or more, so this search stops after [`DELAYED_SYNC_STATES`], and the scope then says so.
-fn explore_delayed_syncs(
+/// What to search, and within which bounds.
+#[derive(Clone, Copy)]
+struct Explorer<'a> {
     strategies: &'static [StrategyEntry],
-    scenario: &Scenario,
-    variant: &Variant,
-    (settings, start): (Settings, Start),
-    scope: &mut Scope,
-    should_continue: &mut dyn FnMut(Progress) -> bool,
-) -> Result<Option<Exploration>, ExploreError> {
-    if settings.only_clients || !scope.invariants.has_log || scope.invariants.delays_syncs {
-        return Ok(None);
-    }
-    let offsets = scope.clock_offsets.last().expect("there is at least one search");
-    let found =
-        (&mut SortedSet::new(), &mut InvariantScope { delays_syncs: true, ..scope.invariants.clone() });
-    let within_budget =
-        &mut |progress: Progress| progress.states < DELAYED_SYNC_STATES && should_continue(progress);
-    let search =
-        explore_within(strategies, scenario, variant, (settings, start), offsets, found, within_budget)?;
-
-    scope.invariants.delays_syncs = search.report.outcome == Outcome::Sound;
-    Ok(matches!(search.report.outcome, Outcome::Wrong(..)).then_some(search))
+    scenario: &'a Scenario,
+    variant: &'a Variant,
+    settings: Settings,
+    start: Start,
 }
 
-/// Runs one search, and adds the calls that return a result to `completed`. Records in `invariants` how far it checks those.
-fn explore_within(
-    strategies: &'static [StrategyEntry],
-    scenario: &Scenario,
-    variant: &Variant,
-    (settings, start): (Settings, Start),
-    clock_offsets: &[i64],
-    (completed, invariants): (&mut SortedSet<u16>, &mut InvariantScope),
-    should_continue: &mut dyn FnMut(Progress) -> bool,
-) -> Result<Exploration, ExploreError> {
-    let timeouts = settings.timeouts.unwrap_or(0);
-    let clocks = settings.clocks.unwrap_or_else(|| clocks_for(strategies, &variant.strategy));
-    let entry = strategies.iter().find(|entry| entry.name == variant.strategy.name);
-    let declared = entry.map(StrategyEntry::declared).unwrap_or_default();
-    scope::ensure_supported(declared, scenario, variant).map_err(ExploreError::Experiment)?;
-    let variant = &scope::without_work_time(declared, scenario, variant, timeouts);
-    let Experiment { strategy, keeps_commits, .. } =
-        Experiment::with_strategies(strategies, scenario, variant).map_err(ExploreError::Experiment)?;
-    let calls = client_calls(scenario, variant)?;
-    let operator = scenario.operator_for(variant).iter();
-    let commands: Vec<(NodeId, OperatorCommand)> =
-        operator.map(|action| (action.node, action.command.clone())).collect();
-    let setup = Setup {
-        nodes: u16::try_from(scenario.cluster.nodes.len()).expect("a scenario's cluster is small"),
-        requests: calls.iter().map(|call| call.request.clone()).collect(),
-        commands: commands.iter().map(|(_, command)| command.clone()).collect(),
-        slow_disks: invariants.delays_syncs,
-    };
-    let plan = Plan {
-        nodes: setup.nodes,
-        calls: calls.iter().map(|call| Call { client: call.client, nodes: call.nodes.clone() }).collect(),
-        commands: commands.iter().map(|(node, _)| *node).collect(),
-        bounds: Bounds { timeouts, crashes: settings.crashes },
-        clocks,
-        links_keep_order: settings.links_keep_order,
-        invariants: !settings.only_clients,
-    };
-    let nodes = strategy
-        .nodes(setup)
-        .and_then(|mut nodes| nodes.set_clock_offsets(clock_offsets).then_some(nodes))
-        .ok_or_else(|| ExploreError::NoNodes(variant.strategy.name.clone()))?;
-    let mut nodes = CatchPanics::new(nodes);
-    let invocations = calls.iter().map(|call| (call.request.key, call.request.operation.clone())).collect();
-    let mut checker = IncrementalChecker::new(&check_options(scenario), invocations);
-    let mut search = Search::new(&mut nodes, &mut checker, &plan, !settings.keeps_spent);
-    if settings.takes_all_steps {
-        search.take_all_steps();
+impl Explorer<'_> {
+    /// Runs a search for each set of clock offsets, and any further search that their results call for.
+    fn explore(
+        self,
+        should_continue: &mut dyn FnMut(Progress) -> bool,
+    ) -> Result<(Exploration, Scope), ExploreError> {
+        let Self { scenario, variant, settings, .. } = self;
+        let mut scope = Scope {
+            incomplete: Vec::new(),
+            ignored: scope::ignored(scenario),
+            clock_offsets: Vec::new(),
+            invariants: InvariantScope { delays_syncs: settings.crashes > 0, ..InvariantScope::default() },
+        };
+        let mut completed = SortedSet::new();
+        let mut total: Option<Exploration> = None;
+        for offsets in scope::clock_offsets(scenario) {
+            let mut next = self.search(&offsets, (&mut completed, &mut scope.invariants), should_continue)?;
+            scope.clock_offsets.push(offsets);
+            if let Some(Exploration { report, .. }) = &total {
+                next.report.progress.states += report.progress.states;
+                next.report.steps += report.steps;
+                next.report.answered |= report.answered;
+            }
+            if next.report.outcome != Outcome::Sound {
+                return Ok((next, scope));
+            }
+            total = Some(next);
+        }
+        for (call, index) in client_calls(scenario, variant)?.iter().zip(0..) {
+            if !completed.contains(&index) {
+                let client = &scenario.clients[call.client].name;
+                scope.incomplete.push(format!("{client}'s {}", call.describe()));
+            }
+        }
+        if scope.incomplete.is_empty() || settings.timeouts.is_some() {
+            let delayed = self.search_delayed_syncs(&mut scope, should_continue)?;
+            return Ok((delayed.or(total).expect("there is at least one search"), scope));
+        }
+        let settings = Settings { timeouts: Some(1), ..settings };
+        let (wider, mut wider_scope) = Self { settings, ..self }.explore(should_continue)?;
+        if wider.report.outcome == Outcome::Stopped {
+            wider_scope.incomplete = scope.incomplete;
+        }
+        Ok((wider, wider_scope))
     }
-    invariants.duties = strategy.declared().duties;
-    invariants.has_obligations = includes_obligations(scenario);
-    if invariants.has_obligations {
-        search.require_obligations();
+
+    /// Repeats the last search that has passed, now with each sync as a step of its own, and returns it if it finds a violation.
+    ///
+    /// An acknowledgement that precedes its sync violates an invariant of logs even without a crash. Delaying syncs multiplies the
+    /// states by ten or more, so this search stops after [`DELAYED_SYNC_STATES`], and the scope then says so.
+    fn search_delayed_syncs(
+        self,
+        scope: &mut Scope,
+        should_continue: &mut dyn FnMut(Progress) -> bool,
+    ) -> Result<Option<Exploration>, ExploreError> {
+        if self.settings.only_clients || !scope.invariants.has_log || scope.invariants.delays_syncs {
+            return Ok(None);
+        }
+        let offsets = scope.clock_offsets.last().expect("there is at least one search");
+        let found =
+            (&mut SortedSet::new(), &mut InvariantScope { delays_syncs: true, ..scope.invariants.clone() });
+        let within_budget =
+            &mut |progress: Progress| progress.states < DELAYED_SYNC_STATES && should_continue(progress);
+        let search = self.search(offsets, found, within_budget)?;
+
+        scope.invariants.delays_syncs = search.report.outcome == Outcome::Sound;
+        Ok(matches!(search.report.outcome, Outcome::Wrong(..)).then_some(search))
     }
-    if keeps_commits {
-        search.require_monotonic_commits();
-    }
-    if start == Start::Elected && !search.start_elected() {
-        return Err(ExploreError::NoLeader);
-    }
-    let mut report = search.run(should_continue);
-    let timers = search.fired_timers().to_vec();
-    let initial_sends = search.initial_messages();
-    search.claims().for_each(|claim| invariants.add_claim(claim));
-    invariants.has_log |= search.has_log();
-    drop(search);
-    if let Some(panic) = nodes.startup_panic.take() {
-        report.outcome = Outcome::Wrong(Vec::new(), panic);
-    }
-    let operations = calls.len();
-    completed.extend(checker.completed.iter().copied());
-    let Outcome::Wrong(path_steps, violation) = &report.outcome else {
-        return Ok(Exploration {
+
+    /// Runs one search, and adds the calls that return a result to `completed`. Records in `invariants` how far it checks those.
+    fn search(
+        self,
+        clock_offsets: &[i64],
+        (completed, invariants): (&mut SortedSet<u16>, &mut InvariantScope),
+        should_continue: &mut dyn FnMut(Progress) -> bool,
+    ) -> Result<Exploration, ExploreError> {
+        let Self { strategies, scenario, variant, settings, start } = self;
+        let timeouts = settings.timeouts.unwrap_or(0);
+        let clocks = settings.clocks.unwrap_or_else(|| clocks_for(strategies, &variant.strategy));
+        let entry = strategies.iter().find(|entry| entry.name == variant.strategy.name);
+        let declared = entry.map(StrategyEntry::declared).unwrap_or_default();
+        scope::ensure_supported(declared, scenario, variant).map_err(ExploreError::Experiment)?;
+        let variant = &scope::without_work_time(declared, scenario, variant, timeouts);
+        let Experiment { strategy, keeps_commits, .. } =
+            Experiment::with_strategies(strategies, scenario, variant).map_err(ExploreError::Experiment)?;
+        let calls = client_calls(scenario, variant)?;
+        let operator = scenario.operator_for(variant).iter();
+        let commands: Vec<(NodeId, OperatorCommand)> =
+            operator.map(|action| (action.node, action.command.clone())).collect();
+        let setup = Setup {
+            nodes: u16::try_from(scenario.cluster.nodes.len()).expect("a scenario's cluster is small"),
+            requests: calls.iter().map(|call| call.request.clone()).collect(),
+            commands: commands.iter().map(|(_, command)| command.clone()).collect(),
+            slow_disks: invariants.delays_syncs,
+        };
+        let plan = Plan {
+            nodes: setup.nodes,
+            calls: calls.iter().map(|call| Call { client: call.client, nodes: call.nodes.clone() }).collect(),
+            commands: commands.iter().map(|(node, _)| *node).collect(),
+            bounds: Bounds { timeouts, crashes: settings.crashes },
+            clocks,
+            links_keep_order: settings.links_keep_order,
+            invariants: !settings.only_clients,
+        };
+        let mut nodes = strategy
+            .nodes(setup)
+            .and_then(|mut nodes| nodes.set_clock_offsets(clock_offsets).then_some(nodes))
+            .ok_or_else(|| ExploreError::NoNodes(variant.strategy.name.clone()))?;
+        let invocations =
+            calls.iter().map(|call| (call.request.key, call.request.operation.clone())).collect();
+        let mut checker = IncrementalChecker::new(&check_options(scenario), invocations);
+        let mut search = Search::new(&mut *nodes, &mut checker, &plan, !settings.keeps_spent);
+        if settings.takes_all_steps {
+            search.take_all_steps();
+        }
+        invariants.duties = strategy.declared().duties;
+        invariants.has_obligations = includes_obligations(scenario);
+        if invariants.has_obligations {
+            search.require_obligations();
+        }
+        if keeps_commits {
+            search.require_monotonic_commits();
+        }
+        if start == Start::Elected && !search.start_elected() {
+            return Err(ExploreError::NoLeader);
+        }
+        let report = search.run(should_continue);
+        let timers = search.fired_timers().to_vec();
+        let initial_sends = search.initial_messages();
+        search.claims().for_each(|claim| invariants.add_claim(claim));
+        invariants.has_log |= search.has_log();
+        drop(search);
+        let operations = calls.len();
+        completed.extend(checker.completed.iter().copied());
+        let mut exploration = Exploration {
             operations,
             timeouts,
             clocks,
@@ -370,29 +363,33 @@ fn explore_within(
             steps: Vec::new(),
             story: None,
             failure: None,
+        };
+        let Outcome::Wrong(path_steps, violation) = &exploration.report.outcome else {
+            return Ok(exploration);
+        };
+        let mut describer =
+            StepDescriber { scenario, calls: &calls, nodes: &*nodes, timers: timers.into_iter() };
+        let steps: Vec<String> = path_steps.iter().map(|step| describer.describe_step(step)).collect();
+        let path = Path {
+            strategies,
+            scenario,
+            variant,
+            nodes: &*nodes,
+            calls: &calls,
+            commands: &commands,
+            clocks,
+            clock_offsets,
+            fifo_links: settings.links_keep_order,
+            initial_sends: &initial_sends,
+            steps: path_steps,
+        };
+        // A panic at startup has no steps to replay.
+        let replayed = schedule_path(&path).filter(|_| !path_steps.is_empty()).and_then(|counterexample| {
+            simplify_scenario(strategies, scenario, counterexample, violation, &steps, settings.limits)
         });
-    };
-    let mut describer = StepDescriber { scenario, calls: &calls, nodes: &nodes, timers: timers.into_iter() };
-    let steps: Vec<String> = path_steps.iter().map(|step| describer.describe_step(step)).collect();
-    let path = Path {
-        strategies,
-        scenario,
-        variant,
-        nodes: &nodes,
-        calls: &calls,
-        commands: &commands,
-        clocks,
-        clock_offsets,
-        fifo_links: settings.links_keep_order,
-        initial_sends: &initial_sends,
-        steps: path_steps,
-    };
-    // A panic at startup has no steps to replay.
-    let replayed = schedule_path(&path).filter(|_| !path_steps.is_empty()).and_then(|counterexample| {
-        simplify_scenario(strategies, scenario, counterexample, violation, &steps, settings.limits)
-    });
-    let (counterexample, failure) = replayed.unzip();
-    Ok(Exploration { operations, timeouts, clocks, report, steps, story: counterexample, failure })
+        (exploration.story, exploration.failure) = replayed.unzip();
+        Ok(Exploration { steps, ..exploration })
+    }
 }
 
 /// Returns the clock model that a strategy needs with these options. Leases are safe only with bounded clock

@@ -55,10 +55,8 @@ pub(super) fn ensure_supported(
     variant: &Variant,
 ) -> Result<(), ExperimentError> {
     let subject = declared.subject(scenario, variant);
-    if let Some(message) = subject.and_then(|subject| (subject.description.explore_error)(subject)) {
-        return Err(ExperimentError::World(message.to_owned()));
-    }
-    Ok(())
+    let message = subject.and_then(|subject| (subject.description.explore_error)(subject));
+    message.map_or(Ok(()), |message| Err(ExperimentError::World(message.to_owned())))
 }
 
 /// Returns the settings of a scenario that have no effect on a search.

@@ -156,9 +156,14 @@ impl StateSpace<'_> {
             return None;
         }
         let step = self.steps.get(event.step);
-        let mut messages = [in_flight, self.steps.sends(step)].concat();
-        messages.retain(|&message| self.steps.endpoints(message).0 == event.node);
-        messages.into_iter().find_map(|message| self.steps.broken_promise(step.next, message))
+        let is_unknown = |&message: &u32| {
+            self.steps.endpoints(message).0 == event.node
+                && !self.steps.is_known_to_uphold(step.next, message)
+        };
+        // This is nearly always empty, and then allocates nothing.
+        let unknown: Vec<u32> =
+            in_flight.iter().chain(self.steps.sends(step)).copied().filter(is_unknown).collect();
+        unknown.into_iter().find_map(|message| self.steps.broken_promise(step.next, message))
     }
 
     /// Returns whether node `changed` has committed another entry than some other node. The monitor notices that only once both
