@@ -82,8 +82,8 @@ use anachron_vocabulary::{ClientId, Operation, OperationId, Outcome, Reply, Valu
 
 use crate::Workload;
 use crate::consumer::is_complete;
-pub(crate) use liveness::fixed_node;
 pub use liveness::{LIVENESS, Liveness, OperationStats, check_liveness, operation_stats};
+pub(crate) use liveness::{fixed_node, timestamp};
 pub use set_stats::{SetStats, set_stats};
 use sums::Sums;
 pub use write_order::check_write_order;
@@ -117,8 +117,7 @@ pub fn check_history(
     final_reads_at: VirtualTime,
     node_name: &dyn Fn(ClientId) -> String,
 ) -> Option<Vec<Finding>> {
-    let final_reads_at = Timestamp(i64::try_from(final_reads_at.0).unwrap_or(i64::MAX));
-    let checker = Checker { history, final_reads_at, node_name };
+    let checker = Checker { history, final_reads_at: timestamp(final_reads_at.0), node_name };
     match workload {
         Workload::Echo => Some(checker.check_echo()),
         Workload::UniqueIds => Some(checker.check_unique_ids()),
@@ -131,8 +130,10 @@ pub fn check_history(
 
 /// Returns whether no final read succeeded, in which case lost writes cannot be detected.
 pub fn lacks_final_reads(history: &History, final_reads_at: VirtualTime) -> bool {
-    let final_reads_at = i64::try_from(final_reads_at.0).unwrap_or(i64::MAX);
-    !history.records.iter().any(|record| record.call.0 >= final_reads_at && is_complete_read(record))
+    !history
+        .records
+        .iter()
+        .any(|record| record.call >= timestamp(final_reads_at.0) && is_complete_read(record))
 }
 
 /// Returns whether the operation successfully read a node's entire state.
@@ -161,7 +162,7 @@ struct Checker<'a> {
 }
 
 /// Returns the operation's result if it succeeded with a value.
-fn returned_value(record: &Record) -> Option<&Value> {
+pub(crate) fn returned_value(record: &Record) -> Option<&Value> {
     match &record.outcome {
         Outcome::Ok(Reply::Value(value)) => Some(value),
         _ => None,

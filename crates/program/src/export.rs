@@ -3,10 +3,11 @@
 use std::io;
 
 use anachron_history::{History, Record, write_json_lines};
-use anachron_vocabulary::{Operation, Outcome, Reply, Value};
+use anachron_vocabulary::{Operation, Outcome, Value};
 use serde_json::{Map, Value as Json, json};
 
 use crate::Workload;
+use crate::check::returned_value;
 use crate::message::to_json;
 
 /// Writes a history as JSON Lines. A `kafka` history is written as the `send` and `poll` operations that
@@ -42,10 +43,7 @@ pub fn write_history(workload: Workload, history: &History, mut out: impl io::Wr
 /// Returns the function name, argument and result of a `kafka` operation, or `None` if it reveals nothing
 /// about the logs' contents.
 fn to_kafka_fields(record: &Record) -> Option<(&'static str, Json, Json)> {
-    let result = match &record.outcome {
-        Outcome::Ok(Reply::Value(value)) => Some(value),
-        _ => None,
-    };
+    let result = returned_value(record);
     match &record.operation {
         Operation::Enqueue(sent) => Some(("send", to_json(sent), result.map_or(Json::Null, to_json))),
         Operation::Dequeue | Operation::Drain => {
@@ -70,7 +68,7 @@ fn to_kafka_fields(record: &Record) -> Option<(&'static str, Json, Json)> {
 #[cfg(test)]
 mod tests {
     use anachron_history::{ReadOptions, Timestamp, parse_with};
-    use anachron_vocabulary::{ClientId, Key};
+    use anachron_vocabulary::{ClientId, Key, Reply};
 
     use super::*;
 

@@ -202,12 +202,8 @@ impl Lockstep {
                 (RunStatus::Quiet, None)
             }
         };
-        RunOutput {
-            status,
-            stdout: mem::take(&mut self.stdout),
-            stderr: mem::take(&mut self.stderr),
-            wakes_at,
-        }
+        let stdout = mem::take(&mut self.stdout);
+        RunOutput { status, stdout, stderr: mem::take(&mut self.stderr), wakes_at }
     }
 
     /// Collects output until the program is idle, exits or exceeds a limit.

@@ -19,7 +19,7 @@ use std::fmt;
 use std::hash::{Hash, Hasher};
 use std::sync::Arc;
 
-use anachron_cell::{Clocks, DiskUse, KillReason, PolicyViolation, RunStatus};
+use anachron_cell::{Clocks, DiskUse, KillReason, PolicyViolation, RunStatus, Supervisor};
 use anachron_node::{
     Context, Disk, Position, Property, Refusal, Replica, Request, RequestId, State, Summary, View,
 };
@@ -227,23 +227,29 @@ impl Program {
         let (now, reduce_cpu_limit) = (self.clocks(cx), self.shared.lock().is_cpu_limit_reduced);
         let Some(process) = &mut self.process else { return };
         let is_hurried = self.probes.is_waiting() || self.storm_step.inputs.len() >= LONG_STEP;
-        process.hurry(is_hurried);
+        if let Some(supervisor) = process.supervisor() {
+            supervisor.hurry(is_hurried);
+        }
         let RunOutput { status, stdout, stderr, wakes_at } = process.run(now, reduce_cpu_limit);
-        let (is_stalled, input_depth) = (process.is_stalled(), self.depth.min(MAX_BATCHED_DEPTH));
+        let is_stalled = process.supervisor().is_some_and(|supervisor| supervisor.is_stalled());
+        let input_depth = self.depth.min(MAX_BATCHED_DEPTH);
         // A program that busy-waits always seems to have work. It has finished if even a hurried run has no input or output.
         let is_quiet = is_hurried && self.inputs.is_empty() && stdout.is_empty();
-        self.probes.is_busy = is_stalled || !is_quiet && process.may_have_work();
+        self.probes.is_busy =
+            is_stalled || !is_quiet && process.supervisor().is_some_and(Supervisor::may_have_work);
         let breach = process.take_breach();
         let disk_use = process.disk_use();
         self.steps += 1;
-        for warning in process.take_limitations() {
-            let warnings = &mut self.shared.lock().warnings;
-            if !warnings.contains(&warning) {
-                warnings.push(warning);
+        if let Some(supervisor) = process.supervisor() {
+            for warning in supervisor.take_limitations() {
+                let warnings = &mut self.shared.lock().warnings;
+                if !warnings.contains(&warning) {
+                    warnings.push(warning);
+                }
             }
-        }
-        for violation in process.violations() {
-            self.report_policy_violation(violation, cx);
+            for violation in supervisor.violations().collect::<Vec<_>>() {
+                self.report_policy_violation(violation, cx);
+            }
         }
         let stderr = self.shared.lock().log_limit.apply(stderr, status != RunStatus::Quiet);
         for line in stderr {
@@ -525,7 +531,9 @@ impl Replica for Program {
         if !self.stop_if_aborted(cx)
             && let Some(process) = &mut self.process
         {
-            process.complete_sync();
+            if let Some(supervisor) = process.supervisor() {
+                supervisor.complete_sync();
+            }
             self.run(cx);
         }
     }

@@ -2,7 +2,7 @@
 
 use std::process::Command;
 
-use anachron_cell::{Clocks, DiskUse, PolicyViolation, RunStatus, StartError};
+use anachron_cell::{Clocks, DiskUse, RunStatus, StartError, Supervisor};
 
 use crate::disks::SimulatedDisk;
 use crate::live::{Live, Recording};
@@ -79,11 +79,9 @@ impl Process {
         if let Self::Supervised(process) = self { process.disk_use } else { DiskUse::default() }
     }
 
-    /// Lets the oldest sync of the simulated disk return in the next step.
-    pub(crate) fn complete_sync(&mut self) {
-        if let Self::Supervised(process) = self {
-            process.supervisor.complete_sync();
-        }
+    /// Returns the supervisor of the process, unless it runs without one.
+    pub(crate) fn supervisor(&mut self) -> Option<&mut Supervisor> {
+        if let Self::Supervised(process) = self { Some(&mut process.supervisor) } else { None }
     }
 
     /// Returns the text after the last newline of standard output and of standard error, if there is any.
@@ -101,49 +99,6 @@ impl Process {
             Self::Supervised(process) => process.breach.take(),
             Self::Lockstep(lockstep) => lockstep.breach.take(),
             Self::Live(_) => None,
-        }
-    }
-
-    /// Keeps the supervisor from suspending a thread before the monotonic time `until`.
-    pub(crate) fn suppress_stalls(&mut self, until: u64) {
-        if let Self::Supervised(process) = self {
-            process.supervisor.suppress_stalls(until);
-        }
-    }
-
-    /// Sets whether the supervisor lets an event loop do more work at one instant.
-    pub(crate) fn hurry(&mut self, is_hurried: bool) {
-        if let Self::Supervised(process) = self {
-            process.supervisor.hurry(is_hurried);
-        }
-    }
-
-    /// Returns whether the program has unread input, or a thread that is either working or busy-waiting.
-    pub(crate) fn may_have_work(&mut self) -> bool {
-        let Self::Supervised(process) = self else { return false };
-        process.supervisor.may_have_work()
-    }
-
-    /// Returns whether the supervisor has suspended a thread in the middle of its work.
-    pub(crate) fn is_stalled(&self) -> bool {
-        matches!(self, Self::Supervised(process) if process.supervisor.is_stalled())
-    }
-
-    /// Returns what the threads are waiting for, if a supervisor knows that.
-    pub(crate) fn describe_threads(&self) -> Vec<String> {
-        if let Self::Supervised(process) = self { process.supervisor.describe_threads() } else { Vec::new() }
-    }
-
-    /// Returns the limitations that the supervisor has noted since the last call.
-    pub(crate) fn take_limitations(&mut self) -> Vec<String> {
-        if let Self::Supervised(process) = self { process.supervisor.take_limitations() } else { Vec::new() }
-    }
-
-    /// Returns the policy violations that the supervisor has recorded.
-    pub(crate) fn violations(&self) -> Vec<PolicyViolation> {
-        match self {
-            Self::Supervised(process) => process.supervisor.violations().collect(),
-            Self::Lockstep(_) | Self::Live(_) => Vec::new(),
         }
     }
 }

@@ -31,6 +31,7 @@ use anachron_sim::Distribution;
 use anachron_vocabulary::{Key, NodeId, Operation, Outcome, Ratio, VirtualDuration, VirtualTime};
 use anachron_world::Workload as ClientWorkload;
 
+use crate::check::timestamp;
 use crate::consumer::FINAL_POLL_LIMIT;
 use crate::generator::OperationGenerator;
 use crate::{SharedState, Workload};
@@ -238,12 +239,8 @@ impl Test {
         if self.workload.has_final_reads() {
             for script in &mut scripts {
                 let read = if self.workload == Workload::Kafka { Operation::Drain } else { Operation::Read };
-                script.push(ScriptedOperation {
-                    at: self.final_reads_start(),
-                    key: Key(0),
-                    operation: read,
-                    node: None,
-                });
+                let at = self.final_reads_start();
+                script.push(ScriptedOperation { at, key: Key(0), operation: read, node: None });
             }
         }
         let clients = scripts.into_iter().enumerate().map(|(number, script)| self.client(number, script));
@@ -272,9 +269,8 @@ impl Test {
     /// scripts when the final reads should start. In `lin-kv` and the transaction workloads, they would use
     /// keys that faster clients have retired.
     pub fn without_backlog(&self, scenario: &Scenario, history: &History) -> Option<Scenario> {
-        let called_at_or_after =
-            |time: VirtualTime, record: &Record| record.call.0 >= i64::try_from(time.0).unwrap_or(i64::MAX);
-        if matches!(self.workload, Workload::LinKv | Workload::TxnListAppend | Workload::TxnRwRegister) {
+        let called_at_or_after = |time: VirtualTime, record: &Record| record.call >= timestamp(time.0);
+        if !self.workload.has_dedicated_checker() {
             return backlog::thin_slow_clients(scenario, history, self.time);
         }
         if !self.workload.has_final_reads() {

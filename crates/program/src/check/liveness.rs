@@ -151,7 +151,7 @@ fn is_outage(fault: FaultView<'_>, node: Option<NodeId>) -> bool {
     }
 }
 
-fn timestamp(nanos: u64) -> Timestamp {
+pub(crate) fn timestamp(nanos: u64) -> Timestamp {
     Timestamp(i64::try_from(nanos).unwrap_or(i64::MAX))
 }
 

@@ -131,6 +131,18 @@ fn parse_poll<'h>(id: OperationId, record: &'h Record, value: &'h Value) -> Opti
     Some(Poll { id, record, log: log_name(log), from: integer(from)?, entries })
 }
 
+/// Returns the operation, the log, the offset and the message of each entry that a send or a poll has reported.
+fn reported_entries<'a, 'h>(
+    sends: &'a [SendOp<'h>],
+    polls: &'a [Poll<'h>],
+) -> impl Iterator<Item = (OperationId, &'a str, i64, &'h Value)> {
+    let from_sends = sends.iter().filter_map(|send| Some((send.id, &*send.log, send.offset?, send.message)));
+    let from_polls = polls.iter().flat_map(|poll| {
+        poll.entries.iter().map(move |&(offset, message)| (poll.id, &*poll.log, offset, message))
+    });
+    from_sends.chain(from_polls)
+}
+
 impl<'c, 'h> Logs<'c, 'h> {
     fn new(checker: &'c Checker<'h>) -> Self {
         let (mut sends, mut polls) = (Vec::new(), Vec::new());
@@ -150,17 +162,9 @@ impl<'c, 'h> Logs<'c, 'h> {
             }
         }
         let mut observed: BTreeMap<String, BTreeMap<i64, Observation<'h>>> = BTreeMap::new();
-        let from_sends =
-            sends.iter().filter_map(|send| Some((&send.log, send.offset?, send.message, send.id)));
-        let from_polls = polls.iter().flat_map(|poll| {
-            poll.entries.iter().map(move |(offset, message)| (&poll.log, *offset, *message, poll.id))
-        });
-        for (log, offset, message, observed_by) in from_sends.chain(from_polls) {
-            observed
-                .entry(log.clone())
-                .or_default()
-                .entry(offset)
-                .or_insert(Observation { message, observed_by });
+        for (observed_by, log, offset, message) in reported_entries(&sends, &polls) {
+            let entries = observed.entry(log.to_owned()).or_default();
+            entries.entry(offset).or_insert(Observation { message, observed_by });
         }
         Self { checker, sends, polls, observed }
     }
@@ -183,15 +187,9 @@ impl<'c, 'h> Logs<'c, 'h> {
                 *first = send.record;
             }
         }
-        let from_sends =
-            self.sends.iter().filter_map(|send| Some((send.id, &send.log, send.offset?, send.message)));
-        let from_polls = self.polls.iter().flat_map(|poll| {
-            poll.entries.iter().map(move |(offset, message)| (poll.id, &poll.log, *offset, *message))
-        });
         let mut reported: BTreeSet<(&str, i64)> = BTreeSet::new();
         let mut offsets: BTreeMap<(&str, &Value), i64> = BTreeMap::new();
-        for (id, log, offset, message) in from_sends.chain(from_polls) {
-            let log = &**log;
+        for (id, log, offset, message) in reported_entries(&self.sends, &self.polls) {
             let first = self.observed[log][&offset];
             let first_offset = *offsets.entry((log, message)).or_insert(offset);
             let source = || self.source(id);

@@ -30,6 +30,7 @@ use crate::client::ClientAction;
 use crate::consumer::{FINAL_POLL_LIMIT, REQUEST_TIMEOUT};
 use crate::journal::{JournalRef, Origin};
 use crate::message::{Body, Envelope, truncate};
+use crate::process::Process;
 use crate::service::Services;
 use crate::storm::growth::MessageKey;
 
@@ -301,8 +302,8 @@ impl Program {
     /// Lets the program read its pending input, and keeps stalls from batching the next input.
     pub(super) fn end_batch(&mut self, cx: &mut Context<'_, Self>) {
         let now = self.clocks(cx);
-        if let Some(process) = &mut self.process {
-            process.suppress_stalls(now.monotonic.saturating_add(STALL_FREE_TIME.0));
+        if let Some(supervisor) = self.process.as_mut().and_then(Process::supervisor) {
+            supervisor.suppress_stalls(now.monotonic.saturating_add(STALL_FREE_TIME.0));
         }
         if self.is_read_scheduled {
             self.run(cx);

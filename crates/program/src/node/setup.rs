@@ -337,7 +337,8 @@ impl Program {
             }
             return;
         }
-        let threads = self.process.as_ref().map(Process::describe_threads).unwrap_or_default();
+        let supervisor = self.process.as_mut().and_then(Process::supervisor);
+        let threads = supervisor.map(|supervisor| supervisor.describe_threads()).unwrap_or_default();
         let waits = if threads.is_empty() { String::new() } else { format!(": {}", threads.join("; ")) };
         let description = format!(
             "did not respond to `{request}` within {timeout}{waits}. It must write the line \
