@@ -33,6 +33,7 @@ pub mod catalogue;
 pub mod cost;
 mod coverage;
 pub mod determinism;
+mod events;
 pub mod explore;
 pub mod matrix;
 mod measurement;

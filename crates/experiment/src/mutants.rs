@@ -286,10 +286,9 @@ impl<'a> MutantSearch<'a> {
         let runners: Vec<_> = mutant.runners(self.generator).collect();
         for (_, runner) in &runners {
             let fingerprint = |case: &campaign::Case<'_>, seed| {
-                case.experiment
-                    .run_monitored(&case.experiment.environment(seed), self.interrupted)
-                    .0
-                    .fingerprint
+                let (run, _) =
+                    case.experiment.run_monitored(&case.experiment.environment(seed), self.interrupted);
+                run.fingerprint
             };
             let differs = |seed| {
                 let case = runner.case(seed);
@@ -339,15 +338,8 @@ impl<'a> MutantSearch<'a> {
         let mut best: Option<Shrunk> = None;
         for &seed in &detection.found {
             let case = runner.case(seed);
-            match shrink_with(
-                target,
-                &case.scenario,
-                case.variant(),
-                seed,
-                settings,
-                self.interrupted,
-                observe,
-            ) {
+            let scenario = &case.scenario;
+            match shrink_with(target, scenario, case.variant(), seed, settings, self.interrupted, observe) {
                 Ok(shrunk) if best.as_ref().is_none_or(|best| shrunk.after < best.after) => {
                     best = Some(shrunk);
                 }

@@ -174,14 +174,8 @@ impl Figure {
         interrupted: &AtomicBool,
         on_run: &(dyn Fn() + Sync),
     ) -> Result<Sums, String> {
-        self.run_with(
-            built_in_strategies(),
-            scenario,
-            seeds,
-            Limits { threads, ..limits },
-            interrupted,
-            on_run,
-        )
+        let limits = Limits { threads, ..limits };
+        self.run_with(built_in_strategies(), scenario, seeds, limits, interrupted, on_run)
     }
 
     /// Like [`run`](Self::run), but the scenario may name any of `strategies`.
@@ -212,20 +206,13 @@ impl Figure {
             on_run();
             selection.compute(experiment, result, None, &AtomicBool::new(false))
         };
-        sweep_together(
-            &[&experiment],
-            0..seeds,
-            limits.threads,
-            limits,
-            interrupted,
-            &measure,
-            &mut |outcomes| {
-                for (_, metrics) in outcomes {
-                    sums.add(metrics);
-                }
-                ControlFlow::Continue(())
-            },
-        );
+        let mut add = |outcomes: &[(_, _)]| {
+            for (_, metrics) in outcomes {
+                sums.add(metrics);
+            }
+            ControlFlow::Continue(())
+        };
+        sweep_together(&[&experiment], 0..seeds, limits.threads, limits, interrupted, &measure, &mut add);
         Ok(sums)
     }
 

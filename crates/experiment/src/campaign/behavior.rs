@@ -3,14 +3,13 @@
 
 use std::sync::atomic::AtomicBool;
 
-use anachron_sim::{
-    Environment, Fault, OperatorAction, ScheduledFault, Statistics, UnsyncedTail, catch_panic,
-};
+use anachron_sim::{Environment, OperatorAction, Run, catch_panic};
 use anachron_sorted::SortedSet;
 use anachron_trace::{Event, EventKind, Observer, TraceLevel};
 use anachron_vocabulary::{Endpoint, NodeId, OperatorCommand, VirtualDuration, VirtualTime};
 
 use crate::Experiment;
+use crate::events::{crash, scheduled};
 use crate::run::with_storm_limit;
 use crate::swarm::Kind;
 
@@ -59,17 +58,13 @@ impl Behavior {
         let nodes = || (0..idle.nodes).map(NodeId);
         // A command may have no effect on a target that is already the leader or is not a member, so every node
         // is tried as the target.
-        let statistics_with = |command: CommandFor| {
+        let run_with = |command: CommandFor| {
             let at = VirtualTime::ZERO + startup;
             let actions = nodes().flat_map(|target| {
                 nodes().map(move |node| OperatorAction { at, node, command: command(target) })
             });
-            run_observed(
-                &experiment,
-                &Environment { operator: actions.collect(), ..idle.clone() },
-                TraceLevel::Nothing,
-            )
-            .1
+            let environment = Environment { operator: actions.collect(), ..idle.clone() };
+            run_observed(&experiment, &environment, TraceLevel::Nothing).1
         };
         let (observer, baseline) = run_observed(&experiment, &idle, TraceLevel::Invariants);
         let commands: [(&[Kind], CommandFor); 3] = [
@@ -77,13 +72,12 @@ impl Behavior {
             (&[Kind::Transfer], |to| OperatorCommand::TransferLeadership { to }),
             (&[Kind::Membership], |node| OperatorCommand::RemoveNode { node }),
         ];
-        let activity =
-            |statistics: Option<Statistics>| statistics.map(|statistics| (statistics.sent, statistics.syncs));
-        let is_ignored = |&(_, command): &(&[Kind], _)| {
-            baseline.is_some() && activity(statistics_with(command)) == activity(baseline)
-        };
+        let activity = |run: Option<Run>| run.map(|run| (run.statistics.sent, run.statistics.syncs));
+        let baseline = activity(baseline);
+        let is_ignored =
+            |&(_, command): &(&[Kind], _)| baseline.is_some() && activity(run_with(command)) == baseline;
         Self {
-            has_leader: observer.has_leader,
+            has_leader: observer.leader.is_some(),
             ignored: commands.into_iter().filter(is_ignored).flat_map(|(kinds, _)| kinds).copied().collect(),
         }
     }
@@ -111,35 +105,31 @@ pub(super) fn recovery_messages(prepare: &dyn Fn() -> Option<Experiment>, time_s
         ..experiment.world.clone()
     };
     let usual = run_observed(&experiment, &environment, TraceLevel::Everything).0.message_types;
-    let fault = Fault::Crash { node: NodeId(1), tail: UnsyncedTail::Lose, wipe: false };
     let at = VirtualTime::ZERO + REACTION;
-    environment.faults.push(ScheduledFault {
-        at,
-        until: Some(at + STARTUP.saturating_mul(2 * time_scale)),
-        fault,
-        label: String::new(),
-    });
+    let until = at + STARTUP.saturating_mul(2 * time_scale);
+    environment.faults.push(scheduled(crash(NodeId(1)), at, Some(until)));
     let all = run_observed(&experiment, &environment, TraceLevel::Everything).0.message_types;
     all.into_iter().filter(|name| !usual.contains(name)).collect()
 }
 
-/// Runs the strategy, and returns the observer and the run's statistics. The statistics are `None` if a panic
-/// aborts the run; the campaign's own runs will report that panic.
-fn run_observed(
+/// Runs the strategy, and returns the observer and the run, unless a panic aborts it. The campaign's own runs
+/// will report that panic.
+pub(super) fn run_observed(
     experiment: &Experiment,
     environment: &Environment,
     level: TraceLevel,
-) -> (BehaviorObserver, Option<Statistics>) {
-    let mut observer = BehaviorObserver { level, has_leader: false, message_types: SortedSet::new() };
+) -> (BehaviorObserver, Option<Run>) {
+    let mut observer = BehaviorObserver { level, leader: None, message_types: SortedSet::new() };
     let environment = &with_storm_limit(environment);
     let run =
         catch_panic(|| experiment.strategy.run_until(environment, &mut observer, &AtomicBool::new(false)));
-    (observer, run.ok().map(|run| run.statistics))
+    (observer, run.ok())
 }
 
-struct BehaviorObserver {
+pub(super) struct BehaviorObserver {
     level: TraceLevel,
-    has_leader: bool,
+    /// The node that was the last to report a leading role.
+    pub(super) leader: Option<NodeId>,
     message_types: SortedSet<String>,
 }
 
@@ -154,7 +144,7 @@ impl Observer for BehaviorObserver {
 
     fn observe(&mut self, event: Event) {
         match event.what {
-            EventKind::Role { leads, .. } => self.has_leader |= leads,
+            EventKind::Role { node, leads: true, .. } => self.leader = Some(node),
             EventKind::Sent { from: Endpoint::Node(_), to: Endpoint::Node(_), summary, .. }
                 if !summary.kind.trim().is_empty() =>
             {

@@ -30,6 +30,7 @@ use super::generator::{Profile, Shape, SwarmScenarios, mix, restore_membership};
 use super::support::{Prepare, Support};
 use super::workload::probe_every_key;
 use crate::assess::removed_nodes;
+use crate::events::default_label;
 use crate::strategy::feature::FeatureDraw;
 use crate::strategy::mode::{Cluster, Convergence, Retries};
 use crate::strategy::{Preserve, Purpose};
@@ -540,8 +541,7 @@ impl Chaos<'_> {
                 && scheduled.at < faults_end
             {
                 scheduled.fault = by_leader.swap_remove(node);
-                scheduled.label =
-                    scheduled.fault.label(&|endpoint| scenario.endpoint_name(endpoint).to_owned());
+                scheduled.label = default_label(&scheduled.fault, scenario);
             }
         }
         scenario.faults = crate::shrink::effective_faults(faults, scenario);

@@ -4,9 +4,7 @@ use std::ops::Range;
 use std::sync::OnceLock;
 
 use anachron_scenario::{Check, Checks, Expectation, ExpectedVerdict, Model, Scenario, Variant};
-use anachron_sim::{
-    Distribution, Fault, NodeChoice, OperationKind, OperatorAction, ScheduledFault, Workload,
-};
+use anachron_sim::{Distribution, Fault, NodeChoice, OperationKind, Workload};
 use anachron_vocabulary::{Endpoint, OperatorCommand, VirtualDuration, VirtualTime};
 
 use super::behavior::{Behavior, message_types, recovery_messages};
@@ -15,6 +13,7 @@ use super::support::{Prepare, Support};
 use super::trial::{ProgramTrial, Trial};
 use super::{CampaignScenario, workload};
 use crate::assess::removed_nodes;
+use crate::events::{broadcast, schedule};
 use crate::strategy::feature::FeatureDraw;
 use crate::strategy::mode::{Clocks, Cluster, Consistency, Convergence, Level, Retries};
 use crate::strategy::{Declared, Mode};
@@ -500,9 +499,7 @@ fn delay_responses_to_workers(scenario: &mut Scenario, swarm: &Swarm, rng: &mut 
             let extra =
                 Distribution::Mixture(vec![(1, Distribution::Constant(VirtualDuration::ZERO)), (2, delay)]);
             let fault = Fault::Slow { from, to: vec![worker], extra };
-            let label = fault.label(&|endpoint| scenario.endpoint_name(endpoint).to_owned());
-            let (at, until) = (swarm.window.start, Some(swarm.window.end));
-            scenario.faults.push(ScheduledFault { at, until, fault, label });
+            schedule(scenario, fault, swarm.window.start, Some(swarm.window.end));
         }
     }
 }
@@ -544,8 +541,7 @@ pub(super) fn restore_membership(scenario: &mut Scenario, after: VirtualTime) {
     commands.extend(removed.into_iter().map(|node| OperatorCommand::AddVoter { node }));
     let times = (0..RESTORE_PERIOD.0).step_by(50_000_000).map(|offset| after + VirtualDuration(offset));
     for (at, command) in times.zip(commands.iter().cycle()) {
-        let actions = scenario.node_ids().map(|node| OperatorAction { at, node, command: command.clone() });
-        scenario.operator.extend(actions);
+        broadcast(scenario, command, at);
     }
     anachron_sorted::by_key(&mut scenario.operator, |action| action.at);
     scenario.duration = scenario.duration.max((after + RESTORE_PERIOD).since(VirtualTime::ZERO));
@@ -564,11 +560,4 @@ fn describe_setup(scenario: &Scenario, profile: Profile, end: VirtualTime) -> St
     format!(
         "Clients send requests to a cluster of {nodes} while random faults are injected until {end}.{afterwards}"
     )
-}
-
-/// Returns a copy of a variant without its injected bugs.
-pub(super) fn without_bugs(variant: &Variant) -> Variant {
-    let mut variant = variant.clone();
-    variant.strategy.weakenings.clear();
-    variant
 }

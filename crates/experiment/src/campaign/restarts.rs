@@ -4,6 +4,7 @@ use anachron_scenario::Scenario;
 use anachron_sim::{Distribution, Fault, ScheduledFault, UnsyncedTail};
 use anachron_vocabulary::{NodeId, VirtualTime};
 
+use crate::events::default_label;
 use crate::swarm::{Rng, Swarm};
 
 /// Kills processes that have unsynced records, and cuts their power soon after they restart. This exposes a
@@ -60,7 +61,7 @@ fn crashes(fault: &Fault, node: NodeId) -> bool {
 
 /// Inserts a fault in time order.
 fn push(scenario: &mut Scenario, fault: Fault, [at, until]: [VirtualTime; 2]) {
-    let label = fault.label(&|endpoint| scenario.endpoint_name(endpoint).to_owned());
+    let label = default_label(&fault, scenario);
     let index = scenario.faults.partition_point(|other| other.at <= at);
     scenario.faults.insert(index, ScheduledFault { at, until: Some(until), fault, label });
 }

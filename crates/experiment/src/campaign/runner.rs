@@ -7,13 +7,14 @@ use std::sync::atomic::AtomicBool;
 use anachron_scenario::{Check, Model, Scenario, Variant};
 
 use super::chaos::{Chaos, Drawn, Given, Version, find_excess};
-use super::generator::{Cache, SwarmScenarios, without_bugs};
+use super::generator::{Cache, SwarmScenarios};
 use super::program::{self, CLOCK_SPEED};
 use super::trial::{ProgramTrial, Trial};
 use super::{CampaignScenario, ClusterConfig, Generator, cluster_configs, scenario, scenario_index};
 use crate::assess::{AssessedRun, Assessment, Assessor, Recording, Requirements};
 use crate::check::Limits;
 use crate::coverage::Agenda;
+use crate::shrink::without_bug;
 use crate::shrink::{Settings, ShrinkError, Shrinker, Shrunk, Size};
 use crate::strategy::obligations::may_lose_synced_data;
 use crate::strategy::{Declared, Mode, StrategyEntry, configure};
@@ -175,7 +176,7 @@ impl<'a> Runner<'a> {
     #[doc(hidden)]
     pub fn generated_case(&self, seed: u64) -> Result<Case<'_>, ExperimentError> {
         let first = &self.templates[0];
-        let prepare_without_bugs = &|| (self.prepare)(&first.scenario, &without_bugs(first.variant())).ok();
+        let prepare_without_bugs = &|| (self.prepare)(&first.scenario, &without_bug(first.variant())).ok();
         let declared = first.experiment.strategy.declared();
         let (declared, trial) = if declared.is_program {
             (declared, self.program_trial().at_speed(self.clock_speed()))
@@ -291,7 +292,7 @@ impl<'a> Runner<'a> {
 
     /// Returns the same case without its injected bug, or `None` if the strategy rejects the resulting scenario.
     pub fn without_bug(&self, case: &Case<'_>) -> Option<Case<'_>> {
-        let scenario = Scenario { variants: vec![without_bugs(case.variant())], ..case.scenario.clone() };
+        let scenario = Scenario { variants: vec![without_bug(case.variant())], ..case.scenario.clone() };
         self.prepare_case(scenario, case.seed).ok()
     }
 

@@ -11,12 +11,12 @@ use anachron_scenario::{Model, Scenario, Variant};
 use anachron_sim::{Distribution, NodeChoice, ScriptedOperation, Workload, catch_panic};
 use anachron_vocabulary::{Key, Operation, Outcome, VirtualDuration, VirtualTime};
 
-use super::generator::without_bugs;
 use super::workload::Operations::{self, ListTransactions, Of, Strings};
 use super::{CampaignScenario, restarts};
 use crate::check::Limits;
 use crate::run::REPLY_INVARIANT;
 use crate::run::with_storm_limit;
+use crate::shrink::without_bug;
 use crate::strategy::prerequisites::Subject;
 use crate::strategy::{Declared, Mode};
 use crate::swarm::{Rng, Stream, Swarm};
@@ -223,7 +223,7 @@ fn discover(
 fn trial_scenario(template: &Scenario, operations: Operations, time_scale: u64) -> Scenario {
     let mut scenario = template.clone();
     (scenario.faults, scenario.fault_plan, scenario.operator) = Default::default();
-    scenario.variants = vec![without_bugs(&template.variants[0])];
+    scenario.variants = vec![without_bug(&template.variants[0])];
     (scenario.duration, scenario.afterwards.heal) = (VirtualDuration::secs(4 * time_scale), false);
     scenario.clients.truncate(1);
     scenario.clients[0].timeout = scenario.clients[0].timeout.saturating_mul(time_scale);

@@ -5,21 +5,20 @@
 
 mod program;
 
-use std::sync::atomic::AtomicBool;
-
 use anachron_history::Record;
 use anachron_scenario::Scenario;
 use anachron_sim::{
     AfterTimeout, ClientPlan, Distribution, Environment, Fault, NodeChoice, ScheduledFault,
-    ScriptedOperation, Workload, catch_panic,
+    ScriptedOperation, Workload,
 };
-use anachron_trace::{Event, EventKind, Observer, TraceLevel};
+use anachron_trace::TraceLevel;
 use anachron_vocabulary::{Endpoint, Key, NodeId, Operation, Outcome, Ratio, VirtualDuration, VirtualTime};
 
-use super::generator::without_bugs;
+use super::behavior::run_observed;
 use super::support::Prepare;
 use crate::Experiment;
-use crate::run::with_storm_limit;
+use crate::events::scheduled;
+use crate::shrink::without_bug;
 use crate::strategy::Mode;
 use crate::strategy::mode::Cluster;
 pub use program::ProgramTrial;
@@ -73,7 +72,7 @@ impl Trial {
 
     /// Tries the strategy of a scenario's first variant, without its injected bugs, on that scenario's cluster.
     pub(super) fn run(mode: &Mode, scenario: &Scenario, prepare: Prepare<'_>) -> Self {
-        let Ok(experiment) = prepare(scenario, &without_bugs(&scenario.variants[0])) else {
+        let Ok(experiment) = prepare(scenario, &without_bug(&scenario.variants[0])) else {
             return Self::ASSUMED;
         };
         let mut entry_nodes: Vec<NodeId> = scenario.node_ids().collect();
@@ -122,9 +121,9 @@ impl Bench<'_> {
     }
 
     fn time_to_fail_over(&self, seed: u64, at: VirtualTime) -> Option<VirtualDuration> {
-        let mut leader = Leader(NodeId(0));
-        self.simulate(&self.environment(seed, at), &mut leader);
-        let isolation = Fault::Isolate { alone: vec![Endpoint::Node(leader.0)] };
+        let (observer, _) =
+            run_observed(self.experiment, &self.environment(seed, at), TraceLevel::Invariants);
+        let isolation = Fault::Isolate { alone: vec![Endpoint::Node(observer.leader.unwrap_or(NodeId(0)))] };
         self.time_to_serve(seed, at, &[scheduled(isolation, at, None)])
     }
 
@@ -166,7 +165,7 @@ impl Bench<'_> {
         }
 
         // If nothing succeeds, the reason is not the routing.
-        let records = self.simulate(&environment, &mut Leader(NodeId(0)));
+        let records = self.simulate(&environment);
         records.iter().all(has_succeeded) || !records.iter().any(has_succeeded)
     }
 
@@ -214,17 +213,16 @@ impl Bench<'_> {
     }
 
     fn first_success(&self, environment: &Environment, start: VirtualTime) -> Option<VirtualDuration> {
-        let records = self.simulate(environment, &mut Leader(NodeId(0)));
+        let records = self.simulate(environment);
         let end =
             records.iter().filter(|record| has_succeeded(record)).filter_map(|record| record.end).min()?;
         Some(VirtualTime(end.0.unsigned_abs()).since(start))
     }
 
     /// Returns the operations of a run. A panic ends it, and is left for the search to report.
-    fn simulate(&self, environment: &Environment, leader: &mut Leader) -> Vec<Record> {
-        let environment = &with_storm_limit(environment);
-        let run = || self.experiment.strategy.run_until(environment, leader, &AtomicBool::new(false));
-        catch_panic(run).map(|run| run.history.records).unwrap_or_default()
+    fn simulate(&self, environment: &Environment) -> Vec<Record> {
+        let (_, run) = run_observed(self.experiment, environment, TraceLevel::Invariants);
+        run.map(|run| run.history.records).unwrap_or_default()
     }
 }
 
@@ -241,25 +239,6 @@ fn add_client(environment: &mut Environment, client: ClientPlan) {
     environment.clients.push(ClientPlan { name, ..client });
 }
 
-fn scheduled(fault: Fault, at: VirtualTime, until: Option<VirtualTime>) -> ScheduledFault {
-    ScheduledFault { at, until, fault, label: String::new() }
-}
-
 fn has_succeeded(record: &Record) -> bool {
     matches!(record.outcome, Outcome::Ok(_))
-}
-
-/// The node that has most recently become the leader.
-struct Leader(NodeId);
-
-impl Observer for Leader {
-    fn attention(&self) -> TraceLevel {
-        TraceLevel::Invariants
-    }
-
-    fn observe(&mut self, event: Event) {
-        if let EventKind::Role { node, leads: true, .. } = event.what {
-            self.0 = node;
-        }
-    }
 }

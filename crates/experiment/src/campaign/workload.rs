@@ -6,7 +6,7 @@ use anachron_scenario::{Model, Scenario};
 use anachron_sim::{Generated, OperationKind, ScriptedOperation, Values, Workload};
 use anachron_vocabulary::{Clause, Interactive, Key, Operation, Step, Value, VirtualDuration};
 
-use crate::requirements::PROBE_CLIENTS;
+use crate::requirements::is_probe_client;
 use crate::swarm::Rng;
 
 /// The number of operations to which a run is limited if the checker must search for their order.
@@ -124,9 +124,7 @@ pub(super) fn probe_every_key(scenario: &mut Scenario) {
 
 fn probe_scripts(scenario: &mut Scenario) -> impl Iterator<Item = &mut Vec<ScriptedOperation>> {
     scenario.clients.iter_mut().filter_map(|client| match &mut client.workload {
-        Workload::Script(script) if PROBE_CLIENTS.iter().any(|prefix| client.name.starts_with(prefix)) => {
-            Some(script)
-        }
+        Workload::Script(script) if is_probe_client(&client.name) => Some(script),
         _ => None,
     })
 }

@@ -48,12 +48,8 @@ pub(super) fn check_result(
     for finding in assessment.findings() {
         let severity = finding.kind.severity();
         if matches!(severity, Severity::Violation | Severity::Undecided) {
-            collector.record(
-                "verdict",
-                requirements.mode.promise.label(),
-                &finding.text,
-                severity == Severity::Undecided,
-            );
+            let expected = requirements.mode.promise.label();
+            collector.record("verdict", expected, &finding.text, severity == Severity::Undecided);
         }
     }
     let unmet = collector.unmet;
@@ -136,14 +132,10 @@ pub fn check_expectations(variant: &Variant, experiment: &Experiment, result: &R
     };
     let converges = ["replicas converge after healing", "replicas diverge after healing"];
     let progresses = ["requests succeed after healing", "some requests fail after healing"];
+    let has_converged = final_state.and_then(anachron_sim::FinalState::convergence);
     let all_responded = final_state.map(|state| state.progressed && result.run.asked.locked_out.is_empty());
     for (field, expected, actual, texts) in [
-        (
-            "converges",
-            expect.converges,
-            final_state.and_then(anachron_sim::FinalState::convergence),
-            converges,
-        ),
+        ("converges", expect.converges, has_converged, converges),
         ("progresses", expect.progresses, all_responded, progresses),
     ] {
         if expected.is_some() && expected != actual {
@@ -180,28 +172,16 @@ pub(super) fn check_certificate_and_levels(
     }
     let results = check_levels(case, result, limits, interrupted);
     if let Some(expected) = &expect.holds {
-        let all_levels = || ExpectedLevel::NAMES.iter().filter_map(|name| Level::from_name(name));
-        let wanted = |level: Level| expected.iter().any(|wanted| wanted.name() == level.name());
-        let is_mismatch = |level: &Level| (results.state(*level) == State::Holds) != wanted(*level);
-        let undecided = all_levels().any(|level| results.state(level) == State::Undecided);
-        if undecided || all_levels().any(|level| is_mismatch(&level)) {
-            let names = |levels: Vec<Level>| {
-                if levels.is_empty() {
-                    "none".to_owned()
-                } else {
-                    levels.into_iter().map(Level::name).collect::<Vec<_>>().join(", ")
-                }
-            };
-            let undecided_names =
-                names(all_levels().filter(|&level| results.state(level) == State::Undecided).collect());
-            let holding = names(all_levels().filter(|&level| results.state(level) == State::Holds).collect());
-            let actual = if undecided { format!("{holding}; undecided: {undecided_names}") } else { holding };
-            collector.record(
-                "holds",
-                names(all_levels().filter(|&level| wanted(level)).collect()),
-                actual,
-                undecided,
-            );
+        let wanted: Vec<Level> = expected_levels()
+            .filter(|level| expected.iter().any(|wanted| wanted.name() == level.name()))
+            .collect();
+        let holding = levels_in(&results, State::Holds);
+        let undecided = levels_in(&results, State::Undecided);
+        if !undecided.is_empty() {
+            let actual = format!("{}; undecided: {}", list_levels(&holding), list_levels(&undecided));
+            collector.record("holds", list_levels(&wanted), actual, true);
+        } else if holding != wanted {
+            collector.fail("holds", list_levels(&wanted), list_levels(&holding));
         }
     }
     if let Some(expected) = expect.k_atomicity {
@@ -341,4 +321,19 @@ impl Collector<'_> {
             fingerprint: self.result.run.fingerprint,
         });
     }
+}
+
+/// Returns the levels that an expectation can name.
+fn expected_levels() -> impl Iterator<Item = Level> {
+    ExpectedLevel::NAMES.iter().filter_map(|name| Level::from_name(name))
+}
+
+/// Returns those of the [`expected_levels`] that are in `state`.
+pub(super) fn levels_in(results: &LevelResults, state: State) -> Vec<Level> {
+    expected_levels().filter(|&level| results.state(level) == state).collect()
+}
+
+fn list_levels(levels: &[Level]) -> String {
+    let names: Vec<&str> = levels.iter().map(|level| level.name()).collect();
+    if names.is_empty() { "none".to_owned() } else { names.join(", ") }
 }

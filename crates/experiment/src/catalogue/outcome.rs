@@ -5,10 +5,9 @@ use std::sync::atomic::AtomicBool;
 use anachron_checker::VerdictKind;
 use anachron_checker::explain::AnomalyKind;
 use anachron_checker::levels::{Level, StalenessBound, State};
-use anachron_scenario::ExpectedLevel;
 
 use super::Case;
-use super::expectation::check_levels;
+use super::expectation::{check_levels, levels_in};
 use crate::check::Limits;
 
 /// The result of running a variant with its default seed.
@@ -34,14 +33,13 @@ pub struct Outcome {
 pub fn outcome(case: &Case<'_>, limits: Limits, interrupted: &AtomicBool) -> Outcome {
     let result = case.experiment.run(case.variant.seed, limits, interrupted);
     let level_results = check_levels(case, &result, limits, interrupted);
-    let levels = || ExpectedLevel::NAMES.iter().filter_map(|name| Level::from_name(name));
-    let levels_in = |state: State| levels().filter(|&level| level_results.state(level) == state).collect();
+
     let final_state = result.run.rest.as_ref();
     Outcome {
         decision: result.verdict_kind(),
         kind: case.experiment.explain(&result).map(|explanation| explanation.kind),
-        holds: levels_in(State::Holds),
-        undecided: levels_in(State::Undecided),
+        holds: levels_in(&level_results, State::Holds),
+        undecided: levels_in(&level_results, State::Undecided),
         k: match level_results.k_atomicity {
             StalenessBound::Least { value, .. } => Some(value),
             StalenessBound::Never(_) | StalenessBound::Undecided { .. } | StalenessBound::NotDefined(_) => {

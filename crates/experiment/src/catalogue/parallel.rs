@@ -256,11 +256,8 @@ impl Verification {
         for warning in other.warnings {
             self.add_warning(warning);
         }
-        let earlier = |first: &Mismatch, second: &Mismatch| first.seed <= second.seed;
-        self.first_mismatch = match (self.first_mismatch.take(), other.first_mismatch) {
-            (Some(first), Some(second)) if !earlier(&first, &second) => Some(second),
-            (first, second) => first.or(second),
-        };
+        let mismatches = self.first_mismatch.take().into_iter().chain(other.first_mismatch);
+        self.first_mismatch = mismatches.min_by_key(|mismatch| mismatch.seed);
     }
 
     /// Adds a warning for each run failure, except for invariant violations, which count as unmet

@@ -11,7 +11,7 @@ use anachron_explore::{Clocks, Input, MessageId, Nodes, PathStep};
 use anachron_scenario::{Recovery, Regions, Scenario, Variant};
 use anachron_sim::{
     AfterTimeout, ClientPlan, DiskSettings, Distribution, Fault, Link, NodeChoice, OperatorAction, Retry,
-    ScheduledFault, ScriptedOperation, UnsyncedTail, Workload,
+    ScheduledFault, ScriptedOperation, Workload,
 };
 use anachron_sorted::SortedMap;
 use anachron_trace::EventKind;
@@ -19,6 +19,7 @@ use anachron_vocabulary::{Endpoint, NodeId, OperatorCommand, VirtualDuration, Vi
 
 use super::ClientCall;
 use crate::Experiment;
+use crate::events::{crash, default_label, scheduled};
 use crate::shrink::expecting_success;
 use crate::strategy::StrategyEntry;
 
@@ -133,12 +134,8 @@ impl Path<'_> {
         scenario.clients = self.clients(end, times, duration);
         scenario.operator = self.operator(end, times);
         scenario.faults = self.faults(end, times, intervals);
-        let name = |endpoint| match endpoint {
-            Endpoint::Node(node) => self.scenario.cluster.nodes[node.index()].clone(),
-            Endpoint::Client(client) => self.scenario.clients[client.index()].name.clone(),
-        };
         for fault in &mut scenario.faults {
-            fault.label = fault.fault.label(&name);
+            fault.label = default_label(&fault.fault, self.scenario);
         }
         anachron_sorted::by_key(&mut scenario.faults, |fault| fault.at);
         scenario.variants = vec![expecting_success(&Variant {
@@ -226,8 +223,7 @@ impl Path<'_> {
                     let mut boots =
                         later.filter(|(later, _)| later.node == node && later.input == Input::Boot);
                     let until = boots.next().map(|(_, &time)| time);
-                    let fault = Fault::Crash { node, tail: UnsyncedTail::Lose, wipe: false };
-                    faults.push(scheduled(now, until, fault));
+                    faults.push(scheduled(crash(node), now, until));
                 }
                 _ => {}
             }
@@ -242,10 +238,10 @@ impl Path<'_> {
                 intervals.iter().filter(|interval| interval.node.is_none_or(|owner| owner == node))
             {
                 let from = frozen_from.expect("only the last interval is open-ended");
-                faults.push(scheduled(from, Some(interval.from), Fault::ClockFreeze { node }));
+                faults.push(scheduled(Fault::ClockFreeze { node }, from, Some(interval.from)));
                 frozen_from = interval.until;
             }
-            faults.extend(frozen_from.map(|from| scheduled(from, None, Fault::ClockFreeze { node })));
+            faults.extend(frozen_from.map(|from| scheduled(Fault::ClockFreeze { node }, from, None)));
         }
         faults
     }
@@ -327,12 +323,8 @@ struct Transit {
     latency: VirtualDuration,
 }
 
-fn scheduled(at: VirtualTime, until: Option<VirtualTime>, fault: Fault) -> ScheduledFault {
-    ScheduledFault { at, until, fault, label: String::new() }
-}
-
 /// Schedules `fault` for a short interval around `time`, so that it affects only the sends or syncs that start
 /// at that instant.
 fn fault_at_instant(time: VirtualTime, fault: Fault) -> ScheduledFault {
-    scheduled(VirtualTime(time.0.saturating_sub(MARGIN.0)), Some(time + MARGIN), fault)
+    scheduled(fault, VirtualTime(time.0.saturating_sub(MARGIN.0)), Some(time + MARGIN))
 }

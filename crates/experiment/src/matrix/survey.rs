@@ -40,23 +40,12 @@ impl Tally {
     }
 
     fn cell(self, runs: u64, scenario: MatrixScenario) -> Cell {
-        match self {
-            Self { first_violation: Some(seed), .. } => Cell {
-                answer: CellStatus::Broken,
-                said: format!("seed {seed}"),
-                runs,
-                shown: Some(Witness { world: scenario, seed }),
-            },
-            Self { undecided: 0, .. } => {
-                Cell { answer: CellStatus::Holds, said: format!("{runs} runs"), runs, shown: None }
-            }
-            Self { undecided, .. } => Cell {
-                answer: CellStatus::Undecided,
-                said: format!("{undecided} of {runs}"),
-                runs,
-                shown: None,
-            },
-        }
+        let (answer, said) = match self {
+            Self { first_violation: Some(seed), .. } => (CellStatus::Broken, format!("seed {seed}")),
+            Self { undecided: 0, .. } => (CellStatus::Holds, format!("{runs} runs")),
+            Self { undecided, .. } => (CellStatus::Undecided, format!("{undecided} of {runs}")),
+        };
+        Cell { answer, said, runs, shown: self.first_violation.map(|seed| Witness { world: scenario, seed }) }
     }
 }
 
@@ -164,14 +153,10 @@ impl Survey<'_> {
         let mut stop = || self.is_interrupted();
         let mut budget = Budget::with_stop(&mut stop).configurations(MAX_CONFIGURATIONS).memory(MEMORY_LIMIT);
         let verdict = result.verdict().clone();
-        let level_results = classify_with_verdict(
-            &result.run.history,
-            &experiment.options,
-            verdict,
-            &mut budget,
-            &mut |_| {},
-        )
-        .expect("the history was just checked against this model");
+        let history = &result.run.history;
+        let level_results =
+            classify_with_verdict(history, &experiment.options, verdict, &mut budget, &mut |_| {})
+                .expect("the history was just checked against this model");
         for (level, tally) in levels.iter().zip(tallies) {
             tally.add(result.seed, level_results.state(*level));
         }
@@ -215,13 +200,8 @@ impl Survey<'_> {
                         count if count < u32::from(NODES) / 2 => CellStatus::Partly,
                         _ => CellStatus::Holds,
                     };
-                    let witness = Some(Witness { world: scenario, seed: SCRIPTED_SEED });
-                    return Ok(Some(Cell {
-                        answer: status,
-                        said: format!("f = {tolerated}"),
-                        runs,
-                        shown: witness,
-                    }));
+                    let shown = Some(Witness { world: scenario, seed: SCRIPTED_SEED });
+                    return Ok(Some(Cell { answer: status, said: format!("f = {tolerated}"), runs, shown }));
                 }
             }
         }
@@ -277,11 +257,8 @@ fn count_successes(history: &History, filter: impl Fn(&Operation) -> bool) -> (u
     let probes = history.records.iter().filter(|record| {
         history.client_name(record.client).starts_with(PROBE_PREFIX) && filter(&record.operation)
     });
-    let (mut succeeded, mut total) = (0, 0);
-    for record in probes {
-        total += 1;
-        succeeded += usize::from(matches!(record.outcome, Outcome::Ok(_)));
-    }
+    let total = probes.clone().count();
+    let succeeded = probes.filter(|record| matches!(record.outcome, Outcome::Ok(_))).count();
     assert!(total > 0, "without probe operations, the guarantee would hold vacuously");
     (succeeded, total)
 }

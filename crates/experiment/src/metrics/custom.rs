@@ -12,6 +12,7 @@ mod literals;
 
 use anachron_trace::{Event, EventKind, EventView};
 use anachron_vocabulary::Endpoint;
+use anachron_vocabulary::NodeId;
 
 use super::clients::{OperationSet, outcome_name};
 use super::observed::{MeasuredOperation, Observed};
@@ -128,17 +129,9 @@ impl CustomMetric {
 
     /// Evaluates the metric over a set of operations.
     pub(super) fn measure(&self, set: &OperationSet<'_>) -> Option<MetricValue> {
-        let operations = set.operations.iter().filter(|operation| !operation.is_abandoned);
-        self.evaluate(operations.map(|operation| operation_fields(set.run, operation)))
-    }
-
-    fn evaluate<'r>(
-        &self,
-        items: impl Iterator<Item = [Option<Value<'r>>; OPERATION_FIELDS.len()]>,
-    ) -> Option<MetricValue> {
         let mut accumulator = Accumulator::new(self);
-        for fields in items {
-            accumulator.add(&fields);
+        for operation in set.operations.iter().filter(|operation| !operation.is_abandoned) {
+            accumulator.add(&operation_fields(set.run, operation));
         }
         accumulator.finish()
     }
@@ -206,7 +199,7 @@ fn operation_fields<'r>(
     let client = Endpoint::Client(record.client);
     let node = operation.node.and_then(|node| experiment.nodes.get(node.index()));
     let region = experiment.regions.iter().find(|(_, members)| members.contains(&client));
-    let number = |number: u64| i64::try_from(number).unwrap_or(i64::MAX);
+
     [
         Some(Value::Text(record.operation.name())),
         experiment.world.keys.get(record.key.index()).map(|key| Value::Text(key)),
@@ -226,65 +219,53 @@ fn operation_fields<'r>(
 }
 
 fn event_fields<'r>(experiment: &'r Experiment, event: &'r Event) -> [Option<Value<'r>>; EVENT_FIELDS.len()] {
-    let (mut node, mut client, mut endpoints, mut message_type, mut role_state) =
-        (None, None, None, None, None);
-    let event_name = match &event.what {
-        EventKind::Call { client: id, .. } => {
-            client = Some(*id);
-            "call"
-        }
-        EventKind::Return { client: id, .. } => {
-            client = Some(*id);
-            "return"
-        }
-        EventKind::Sent { from, to, summary, .. } => {
-            (endpoints, message_type) = (Some((*from, *to)), Some(&*summary.kind));
-            "sent"
-        }
-        EventKind::Role { node: id, role, term, leads, .. } => {
-            (node, role_state) = (Some(*id), Some((*role, *term, *leads)));
-            "role"
-        }
-        EventKind::Delivered { .. } => "delivered",
-        EventKind::Lost { .. } => "lost",
-        EventKind::FaultBegins { .. } => "fault-begins",
-        EventKind::FaultEnds { .. } => "fault-ends",
-        EventKind::Timer { node: id, .. } => with_node(*id, &mut node, "timer"),
-        EventKind::Appended { node: id, .. } => with_node(*id, &mut node, "appended"),
-        EventKind::Synced { node: id, .. } => with_node(*id, &mut node, "synced"),
-        EventKind::Crashed { node: id, .. } => with_node(*id, &mut node, "crashed"),
-        EventKind::Booted { node: id, .. } => with_node(*id, &mut node, "booted"),
-        EventKind::Paused { node: id } => with_node(*id, &mut node, "paused"),
-        EventKind::Resumed { node: id } => with_node(*id, &mut node, "resumed"),
-        EventKind::Applied { node: id, .. } => with_node(*id, &mut node, "applied"),
+    let node = |node: &NodeId| Some(Endpoint::Node(*node));
+    let (what, subject) = match &event.what {
+        EventKind::Call { client, .. } => ("call", Some(Endpoint::Client(*client))),
+        EventKind::Return { client, .. } => ("return", Some(Endpoint::Client(*client))),
+        EventKind::Sent { .. } => ("sent", None),
+        EventKind::Delivered { .. } => ("delivered", None),
+        EventKind::Lost { .. } => ("lost", None),
+        EventKind::FaultBegins { .. } => ("fault-begins", None),
+        EventKind::FaultEnds { .. } => ("fault-ends", None),
+        EventKind::Role { node: id, .. } => ("role", node(id)),
+        EventKind::Timer { node: id, .. } => ("timer", node(id)),
+        EventKind::Appended { node: id, .. } => ("appended", node(id)),
+        EventKind::Synced { node: id, .. } => ("synced", node(id)),
+        EventKind::Crashed { node: id, .. } => ("crashed", node(id)),
+        EventKind::Booted { node: id, .. } => ("booted", node(id)),
+        EventKind::Paused { node: id } => ("paused", node(id)),
+        EventKind::Resumed { node: id } => ("resumed", node(id)),
+        EventKind::Applied { node: id, .. } => ("applied", node(id)),
         EventKind::Facts { node: id, .. } => match event.what.view() {
-            EventView::StepFact(_) => with_node(*id, &mut node, "step-fact"),
-            EventView::StateChanges(_) | EventView::Other => with_node(*id, &mut node, "facts"),
+            EventView::StepFact(_) => ("step-fact", node(id)),
+            EventView::StateChanges(_) | EventView::Other => ("facts", node(id)),
         },
-        EventKind::Note { node: id, .. } => with_node(*id, &mut node, "note"),
-        EventKind::Broken { node: id, .. } => with_node(*id, &mut node, "broken"),
-        EventKind::Operator { node: id, .. } => with_node(*id, &mut node, "operator"),
+        EventKind::Note { node: id, .. } => ("note", node(id)),
+        EventKind::Broken { node: id, .. } => ("broken", node(id)),
+        EventKind::Operator { node: id, .. } => ("operator", node(id)),
     };
     let name = |endpoint: Endpoint| Value::Text(experiment.endpoint_name(endpoint));
-    let number = |number: u64| i64::try_from(number).unwrap_or(i64::MAX);
-    [
-        Some(Value::Text(event_name)),
-        Some(Value::Time(number(event.time.0))),
-        node.map(|node| name(Endpoint::Node(node))),
-        client.map(|client| name(Endpoint::Client(client))),
-        endpoints.map(|(from, _)| name(from)),
-        endpoints.map(|(_, to)| name(to)),
-        message_type.map(Value::Text),
-        role_state.map(|(role, ..)| Value::Text(role)),
-        role_state.map(|(_, term, _)| Value::Number(number(term))),
-        role_state.map(|(_, _, leads)| Value::Bool(leads)),
-    ]
+    let [from, to, message_type] = match &event.what {
+        EventKind::Sent { from, to, summary, .. } => {
+            [name(*from), name(*to), Value::Text(&summary.kind)].map(Some)
+        }
+        _ => [None, None, None],
+    };
+    let [role, term, leads] = match event.what {
+        EventKind::Role { role, term, leads, .. } => {
+            [Value::Text(role), Value::Number(number(term)), Value::Bool(leads)].map(Some)
+        }
+        _ => [None, None, None],
+    };
+    let node = subject.filter(|subject| matches!(subject, Endpoint::Node(_))).map(name);
+    let client = subject.filter(|subject| matches!(subject, Endpoint::Client(_))).map(name);
+    let at = Value::Time(number(event.time.0));
+    [Some(Value::Text(what)), Some(at), node, client, from, to, message_type, role, term, leads]
 }
 
-/// Stores `id` in `node` and returns `event_name`, so that a match arm can do both in one expression.
-fn with_node<N>(id: N, node: &mut Option<N>, event_name: &'static str) -> &'static str {
-    *node = Some(id);
-    event_name
+fn number(number: u64) -> i64 {
+    i64::try_from(number).unwrap_or(i64::MAX)
 }
 
 #[cfg(test)]
@@ -313,7 +294,11 @@ mod tests {
             operation(70, "read", Some(false)),
             operation(90, "write", None),
         ];
-        Ok(metric.evaluate(items.into_iter()))
+        let mut accumulator = Accumulator::new(&metric);
+        for fields in &items {
+            accumulator.add(fields);
+        }
+        Ok(accumulator.finish())
     }
 
     #[test]

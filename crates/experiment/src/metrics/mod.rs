@@ -219,12 +219,8 @@ impl Metrics {
             let metrics = docs.map(|doc| doc.name).chain(experiment.own.iter().map(|custom| &*custom.name));
             names.extend(metrics.map(|metric| format!("{prefix}{metric}")));
         }
-        Selection::all(experiment).with(experiment, &names).compute(
-            experiment,
-            result,
-            None,
-            &AtomicBool::new(false),
-        )
+        let selection = Selection::all(experiment).with(experiment, &names);
+        selection.compute(experiment, result, None, &AtomicBool::new(false))
     }
 
     /// Computes the metrics of a run. Metrics that do not apply to the run are omitted, and so are `faulty`, `idle-messages`,

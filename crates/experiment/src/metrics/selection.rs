@@ -96,11 +96,8 @@ impl Selection {
         selection.constants = distortions::constants(experiment, false, wanted);
         for context in caveats::context_for(experiment, wanted, selection.needs_outcomes) {
             if let Some(scope) = Scope::find(experiment, context.prefix) {
-                selection.add(
-                    &scope,
-                    context.key(),
-                    Definition::Context(context.compute, context.operation.map(str::to_owned)),
-                );
+                let definition = Definition::Context(context.compute, context.operation.map(str::to_owned));
+                selection.add(&scope, context.key(), definition);
             }
         }
         selection

@@ -1,5 +1,6 @@
 //! The released result of one seed of a sweep, and the functions that deliver such results.
 
+use std::collections::BTreeMap;
 use std::num::NonZeroUsize;
 use std::ops::{ControlFlow, Range};
 use std::sync::atomic::AtomicBool;
@@ -70,54 +71,44 @@ impl Outcome {
 impl Summary {
     /// Adds one outcome. The order of calls does not matter.
     pub fn add(&mut self, outcome: &Outcome) {
+        self.merge(&Self::of_outcome(outcome));
+    }
+
+    /// Returns the summary of a single seed.
+    fn of_outcome(outcome: &Outcome) -> Self {
         let seed = outcome.seed;
-        let keep_min = |slot: &mut Option<u64>| *slot = Some(slot.map_or(seed, |first| first.min(seed)));
-        self.seeds += 1;
-        self.same_run = match self.same_run {
-            SameRun::NoRun => SameRun::All(outcome.fingerprint),
-            SameRun::All(fingerprint) if fingerprint == outcome.fingerprint => SameRun::All(fingerprint),
-            SameRun::All(_) | SameRun::No => SameRun::No,
-        };
-        match outcome.decision {
-            VerdictKind::Linearizable => {}
-            VerdictKind::Undecided => {
-                self.undecided += 1;
-                keep_min(&mut self.first_undecided);
-            }
-            VerdictKind::NotLinearizable => {
-                self.violations += 1;
-                keep_min(&mut self.first_violation);
-                let size = outcome.core;
-                self.smallest_core = Some(self.smallest_core.map_or(size, |min| min.min(size)));
-                if let Some(kind) = outcome.kind {
-                    let (count, first) = self.kinds.entry(kind).or_insert((0, seed));
-                    *count += 1;
-                    *first = (*first).min(seed);
-                }
-            }
-        }
-        if outcome.converged == Some(false) {
-            self.diverged += 1;
-            keep_min(&mut self.first_diverged);
-        }
-        if outcome.progressed == Some(false) {
-            self.stuck += 1;
-            keep_min(&mut self.first_stuck);
-        }
-        self.cut_off += u64::from(outcome.cut_off);
-        self.nothing_observed += u64::from(outcome.observes_nothing);
-        self.unsound += u64::from(outcome.has_run_failure());
+        let is_violation = outcome.decision == VerdictKind::NotLinearizable;
+        let is_undecided = outcome.decision == VerdictKind::Undecided;
+        let has_diverged = outcome.converged == Some(false);
+        let is_stuck = outcome.progressed == Some(false);
+
+        let mut troubles = BTreeMap::new();
         for failure in &outcome.troubles {
             let kind = if let RunFailure::Broken(violation) = failure {
                 violation.invariant
             } else {
                 failure.name()
             };
-            let (count, first, text) = self.troubles.entry(kind).or_insert((0, seed, failure.to_string()));
-            *count += 1;
-            if seed < *first {
-                (*first, *text) = (seed, failure.to_string());
-            }
+            troubles.entry(kind).or_insert((0, seed, failure.to_string())).0 += 1;
+        }
+        Self {
+            seeds: 1,
+            violations: is_violation.into(),
+            undecided: is_undecided.into(),
+            diverged: has_diverged.into(),
+            stuck: is_stuck.into(),
+            cut_off: outcome.cut_off.into(),
+            nothing_observed: outcome.observes_nothing.into(),
+            troubles,
+            unsound: outcome.has_run_failure().into(),
+            first_violation: is_violation.then_some(seed),
+            first_undecided: is_undecided.then_some(seed),
+            first_diverged: has_diverged.then_some(seed),
+            first_stuck: is_stuck.then_some(seed),
+            smallest_core: is_violation.then_some(outcome.core),
+            kinds: outcome.kind.into_iter().filter(|_| is_violation).map(|kind| (kind, (1, seed))).collect(),
+            same_run: SameRun::All(outcome.fingerprint),
+            interrupted: false,
         }
     }
 }

@@ -7,7 +7,6 @@
 //! more than 20 operations are left. An interrupt saves the smallest scenario so far.
 
 use anachron_scenario::{Scenario, parse_duration};
-use anachron_sim::Workload;
 use anachron_vocabulary::{VirtualDuration, VirtualTime};
 
 use super::passes::{keep_counterexample, remove_chunks, remove_faults, remove_nodes, without_operations};
@@ -129,16 +128,8 @@ fn end_at_failure(search: &mut Search<'_>) {
 fn keep_last_operations(search: &mut Search<'_>, other_seeds: u64) {
     let counterexample = search.counterexample();
     search.try_candidates(2, other_seeds, &|best, index| {
-        let mut operations = Vec::new();
-        for (client, plan) in best.clients.iter().enumerate() {
-            let Workload::Script(script) = &plan.workload else { continue };
-            operations.extend(
-                script
-                    .iter()
-                    .enumerate()
-                    .map(|(index, scripted)| (scripted.at, scripted.key, (client, index))),
-            );
-        }
+        let mut operations: Vec<_> =
+            edit::operations(best).map(|(place, scripted)| (scripted.at, scripted.key, place)).collect();
         let shown = operations.iter().filter(|(.., place)| counterexample.contains(place));
         let keys: Vec<_> = shown.map(|&(_, key, _)| key).collect();
         operations.retain(|(_, key, place)| {

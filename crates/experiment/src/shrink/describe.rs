@@ -11,13 +11,13 @@ use anachron_scenario::{
 use anachron_sim::{Fault, FaultView, ScheduledFault, Workload};
 use anachron_vocabulary::{ClientId, Operation, OperationId, OperatorCommand, VirtualDuration, VirtualTime};
 
-use super::explicit::default_label;
 use super::search::Search;
 use super::strategy::without_bug;
 use super::values::renumber_values;
 use super::{Failure, Prepare, SMALLEST_SUFFIX, Shrinker};
 use crate::assess::Kind;
 use crate::check::Limits;
+use crate::events::default_label;
 use crate::run_failure::Unanswered;
 use crate::strategy::Declared;
 use crate::{Experiment, RunResult};
@@ -41,17 +41,9 @@ pub(super) fn finish_scenario(
 ) -> Scenario {
     let declared = search.declared;
     let remove_options = |scenario: &mut Scenario| remove_inactive_options(declared, scenario);
-    tidy(
-        &mut search,
-        &[
-            &remove_cues,
-            &rename_clients,
-            &renumber_values,
-            &round_duration,
-            &restore_healing,
-            &remove_options,
-        ],
-    );
+    let edits: [&dyn Fn(&mut Scenario); 6] =
+        [&remove_cues, &rename_clients, &renumber_values, &round_duration, &restore_healing, &remove_options];
+    tidy(&mut search, &edits);
     // A weak strategy's long run may fail in any case, although this small one needs the bug.
     let variant = &search.best.variants[0];
     if !search.caused_by_bug && !variant.strategy.weakenings.is_empty() && search.keeps_cause {
@@ -78,13 +70,8 @@ pub(super) fn finish_scenario(
         let_fix_respond(shrinker, &mut search);
     }
     let (source, failure) = (provenance(original, seed), Failure::from_symptoms(search.original));
-    let mut shrunk = describe_scenario(
-        shrinker.prepare,
-        search.best,
-        failure,
-        search.caused_by_bug,
-        shrinker.settings.limits,
-    );
+    let Shrinker { prepare, settings, .. } = shrinker;
+    let mut shrunk = describe_scenario(prepare, search.best, failure, search.caused_by_bug, settings.limits);
     shrunk.id = format!("{}{SMALLEST_SUFFIX}", original.id);
     shrunk.source = format!("{}{source}", shrunk.source);
     shrunk

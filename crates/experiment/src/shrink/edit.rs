@@ -1,6 +1,8 @@
 //! Edits that remove parts of a scenario or change its timing. An edit that cannot be applied returns `None`.
 
-use anachron_scenario::{ClientPlan, Endpoint, NodeChoice, OperatorAction, Scenario, ScheduledFault};
+use anachron_scenario::{
+    ClientPlan, Endpoint, NodeChoice, OperatorAction, Scenario, ScheduledFault, ScriptedOperation,
+};
 use anachron_sim::Workload;
 use anachron_sorted::SortedMap;
 use anachron_vocabulary::{
@@ -9,7 +11,7 @@ use anachron_vocabulary::{
 };
 use serde_json::Value as Json;
 
-use super::explicit::default_label;
+use crate::events::default_label;
 use crate::strategy::{Declared, Purpose};
 
 /// Returns the number of scripted operations.
@@ -17,7 +19,7 @@ pub(super) fn operation_count(scenario: &Scenario) -> usize {
     scenario.clients.iter().map(|client| script(client).len()).sum()
 }
 
-fn script(client: &ClientPlan) -> &[anachron_scenario::ScriptedOperation] {
+fn script(client: &ClientPlan) -> &[ScriptedOperation] {
     if let Workload::Script(operations) = &client.workload { operations } else { &[] }
 }
 
@@ -73,25 +75,18 @@ fn rename_endpoints(scenario: &mut Scenario, rename: &dyn Fn(Endpoint) -> Option
     let links = links.into_iter().filter_map(|((from, to), link)| Some(((rename(from)?, rename(to)?), link)));
     scenario.cluster.network.exceptions = links.collect();
     scenario.cluster.network.regions.map_members(rename);
-    let faults = std::mem::take(&mut scenario.faults);
-    let faults: Vec<ScheduledFault> = faults
-        .into_iter()
-        .filter_map(|scheduled| {
-            let fault = scheduled.fault.map_endpoints(rename)?;
-            // A custom label might mention removed endpoints.
-            Some(ScheduledFault { label: String::new(), fault, ..scheduled })
-        })
-        .collect();
-    scenario.faults = faults;
+    for scheduled in std::mem::take(&mut scenario.faults) {
+        let fault = scheduled.fault.map_endpoints(rename);
+        scenario.faults.extend(fault.map(|fault| ScheduledFault { fault, ..scheduled }));
+    }
+    // A custom label might mention removed endpoints.
     relabel_faults(scenario);
 }
 
 /// Resets the label of every fault to its default.
 pub(crate) fn relabel_faults(scenario: &mut Scenario) {
-    let labels: Vec<String> =
-        scenario.faults.iter().map(|fault| default_label(&fault.fault, scenario)).collect();
-    for (fault, label) in scenario.faults.iter_mut().zip(labels) {
-        fault.label = label;
+    for index in 0..scenario.faults.len() {
+        scenario.faults[index].label = default_label(&scenario.faults[index].fault, scenario);
     }
 }
 
@@ -280,11 +275,8 @@ fn adapt_option(
 
 /// Returns the distinct times of all scripted events, in ascending order.
 pub(super) fn times(scenario: &Scenario) -> Vec<VirtualTime> {
-    let operations =
-        scenario.clients.iter().flat_map(|client| script(client).iter().map(|operation| operation.at));
-    let faults = scenario.faults.iter().flat_map(|fault| std::iter::once(fault.at).chain(fault.until));
-    let mut times: Vec<VirtualTime> =
-        operations.chain(faults).chain(scenario.operator.iter().map(|action| action.at)).collect();
+    let ends = scenario.faults.iter().filter_map(|fault| fault.until);
+    let mut times: Vec<VirtualTime> = start_times(scenario).chain(ends).collect();
     anachron_sorted::ascending(&mut times);
     times.dedup();
     times
@@ -310,12 +302,9 @@ pub(super) fn map_times(scenario: &Scenario, map: &dyn Fn(VirtualTime) -> Virtua
         action.at = map(action.at);
     }
     anachron_sorted::by_key(&mut moved.faults, |fault| fault.at);
-    let is_late = |at: &VirtualTime| at.0 >= moved.duration.0;
     let ends_late = |fault: &ScheduledFault| fault.until.is_some_and(|until| until.0 > moved.duration.0);
-    let calls = moved.clients.iter().flat_map(|client| script(client).iter().map(|operation| operation.at));
-    let start_times = calls.chain(moved.faults.iter().map(|fault| fault.at));
-    let too_late = start_times.chain(moved.operator.iter().map(|action| action.at)).any(|at| is_late(&at))
-        || moved.faults.iter().any(ends_late);
+    let too_late =
+        start_times(&moved).any(|at| at.0 >= moved.duration.0) || moved.faults.iter().any(ends_late);
     (!too_late).then_some(moved)
 }
 
@@ -360,6 +349,19 @@ pub(super) fn trim_end(scenario: &Scenario, end_time: VirtualTime) -> Option<Sce
         }
     }
     (operation_count(&shorter) > 0).then(|| without_idle_clients(&shorter))
+}
+
+/// Returns each scripted operation with the index of its client and its index in the script.
+pub(super) fn operations(scenario: &Scenario) -> impl Iterator<Item = ((usize, usize), &ScriptedOperation)> {
+    let clients = scenario.clients.iter().enumerate();
+    clients.flat_map(|(client, plan)| (0..).map(move |index| (client, index)).zip(script(plan)))
+}
+
+/// Returns the times at which the operations, the faults and the operator's commands start.
+fn start_times(scenario: &Scenario) -> impl Iterator<Item = VirtualTime> {
+    let calls = operations(scenario).map(|(_, operation)| operation.at);
+    let faults = scenario.faults.iter().map(|fault| fault.at);
+    calls.chain(faults).chain(scenario.operator.iter().map(|action| action.at))
 }
 
 #[cfg(test)]

@@ -6,11 +6,12 @@
 
 use std::sync::atomic::AtomicBool;
 
-use anachron_scenario::{Endpoint, Scenario, ScheduledFault, ScriptedOperation, Variant};
+use anachron_scenario::{Scenario, ScheduledFault, ScriptedOperation, Variant};
 use anachron_sim::{Fault, FaultView, Run, Workload};
 use anachron_vocabulary::{Clause, Interactive, Operation, VirtualTime};
 
 use super::edit;
+use crate::events::default_label;
 use crate::{Experiment, ExperimentError};
 
 /// Returns a scenario that scripts the random operations and faults of one run. It has only this variant,
@@ -134,9 +135,4 @@ fn merge_overlapping_crashes(faults: Vec<ScheduledFault>) -> Vec<ScheduledFault>
         }
     }
     merged
-}
-
-/// Returns the default label of a fault.
-pub(super) fn default_label(fault: &Fault, scenario: &Scenario) -> String {
-    fault.label(&|endpoint: Endpoint| scenario.endpoint_name(endpoint).to_owned())
 }

@@ -40,6 +40,7 @@ pub(crate) use explicit::effective_faults;
 pub use explicit::make_explicit;
 pub use failure::Failure;
 pub use strategy::Constraints;
+pub(crate) use strategy::without_bug;
 
 use crate::assess::{Assessment, LINEARIZABILITY, Severity};
 use crate::check::Limits;
@@ -125,9 +126,7 @@ impl Size {
             clients: scenario.clients.len(),
         }
     }
-}
 
-impl Size {
     /// Returns whether the scenario is small enough to understand at a glance.
     fn is_small(self) -> bool {
         self.operations <= 6 && self.faults <= 3

@@ -45,9 +45,8 @@ pub(super) fn run(search: &mut Search<'_>, scope: Scope) {
     search.evidence = search.reproduce(&search.best, search.best.variants[0].seed);
     search.runs += 1;
     // Scripting a run's random events may have changed its timing.
-    let other_seeds = if search.keeps_cause { FEW_SEEDS } else { MANY_SEEDS };
     if search.evidence.is_none()
-        && search.try_candidates(1, other_seeds, &|best, _| Some(best.clone())).is_none()
+        && search.try_candidates(1, seeds_to_try(search), &|best, _| Some(best.clone())).is_none()
         && (search.is_slow || search.keeps_cause)
     {
         return;
@@ -72,16 +71,7 @@ fn run_all(search: &mut Search<'_>) {
 
         start_before_failure(search);
     }
-    keep_counterexample(
-        search,
-        if search.is_slow {
-            0
-        } else if search.keeps_cause {
-            FEW_SEEDS
-        } else {
-            MANY_SEEDS
-        },
-    );
+    keep_counterexample(search, if search.is_slow { 0 } else { seeds_to_try(search) });
     // Plain deletion may end in a local minimum, so the first random subsets also draw on what it has removed.
     let whole = search.best.clone();
     // Random subsets only accept a smaller scenario, so they go first where runs are cheap and the failure is short.
@@ -376,15 +366,11 @@ pub(super) fn without_operations(
     removed: Range<usize>,
     kept: &[(usize, usize)],
 ) -> Option<Scenario> {
-    let mut operations_by_time = Vec::new();
-    for (client, plan) in scenario.clients.iter().enumerate() {
-        let Workload::Script(operations) = &plan.workload else { continue };
-        operations_by_time
-            .extend(operations.iter().enumerate().map(|(index, operation)| (operation.at, client, index)));
-    }
+    let mut operations_by_time: Vec<_> =
+        edit::operations(scenario).map(|(place, operation)| (operation.at, place)).collect();
     anachron_sorted::ascending(&mut operations_by_time);
     let mut removed: Vec<(usize, usize)> =
-        operations_by_time.get(removed)?.iter().map(|&(_, client, index)| (client, index)).collect();
+        operations_by_time.get(removed)?.iter().map(|&(_, place)| place).collect();
     removed.retain(|operation| !kept.contains(operation));
     if removed.is_empty() {
         return None;
@@ -494,8 +480,7 @@ fn restore_defaults(search: &mut Search<'_>) {
     }) {
         start += accepted + 1;
     }
-    let mut fault_index = 0;
-    while fault_index < search.best.faults.len() {
+    for fault_index in 0..search.best.faults.len() {
         let simpler = simpler_faults(&search.best.faults[fault_index].fault);
         let with_simpler = |best: &Scenario, index: usize| {
             changed(best, &|scenario| {
@@ -508,7 +493,6 @@ fn restore_defaults(search: &mut Search<'_>) {
             |best: &Scenario, _| changed(best, &|scenario| scenario.faults[fault_index].until = None);
         search.try_candidates(simpler.len(), FEW_SEEDS, &with_simpler);
         search.try_candidates(1, FEW_SEEDS, &endless);
-        fault_index += 1;
     }
 }
 
@@ -573,4 +557,9 @@ fn shorten_gaps(best: &Scenario, max_gap: u64) -> Option<Scenario> {
     }
     let new_time = |time: VirtualTime| times.binary_search(&time).map_or(time, |index| moved[index]);
     edit::map_times(best, &new_time).filter(|shorter| shorter != best)
+}
+
+/// Returns the number of other seeds with which to try a candidate that is worth some effort.
+fn seeds_to_try(search: &Search<'_>) -> u64 {
+    if search.keeps_cause { FEW_SEEDS } else { MANY_SEEDS }
 }

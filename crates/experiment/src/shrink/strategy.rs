@@ -412,7 +412,7 @@ fn with_needed_checks(scenario: &Scenario, is_needed: bool) -> Scenario {
 }
 
 /// Returns the variant without its injected bugs.
-pub(super) fn without_bug(variant: &Variant) -> Variant {
+pub(crate) fn without_bug(variant: &Variant) -> Variant {
     let mut fixed = variant.clone();
     fixed.strategy.weakenings.clear();
     fixed

@@ -7,14 +7,14 @@ use std::sync::atomic::AtomicBool;
 
 use anachron_scenario::{Check, Checks, Scenario};
 use anachron_sim::{
-    AMBUSH_CUES, AfterTimeout, AmbushLimits, Distribution, Fault, NodeChoice, ScheduledFault, UnsyncedTail,
-    Workload,
+    AMBUSH_CUES, AfterTimeout, AmbushLimits, Distribution, Fault, NodeChoice, ScheduledFault, Workload,
 };
 use anachron_trace::{Event, Observer, TraceLevel};
 use anachron_vocabulary::{Endpoint, NodeId, VirtualDuration, VirtualTime};
 
 use super::situations::add_races;
 use super::{Chaos, Draft, Given, Theme, clients, divide};
+use crate::events::crash;
 use crate::run::storm_limit;
 use crate::strategy::mode::Retries;
 use crate::swarm::{Rng, Stream};
@@ -95,8 +95,7 @@ impl Chaos<'_> {
         }
 
         let groups = draft.scenario.node_ids().map(|node| vec![Endpoint::Node(node)]).collect();
-        let crashes =
-            crashable.into_iter().map(|node| Fault::Crash { node, tail: UnsyncedTail::Lose, wipe: false });
+        let crashes = crashable.into_iter().map(crash);
         for fault in crashes.chain([Fault::Partition { groups }]) {
             let label = PLACEHOLDER.to_owned();
             draft.scenario.faults.push(ScheduledFault { at: span[0], until: Some(span[1]), fault, label });

@@ -3,11 +3,12 @@
 //! Nonces, terms and fencing tokens exist to reject such messages, which matter only if they arrive before the current ones.
 
 use anachron_scenario::Scenario;
-use anachron_sim::{Distribution, Fault, OperatorAction, UnsyncedTail};
-use anachron_vocabulary::{Endpoint, NodeId, OperatorCommand, Ratio, VirtualTime};
+use anachron_sim::{Distribution, Fault};
+use anachron_vocabulary::{Endpoint, NodeId, Ratio, VirtualTime};
 
-use super::liveness::{peers, schedule};
+use super::liveness::peers;
 use super::{Chaos, Draft, Theme};
+use crate::events::{crash, promote, schedule};
 use crate::strategy::mode::{Cluster, Crashes};
 use crate::swarm::{Kind, Rng, Stream};
 
@@ -61,12 +62,8 @@ impl Chaos<'_> {
             end = echo + rng.millis(100, 600);
             if rng.percent(SLOW_PERCENT) && !reelects {
                 let extra = Distribution::Constant(rng.millis(30, 100));
-                schedule(
-                    scenario,
-                    Fault::Slow { from: from.clone(), to: to.clone(), extra },
-                    renewed,
-                    Some(echo),
-                );
+                let slow = Fault::Slow { from: from.clone(), to: to.clone(), extra };
+                schedule(scenario, slow, renewed, Some(echo));
             }
             if is_pivot && round % 2 == 1 {
                 // One minority misses what happens before the echo, and another what happens after it.
@@ -95,7 +92,7 @@ fn isolate(scenario: &mut Scenario, nodes: &[NodeId], at: VirtualTime, until: Vi
 /// Returns the time at which the node has booted again.
 fn restart(scenario: &mut Scenario, node: NodeId, at: VirtualTime, rng: &mut Rng) -> VirtualTime {
     let until = at + rng.millis(1, 60);
-    schedule(scenario, Fault::Crash { node, tail: UnsyncedTail::Lose, wipe: false }, at, Some(until));
+    schedule(scenario, crash(node), at, Some(until));
     until
 }
 
@@ -108,8 +105,7 @@ fn reelect(
     rng: &mut Rng,
 ) -> VirtualTime {
     let again = at + rng.millis(40, 150);
-    for (at, node) in [(at, rival), (again, node)] {
-        scenario.operator.push(OperatorAction { at, node, command: OperatorCommand::Promote });
-    }
+    promote(scenario, rival, at);
+    promote(scenario, node, again);
     again
 }

@@ -221,20 +221,15 @@ impl Given {
 
     /// Returns whether the generator's deadlines and its knowledge of the nodes' roles still hold.
     pub(super) fn leaves_timing_free(&self) -> bool {
-        let is_node = |value: &Json| self.scenario.cluster.nodes.iter().any(|node| value == node);
         self.names_only(&["cluster.nodes", "strategy.options"])
             && servers(&self.scenario, self.mode.cluster) >= 3
-            && self
-                .named_options()
-                .all(|(_, value)| !value.is_array() && as_duration(value).is_none() && !is_node(value))
+            && !self.names_timers_or_roles()
+            && self.named_options().all(|(_, value)| !value.is_array())
     }
 
     /// Returns whether the probes of the mode's classic scenarios must succeed.
     pub(super) fn allows_scripted_probes(&self) -> bool {
-        self.names_only(&["cluster.nodes"])
-            && self.size().is_none_or(|size| {
-                (3..=5).contains(&size) && self.scenario.cluster.nodes == self.mode.cluster.names(size)
-            })
+        self.names_only(&["cluster.nodes"]) && self.has_standard_nodes()
     }
 
     /// Returns whether the generator can meet the timing assumptions of a lock.
@@ -334,12 +329,9 @@ impl Given {
             let attempts = if self.has_loss() && !links.is_empty() { 5 } else { 1 };
             return if is_usual { drawn } else { SETTLE }.saturating_mul(attempts * slowdown);
         }
-        // A timeout of hours turns a feature off, and is not worth waiting for.
-        let timeouts = self.named_options().filter_map(|(_, value)| as_duration(value));
-        let factor = timeouts.map(|timeout| timeout.0.div_ceil(NOMINAL_OPTION.0).min(20));
         // Healing does not end the user's message loss, under which an election takes many attempts.
         let attempts = if self.scenario.cluster.network.between_nodes.drop.is_zero() { 1 } else { 5 };
-        SETTLE.saturating_mul(attempts * factor.fold(self.slowdown(), Ord::max))
+        SETTLE.saturating_mul(attempts * self.time_scale())
     }
 
     /// Overrides everything on which the faults depend: the cluster, the strategy, the duration and the clients.

@@ -4,15 +4,13 @@
 //! while the other nodes are not, as the simulator of `TigerBeetle` does.
 
 use anachron_scenario::{Check, Model, Scenario};
-use anachron_sim::{
-    AfterTimeout, ClientPlan, Distribution, Fault, NodeChoice, OperatorAction, ScheduledFault,
-    ScriptedOperation, UnsyncedTail, Workload,
-};
+use anachron_sim::{AfterTimeout, ClientPlan, Distribution, Fault, NodeChoice, ScriptedOperation, Workload};
 use anachron_vocabulary::{
     Endpoint, Key, NodeId, Operation, OperatorCommand, Ratio, Step, VirtualDuration, VirtualTime,
 };
 
 use super::{Chaos, Draft, clients, divide};
+use crate::events::{broadcast, crash, schedule};
 use crate::requirements::PROBE_CLIENTS;
 use crate::strategy::mode::{Cluster, Crashes, RequiredLinks, Retries};
 use crate::strategy::{Mode, Promises, Roles};
@@ -76,7 +74,7 @@ impl Outage {
     fn of(self, node: NodeId, scenario: &Scenario) -> Fault {
         let alone = vec![Endpoint::Node(node)];
         match self {
-            Self::Crash => Fault::Crash { node, tail: UnsyncedTail::Lose, wipe: false },
+            Self::Crash => crash(node),
             Self::Pause => Fault::Pause { node },
             Self::Isolation => Fault::Isolate { alone },
             Self::Deafness => Fault::Cut { from: peers(node, scenario), to: alone },
@@ -87,11 +85,6 @@ impl Outage {
 
 pub(super) fn peers(node: NodeId, scenario: &Scenario) -> Vec<Endpoint> {
     scenario.node_ids().filter(|&other| other != node).map(Endpoint::Node).collect()
-}
-
-pub(super) fn schedule(scenario: &mut Scenario, fault: Fault, at: VirtualTime, until: Option<VirtualTime>) {
-    let label = fault.label(&|endpoint| scenario.endpoint_name(endpoint).to_owned());
-    scenario.faults.push(ScheduledFault { at, until, fault, label });
 }
 
 /// Ends a run at `end`, and keeps its clients busy until then.
@@ -214,12 +207,8 @@ impl Chaos<'_> {
             // The master still hears from the node, so only the other replicas can report it.
             let mut replicas = peers(node, scenario);
             replicas.retain(|&peer| peer != Endpoint::Node(master));
-            schedule(
-                scenario,
-                Fault::Partition { groups: vec![vec![Endpoint::Node(node)], replicas] },
-                start,
-                None,
-            );
+            let groups = vec![vec![Endpoint::Node(node)], replicas];
+            schedule(scenario, Fault::Partition { groups }, start, None);
         } else if start == draft.window.end && rng.percent(EARLY_PERCENT) {
             let at = draft.window.start + rng.up_to(start.since(draft.window.start));
             schedule(scenario, Outage::Isolation.of(node, scenario), at, None);
@@ -397,13 +386,8 @@ impl Chaos<'_> {
         let extra = Distribution::Constant(rng.millis(300, 700));
         for messages in self.full.recovery_messages().iter().cloned() {
             let from = peers(follower, scenario);
-            let fault = Fault::SlowMessages {
-                from,
-                to: vec![Endpoint::Node(follower)],
-                messages,
-                extra: extra.clone(),
-            };
-            schedule(scenario, fault, at, None);
+            let to = vec![Endpoint::Node(follower)];
+            schedule(scenario, Fault::SlowMessages { from, to, messages, extra: extra.clone() }, at, None);
         }
         load_until(scenario, until + RECOVERY + RECOVERY);
         draft.checks.push(Check::CatchUp);
@@ -478,8 +462,7 @@ pub(super) fn add_reconfigurations(draft: &mut Draft) {
     at += RECOVERY;
     commands.extend(commands.last().map(|(_, command)| (at, command.clone())));
     for (at, command) in commands {
-        let actions = scenario.node_ids().map(|node| OperatorAction { at, node, command: command.clone() });
-        scenario.operator.extend(actions);
+        broadcast(scenario, &command, at);
     }
     load_until(scenario, at + VirtualDuration::millis(300));
     draft.checks.push(Check::Membership);

@@ -2,11 +2,12 @@
 //!
 //! What the runs themselves have not done is known only afterwards, from their [`Coverage`](crate::Coverage).
 
-use anachron_scenario::{Check, OperatorAction, Scenario};
-use anachron_vocabulary::{NodeId, OperatorCommand, VirtualTime};
+use anachron_scenario::{Check, Scenario};
+use anachron_vocabulary::{NodeId, VirtualTime};
 
 use super::{Chaos, Given};
 use crate::coverage::SearchNote;
+use crate::events::promote;
 use crate::strategy::description::{Need, Situation};
 use crate::strategy::mode::{Cluster, RequiredLinks};
 use crate::swarm::{Kind, Rng, Stream};
@@ -84,13 +85,9 @@ impl Chaos<'_> {
         self.drafts().zip(unrestricted.drafts()).any(|(mut scenario, other)| {
             scenario.faults = other.faults;
             // A search promotes nodes as part of its faults, but only if the strategy has manual failover.
-            let promotion =
-                OperatorAction { at: VirtualTime::ZERO, node: NodeId(0), command: OperatorCommand::Promote };
-            scenario.operator.push(promotion);
-            self.full
-                .declared
-                .subject(&scenario, &scenario.variants[0])
-                .is_some_and(|subject| need.is_met(subject))
+            promote(&mut scenario, NodeId(0), VirtualTime::ZERO);
+            let subject = self.full.declared.subject(&scenario, &scenario.variants[0]);
+            subject.is_some_and(|subject| need.is_met(subject))
         })
     }
 

@@ -2,12 +2,12 @@
 //! membership, the restart of the only node that two quorums share, and a request that arrives after its client's next one.
 
 use anachron_scenario::{Check, Scenario};
-use anachron_sim::{Distribution, Fault, NodeChoice, OperatorAction, UnsyncedTail, Workload};
+use anachron_sim::{Distribution, Fault, NodeChoice, UnsyncedTail, Workload};
 use anachron_vocabulary::{ClientId, Endpoint, NodeId, OperatorCommand, Ratio, VirtualDuration, VirtualTime};
 
-use super::liveness::schedule;
 use super::{Chaos, Draft, Theme, clients, divide};
 use crate::campaign::generator::restore_membership;
+use crate::events::{broadcast, promote, schedule};
 use crate::strategy::mode::Retries;
 use crate::swarm::{Kind, Rng, Stream, Swarm};
 
@@ -53,8 +53,7 @@ impl Chaos<'_> {
             self.fail_leader(scenario, &limits, [at, until], rng);
             if promotes {
                 let node = rng.node(limits.targets);
-                let command = OperatorCommand::Promote;
-                scenario.operator.push(OperatorAction { at: at + rng.millis(1, 30), node, command });
+                promote(scenario, node, at + rng.millis(1, 30));
             }
             if rng.percent(LAG_PERCENT) {
                 let to = vec![Endpoint::Node(rng.node(limits.targets))];
@@ -345,6 +344,5 @@ fn change_members(scenario: &mut Scenario, node: NodeId, at: VirtualTime, rng: &
         1 => OperatorCommand::AddVoter { node },
         _ => OperatorCommand::SetVoters { voters },
     };
-    let actions = scenario.node_ids().map(|node| OperatorAction { at, node, command: command.clone() });
-    scenario.operator.extend(actions);
+    broadcast(scenario, &command, at);
 }

@@ -8,8 +8,8 @@ use anachron_sim::plan::{Interval, RandomEntry};
 use anachron_sim::{ClientPlan, Distribution, Fault, Workload};
 use anachron_vocabulary::{Endpoint, VirtualDuration, VirtualTime};
 
-use super::liveness::schedule;
 use super::{Chaos, Draft};
+use crate::events::schedule;
 use crate::requirements::is_probe_client;
 
 /// A factor by which times are multiplied.

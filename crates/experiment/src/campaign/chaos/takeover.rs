@@ -3,11 +3,11 @@
 //! Every timing assumption is at its limit in that moment. Independent faults rarely add a clock error or a restart just then.
 
 use anachron_scenario::Scenario;
-use anachron_sim::{Distribution, Fault, OperatorAction, UnsyncedTail};
+use anachron_sim::{Distribution, Fault};
 use anachron_vocabulary::{Endpoint, NodeId, OperatorCommand, VirtualDuration, VirtualTime};
 
-use super::liveness::schedule;
 use super::{Chaos, Draft, Theme, divide};
+use crate::events::{broadcast, crash, promote, schedule};
 use crate::swarm::{Kind, Rng, Stream, Swarm};
 
 /// The probability of each fault or command that may accompany a takeover.
@@ -73,12 +73,8 @@ impl Takeover {
         if rng.percent(COMPANION_PERCENT) && limits.max_drift_ppm > 0 {
             for node in scenario.node_ids() {
                 let ppm = if node == leader { -limits.max_drift_ppm } else { limits.max_drift_ppm };
-                schedule(
-                    scenario,
-                    Fault::ClockDrift { node, ppm },
-                    VirtualTime(start.0 - DRIFT_HEAD_START.0),
-                    Some(end),
-                );
+                let at = VirtualTime(start.0 - DRIFT_HEAD_START.0);
+                schedule(scenario, Fault::ClockDrift { node, ppm }, at, Some(end));
             }
         }
         if rng.percent(COMPANION_PERCENT) {
@@ -87,12 +83,7 @@ impl Takeover {
                 let until = at + rng.millis(1, 4);
                 // If only some nodes may crash, they are the last ones.
                 if node.0 + limits.max_crashed >= limits.targets {
-                    schedule(
-                        scenario,
-                        Fault::Crash { node, tail: UnsyncedTail::Lose, wipe: false },
-                        at,
-                        Some(until),
-                    );
+                    schedule(scenario, crash(node), at, Some(until));
                 }
             }
         }
@@ -101,22 +92,13 @@ impl Takeover {
     fn add_commands(&self, scenario: &mut Scenario, limits: &Swarm, rng: &mut Rng) {
         if rng.percent(COMPANION_PERCENT) && limits.kinds.contains(&Kind::Transfer) {
             let at = VirtualTime(self.start.0 - rng.millis(0, 10).0);
-            let command = OperatorCommand::TransferLeadership { to: self.rival };
-            scenario.operator.extend(scenario.node_ids().map(|node| OperatorAction {
-                at,
-                node,
-                command: command.clone(),
-            }));
+            broadcast(scenario, &OperatorCommand::TransferLeadership { to: self.rival }, at);
         }
         if rng.percent(PROMOTE_PERCENT) && limits.kinds.contains(&Kind::Promote) {
             let interval = rng.millis(8, 40);
             let mut at = self.start + interval;
             while at < self.start + MIN_LENGTH {
-                scenario.operator.push(OperatorAction {
-                    at,
-                    node: self.rival,
-                    command: OperatorCommand::Promote,
-                });
+                promote(scenario, self.rival, at);
                 at += interval;
             }
         }

@@ -44,11 +44,10 @@ use anachron_sim::{Distribution, Environment, Fault, NodeChoice, UnsyncedTail};
 use anachron_trace::{Event, EventKind, Observer};
 use anachron_vocabulary::{Endpoint, NodeId, Operation, Outcome, Reply, VirtualDuration, VirtualTime};
 
-use super::{
-    Bench, MAX_NOMINAL_ELECTION, MIN_GAP, NOMINAL_ELECTION, Trial, add_client, has_succeeded, scheduled,
-};
+use super::{Bench, MAX_NOMINAL_ELECTION, MIN_GAP, NOMINAL_ELECTION, Trial, add_client, has_succeeded};
 use crate::campaign::program::{arguments, number_from_zero};
 use crate::campaign::support::Prepare;
+use crate::events::scheduled;
 
 /// The time for which the trial waits for a success after a start or a failure.
 const HORIZON: VirtualDuration = VirtualDuration::secs(20);
@@ -264,11 +263,8 @@ impl Runs<'_> {
         });
         for node in nodes {
             let mut environment = self.empty();
-            environment.faults.push(scheduled(
-                Fault::Isolate { alone: vec![Endpoint::Node(node)] },
-                at,
-                None,
-            ));
+            let isolation = Fault::Isolate { alone: vec![Endpoint::Node(node)] };
+            environment.faults.push(scheduled(isolation, at, None));
             let (time, _) = self.until_success(environment, at, &Operation::Write(VALUE.into())).success?;
             if time > (slowest + MIN_GAP).saturating_mul(2) {
                 return Some(time);

@@ -2,12 +2,11 @@
 //!
 //! Every fault has a form that a scenario file can express. For example, a suspension is two faults, a cut and a pause.
 
-use anachron_sim::{
-    ClientPlan, Distribution, Fault, FaultView, OperatorAction, ScheduledFault, UnsyncedTail, Workload,
-};
+use anachron_sim::{ClientPlan, Distribution, Fault, FaultView, ScheduledFault, UnsyncedTail, Workload};
 use anachron_vocabulary::{Endpoint, NodeId, OperatorCommand, VirtualDuration, VirtualTime};
 
 use super::{BRIDGE_PERCENT, Schedule, Target};
+use crate::events::{broadcast, default_label, promote};
 use crate::swarm::Kind;
 use crate::swarm::pattern::{Links, Occurrence, Pattern, ratio};
 
@@ -149,7 +148,7 @@ impl Schedule<'_> {
                 let example_leader = NodeId(u16::from(peer == NodeId(0)));
                 let mut for_label = vec![Fault::Together(Vec::new()); example_leader.index()];
                 for_label.push(fault(example_leader, false));
-                let label = self.label(&Fault::AtLeader(for_label));
+                let label = default_label(&Fault::AtLeader(for_label), self.scenario);
                 (
                     Fault::AtLeader(self.scenario.node_ids().map(|node| fault(node, true)).collect()),
                     Some(label),
@@ -292,7 +291,7 @@ impl Schedule<'_> {
 
     pub(super) fn promote(&mut self, node: NodeId, at: VirtualTime) {
         if at < self.swarm.window.end {
-            self.scenario.operator.push(OperatorAction { at, node, command: OperatorCommand::Promote });
+            promote(self.scenario, node, at);
         }
     }
 
@@ -329,9 +328,7 @@ impl Schedule<'_> {
     /// Sends a command to every node. Only the leader acts on it.
     fn broadcast_command(&mut self, at: VirtualTime, command: &OperatorCommand) {
         if at < self.swarm.window.end {
-            let actions =
-                self.scenario.node_ids().map(|node| OperatorAction { at, node, command: command.clone() });
-            self.scenario.operator.extend(actions);
+            broadcast(self.scenario, command, at);
         }
     }
 
@@ -349,14 +346,10 @@ impl Schedule<'_> {
         (at < window.end).then(|| [at, until.max(at + VirtualDuration::micros(1)).min(window.end)])
     }
 
-    fn label(&self, fault: &Fault) -> String {
-        fault.label(&|endpoint| self.scenario.endpoint_name(endpoint).to_owned())
-    }
-
     /// Adds a fault with the given label, or else its default one.
     pub(in crate::swarm) fn push(&mut self, fault: Fault, label: Option<String>, span: Span) {
         let Some([at, until]) = self.clamp(span) else { return };
-        let label = label.unwrap_or_else(|| self.label(&fault));
+        let label = label.unwrap_or_else(|| default_label(&fault, self.scenario));
         let until = (!fault.is_instantaneous()).then_some(until);
         self.scenario.faults.push(ScheduledFault { at, until, fault, label });
     }

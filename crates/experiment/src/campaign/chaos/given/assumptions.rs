@@ -7,8 +7,8 @@ use anachron_sim::{Distribution, Fault, Workload};
 use anachron_vocabulary::{ClientId, Endpoint, Ratio, VirtualDuration, VirtualTime};
 
 use super::{Given, NOMINAL_OPTION, as_duration, servers};
-use crate::campaign::chaos::liveness::schedule;
 use crate::campaign::chaos::{Draft, Theme};
+use crate::events::schedule;
 use crate::strategy::mode::{Cluster, Retries};
 
 /// The longest delay, at the nominal time scale, at which a healthy leader is never suspected.
@@ -130,7 +130,7 @@ impl Given {
         let latency = self.scenario.cluster.network.between_nodes.latency.sample([u64::MAX / 2; 2]);
         self.version.adapts
             && self.heals().is_none()
-            && self.named_options().all(|(_, value)| as_duration(value).is_none())
+            && self.named_timeouts().next().is_none()
             && latency > MAX_RECOVERY_LATENCY.saturating_mul(time_scale)
     }
 
@@ -153,8 +153,8 @@ impl Given {
 
     /// Returns the factor by which the user's delays and timeouts exceed the generator's.
     pub(in crate::campaign::chaos) fn time_scale(&self) -> u64 {
-        let timeouts = self.named_options().filter_map(|(_, value)| as_duration(value));
-        let factors = timeouts.map(|timeout| timeout.0.div_ceil(NOMINAL_OPTION.0).min(MAX_OPTION_SCALE));
+        let factors =
+            self.named_timeouts().map(|timeout| timeout.0.div_ceil(NOMINAL_OPTION.0).min(MAX_OPTION_SCALE));
         factors.fold(self.slowdown(), Ord::max)
     }
 
@@ -177,6 +177,11 @@ impl Given {
         let high = u64::MAX - low;
         let ends = [[low, low], [low, high], [high, low], [high, high]];
         delays.iter().flat_map(|delay| ends.map(|end| delay.sample(end))).max().unwrap_or_default()
+    }
+
+    /// Returns the values of the named options that are durations.
+    fn named_timeouts(&self) -> impl Iterator<Item = VirtualDuration> {
+        self.named_options().filter_map(|(_, value)| as_duration(value))
     }
 
     /// Returns the number of operations of all clients, or zero if it is drawn.
@@ -204,13 +209,10 @@ impl Given {
 
     fn has_unusual_timeout(&self) -> bool {
         self.has_short_timeout
-            || self
-                .named_options()
-                .filter_map(|(_, value)| as_duration(value))
-                .any(|timeout| timeout > NOMINAL_OPTION.saturating_mul(MAX_OPTION_SCALE))
+            || self.named_timeouts().any(|timeout| timeout > NOMINAL_OPTION.saturating_mul(MAX_OPTION_SCALE))
     }
 
-    fn names_timers_or_roles(&self) -> bool {
+    pub(super) fn names_timers_or_roles(&self) -> bool {
         let is_node =
             |value: &serde_json::Value| self.scenario.cluster.nodes.iter().any(|node| value == node);
         self.named_options().any(|(_, value)| as_duration(value).is_some() || is_node(value))
