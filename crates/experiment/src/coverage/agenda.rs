@@ -39,6 +39,16 @@ enum Status {
     On,
 }
 
+impl Status {
+    fn of_check(is_promised: bool, has_run: bool) -> Self {
+        match (is_promised, has_run) {
+            (false, _) => Self::Off,
+            (true, false) => Self::Idle,
+            (true, true) => Self::On,
+        }
+    }
+}
+
 /// A check that applies only if the options make a promise.
 struct OptionalCheck {
     name: &'static str,
@@ -97,13 +107,7 @@ impl Agenda {
         let promises = subject.promises();
         let of_modes = subject.description.entry.promises_of_modes();
         for check in &OPTIONAL_CHECKS {
-            let status = if !(check.is_promised)(&promises) {
-                Status::Off
-            } else if (check.has_evidence)(scenario) {
-                Status::On
-            } else {
-                Status::Idle
-            };
+            let status = Status::of_check((check.is_promised)(&promises), (check.has_evidence)(scenario));
             // A promise that no mode makes is foreign to the protocol, and was not turned off by an option.
             if status != Status::Off || of_modes.iter().any(check.is_promised) {
                 agenda.checks.insert(check.name.to_owned(), status);
@@ -111,16 +115,18 @@ impl Agenda {
         }
 
         if subject.description.entry.declared().duties.versions.is_some() {
-            let status = if declared.duties.versions.is_some() { Status::On } else { Status::Off };
+            let status = Status::of_check(declared.duties.versions.is_some(), true);
             agenda.checks.insert("retention and delivery order of versions".to_owned(), status);
         }
-        if subject.description.drills.is_some() && subject.variant.strategy.weakenings.is_empty() {
-            let has_drill = promises.recovers
-                && SeparateTests::choose(declared, scenario, subject.variant).drill.is_some();
-            agenda.checks.insert("drills".to_owned(), if has_drill { Status::On } else { Status::Idle });
-        }
 
-        let answers = if promises.answers_every_request { Status::On } else { Status::Off };
+        // A seed runs at most one separate test, and only if its options promise recovery.
+        let tests = SeparateTests::choose(declared, scenario, subject.variant);
+        if subject.description.drills.is_some() && subject.variant.strategy.weakenings.is_empty() {
+            let has_drill = promises.recovers && tests.drill.is_some() && !tests.tests_answers;
+            agenda.checks.insert("drills".to_owned(), Status::of_check(true, has_drill));
+        }
+        let answers =
+            Status::of_check(promises.answers_every_request, promises.recovers && tests.tests_answers);
         agenda.checks.insert("an answer without a retry".to_owned(), answers);
         Some(agenda)
     }

@@ -115,9 +115,11 @@ impl Coverage {
         let mut notes: Vec<CoverageWarning> = absent.map(describe).collect();
         notes.extend(self.describe_notes(false));
         notes.extend(self.describe_idle_hooks());
-        // Nearly every search has this note, so it must not displace one that is about this search.
-        anachron_sorted::by_key(&mut notes, |note| note.name == OPTION_EFFECTS);
         notes.extend(self.agenda_notes().into_iter().map(describe));
+        // Nearly every search has the note on options, so it must not displace one that is about this search.
+        anachron_sorted::by_key(&mut notes, |note| {
+            (self.follows_from_options(note), note.name == OPTION_EFFECTS)
+        });
         notes
     }
 

@@ -30,6 +30,8 @@ const MIN_PERIOD: VirtualDuration = VirtualDuration::millis(500);
 #[derive(Clone, Default)]
 pub(crate) struct SeparateTests {
     pub(crate) drill: Option<Drill>,
+    /// Whether `drill` is the test of answers, and not one of the strategy's own.
+    pub(crate) tests_answers: bool,
     /// Whether the tests of answers and of delays apply, which need no script.
     pub(crate) has_general_rules: bool,
 }
@@ -45,27 +47,23 @@ impl SeparateTests {
             return Self::default();
         };
 
+        let mut rng = Rng::unscaled(subject.variant.seed, Stream::Drill);
+        let mut nodes: Vec<NodeId> = subject.scenario.node_ids().collect();
+        rng.shuffle(&mut nodes);
+        let mut drills = subject.description.drills.map_or_else(Vec::new, |list| list(subject, &nodes));
+        drills.retain(|drill| drill.period <= MAX_PERIOD);
+        let own = (!drills.is_empty()).then(|| rng.pick(&drills));
+
         // Another protocol may rightly leave a lost request to its client's retry, and its modes may have only the default costs.
         let has_general_rules = declared.built_in_name().is_some();
-        Self { drill: choose_drill(subject, has_general_rules), has_general_rules }
-    }
-}
-
-fn choose_drill(subject: Subject<'_>, has_general_rules: bool) -> Option<Drill> {
-    let mut rng = Rng::unscaled(subject.variant.seed, Stream::Drill);
-    let mut nodes: Vec<NodeId> = subject.scenario.node_ids().collect();
-    rng.shuffle(&mut nodes);
-    let mut drills = subject.description.drills.map_or_else(Vec::new, |list| list(subject, &nodes));
-    drills.retain(|drill| drill.period <= MAX_PERIOD);
-    let own = (!drills.is_empty()).then(|| rng.pick(&drills));
-
-    if has_general_rules && rng.percent(ANSWERS_PERCENT) {
-        let answers = answers_after_healing(subject, &nodes, &mut rng);
-        if answers.period <= MAX_PERIOD && subject.promises().answers_every_request {
-            return Some(answers);
+        if has_general_rules && rng.percent(ANSWERS_PERCENT) {
+            let answers = answers_after_healing(subject, &nodes, &mut rng);
+            if answers.period <= MAX_PERIOD && subject.promises().answers_every_request {
+                return Self { drill: Some(answers), tests_answers: true, has_general_rules };
+            }
         }
+        Self { drill: own, tests_answers: false, has_general_rules }
     }
-    own
 }
 
 /// Returns a test that a node which was asked gives some answer after healing, even a refusal. No client retries, and no node

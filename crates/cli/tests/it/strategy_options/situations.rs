@@ -146,9 +146,17 @@ fn a_drawn_run_shows_its_options() {
 
 #[test]
 fn a_pass_names_the_checks_that_it_has_not_made() {
-    let notes = |mode| run(&format!("campaign {mode} --chaos --seed-count 5 -v")).1;
+    let notes = |mode| run(&format!("campaign {mode} --chaos --seed-count 12 -v")).1;
     let (chain, viewstamped) = (notes("chain"), notes("viewstamped"));
     assert!(viewstamped.contains("whether each option has the effect"), "{viewstamped}");
     assert!(!viewstamped.contains("an answer without a retry"), "{viewstamped}");
     assert!(chain.contains("an answer without a retry"), "{chain}");
+}
+
+#[test]
+fn a_pass_says_if_no_seed_has_tested_the_answers() {
+    let note = "the events that it applies to: an answer without a retry";
+    let notes = |seed| run(&format!("campaign viewstamped --chaos=3 --seed {seed}")).1;
+    assert!(notes(10).contains(note));
+    assert!(!notes(11).contains(note));
 }

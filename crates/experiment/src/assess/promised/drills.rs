@@ -32,7 +32,7 @@ const PATIENCE: u64 = 10;
 pub(super) fn check(experiment: &Experiment, seed: u64, run: &Run) -> Option<Finding> {
     let Some(failure) = confirmed_failure(experiment, seed) else {
         return if experiment.review.tests.has_general_rules {
-            delays::check_delays(experiment, seed)
+            delays::check_delays(experiment)
         } else {
             None
         };

@@ -6,6 +6,9 @@
 //! without faults, the operation `write` takes 4 message delays on 5 nodes, but the mode viewstamped declares 2
 //! ```
 
+use std::collections::BTreeMap;
+use std::sync::{Mutex, PoisonError};
+
 use anachron_vocabulary::VirtualTime;
 
 use super::{DRILL, finding};
@@ -13,19 +16,22 @@ use crate::assess::Finding;
 use crate::strategy::{Mode, StrategyEntry};
 use crate::{Experiment, cost};
 
-/// One in this many seeds measures the delays, starting with seed 0. The result is the same for each.
-const SEEDS_PER_MEASUREMENT: u64 = 128;
+/// The result for each mode that has been measured. It depends on no seed, so every seed can afford the check.
+static RESULTS: Mutex<BTreeMap<ModeKey, Option<String>>> = Mutex::new(BTreeMap::new());
+
+/// The name of a built-in strategy, and the name and options of a mode.
+type ModeKey = [&'static str; 3];
 
 /// The size of the measured cluster. With three nodes, a majority is the same as any one other node.
 const MEASURED_NODES: u16 = 5;
 
-/// Checks, in some seeds, that an operation without faults keeps to the number of delays that the experiment's mode declares.
-pub(super) fn check_delays(experiment: &Experiment, seed: u64) -> Option<Finding> {
-    if !seed.is_multiple_of(SEEDS_PER_MEASUREMENT) {
-        return None;
-    }
+/// Checks that an operation without faults keeps to the number of delays that the experiment's mode declares.
+pub(super) fn check_delays(experiment: &Experiment) -> Option<Finding> {
     let entry = &experiment.strategy.declared().protocol?.entry;
-    let text = excess_delays(entry, &experiment.requirements?.mode)?;
+    let mode = &experiment.requirements?.mode;
+    let mut results = RESULTS.lock().unwrap_or_else(PoisonError::into_inner);
+    let result = results.entry([entry.name, mode.name, mode.options]);
+    let text = result.or_insert_with(|| excess_delays(entry, mode)).clone()?;
     Some(finding(DRILL, VirtualTime::ZERO, text))
 }
 
@@ -70,6 +76,21 @@ mod tests {
             }
         }
         assert!(checked >= 40, "only {checked} modes were checked");
+    }
+
+    #[test]
+    fn every_seed_checks_the_delays() {
+        let text = crate::campaign::builtin_scenario_text("chaos3-abd-0").unwrap();
+        let scenario = anachron_scenario::Scenario::parse(&text).unwrap();
+        let mut experiment = Experiment::new(&scenario, &scenario.variants[0]).unwrap();
+        let mode = &mut experiment.requirements.as_mut().unwrap().mode;
+        *mode = Mode { name: "abd-in-one-round", write: PaperCost::ROUND, ..*mode };
+
+        for seed in 1..4 {
+            let run = experiment.run_unobserved(seed, &false.into());
+            let finding = super::super::check(&experiment, seed, &run).unwrap();
+            assert!(finding.text.ends_with("abd-in-one-round declares 2"), "{}", finding.text);
+        }
     }
 
     #[test]
