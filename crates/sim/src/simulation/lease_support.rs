@@ -10,7 +10,6 @@
 use anachron_node::{Claim, Datum, Property};
 use anachron_vocabulary::{NodeId, VirtualDuration, VirtualTime};
 
-use super::versions::MessageAges;
 use crate::replicas::{MessageHandle, Replicas};
 
 /// The heartbeats that the nodes have received and acknowledged.
@@ -19,7 +18,6 @@ pub(super) struct LeaseSupport {
     heartbeat: &'static str,
     /// The true time for which even the fastest clock keeps its node from voting.
     duration: VirtualDuration,
-    pub(super) ages: MessageAges,
     /// The newest heartbeat that each node has received since it booted, and has yet to respond to.
     received: Vec<Option<Heartbeat>>,
     acknowledged: Vec<Option<Heartbeat>>,
@@ -40,7 +38,6 @@ impl LeaseSupport {
         Self {
             heartbeat,
             duration,
-            ages: MessageAges::new(duration),
             received: vec![None; nodes],
             acknowledged: vec![None; nodes],
             surrendered_terms: Vec::new(),
@@ -62,6 +59,7 @@ impl LeaseSupport {
         replicas: &dyn Replicas,
         (from, to): (NodeId, NodeId),
         message: MessageHandle,
+        sent: VirtualTime,
     ) {
         let Some(replica) = replicas.get(to) else { return };
         let term = replica.view().term;
@@ -70,7 +68,7 @@ impl LeaseSupport {
         // A heartbeat of an earlier term is rejected, and one of a later term may be.
         if summary.kind == self.heartbeat && summary.carries.contains(&(Property::Term, Datum::Number(term)))
         {
-            let heartbeat = Heartbeat { term, sent: self.ages.sent_at(message), leader: from };
+            let heartbeat = Heartbeat { term, sent, leader: from };
             self.received[to.index()] = self.received[to.index()].max(Some(heartbeat));
         }
     }

@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, VecDeque};
 
 use anachron_node::{Answer, Position, Quorums, Request, RequestId};
 use anachron_trace::{Rule, TraceLevel};
-use anachron_vocabulary::{NodeId, OperatorCommand, Reply, VirtualTime};
+use anachron_vocabulary::{NodeId, OperatorCommand, Reply, VirtualDuration, VirtualTime};
 
 use super::Simulation;
 use super::lease_support::LeaseSupport;
@@ -15,7 +15,7 @@ use super::rules::{
     LEASE_SUPPORT, PROMISE_KEEPING, READ_CONFIRMATION, SUCCESSOR_COMPLETENESS, UPDATE_DURABILITY,
 };
 use super::successors::Successors;
-use super::versions::{MessageAges, Step, VersionAudit};
+use super::versions::{Step, VersionAudit};
 use crate::clock::on_fastest_clock;
 use crate::process::AfterSync;
 use crate::replicas::{Input, MessageHandle, Replicas, Response};
@@ -34,13 +34,13 @@ pub(super) struct Obligations {
     /// Whether some node has required a quorum, so that messages and requests are tracked.
     has_quorums: bool,
     nodes: Vec<Node>,
-    /// For each message handle, the [`Node::heard`] of its sender.
-    in_flight: Vec<Vec<u64>>,
+    /// Indexed by the message's handle.
+    in_flight: Vec<Stamp>,
     requests: BTreeMap<RequestId, Arrival>,
     successors: Successors,
     versions: Option<VersionAudit>,
-    /// Present if tombstones are purged.
-    message_ages: Option<MessageAges>,
+    /// The true length of a tombstone's grace period on the fastest clock, if tombstones are purged.
+    grace: Option<VirtualDuration>,
     lease_support: Option<LeaseSupport>,
     used: UsedHooks,
 }
@@ -70,6 +70,13 @@ struct Node {
     quorums_since: u64,
     /// The responses since the last step ended. They are checked after the next, which may change the quorums.
     responses: Vec<Support>,
+}
+
+/// The time at which a message was sent, and the [`Node::heard`] of its sender if any node has required a quorum.
+#[derive(Clone, Default)]
+struct Stamp {
+    sent: VirtualTime,
+    heard: Vec<u64>,
 }
 
 /// The nodes that can have confirmed a read, or synced an update.
@@ -115,7 +122,7 @@ impl Obligations {
             requests: BTreeMap::new(),
             successors: Successors::new(count),
             versions: duties.versions.map(VersionAudit::new),
-            message_ages: grace.map(|grace| MessageAges::new(on_fastest_clock(grace, env))),
+            grace: grace.map(|grace| on_fastest_clock(grace, env)),
             lease_support: duties.lease.map(|(heartbeat, duration)| {
                 LeaseSupport::new(heartbeat, on_fastest_clock(duration, env), count)
             }),
@@ -174,19 +181,14 @@ impl Obligations {
 
     /// Attaches the sender's vector clock and the time to a message.
     pub(super) fn stamp(&mut self, from: NodeId, message: MessageHandle, now: VirtualTime) {
-        if let Some(ages) = &mut self.message_ages {
-            ages.on_send(message, now);
-        }
-        if let Some(support) = &mut self.lease_support {
-            support.ages.on_send(message, now);
-        }
-        if !self.has_quorums {
-            return;
-        }
         if self.in_flight.len() <= message.index() {
-            self.in_flight.resize(message.index() + 1, Vec::new());
+            self.in_flight.resize(message.index() + 1, Stamp::default());
         }
-        self.in_flight[message.index()].clone_from(&self.nodes[from.index()].heard);
+        let stamp = &mut self.in_flight[message.index()];
+        stamp.sent = now;
+        if self.has_quorums {
+            stamp.heard.clone_from(&self.nodes[from.index()].heard);
+        }
     }
 
     pub(super) fn on_send(
@@ -237,11 +239,11 @@ impl Simulation<'_> {
 
         match *input {
             Input::Message { from, message } => {
-                if let Some(support) = &mut obligations.lease_support {
-                    support.on_message(replicas, (from, node), message);
-                }
                 let Some(stamp) = obligations.in_flight.get(message.index()) else { return };
-                for (own, &other) in heard.iter_mut().zip(stamp) {
+                if let Some(support) = &mut obligations.lease_support {
+                    support.on_message(replicas, (from, node), message, stamp.sent);
+                }
+                for (own, &other) in heard.iter_mut().zip(&stamp.heard) {
                     *own = other.max(*own);
                 }
             }
@@ -437,8 +439,10 @@ impl Simulation<'_> {
 
         let Some(obligations) = &mut self.obligations else { return facts.clear() };
         let Some(versions) = &mut obligations.versions else { return facts.clear() };
-        let has_late_message = match (*input, &obligations.message_ages) {
-            (Input::Message { message, .. }, Some(ages)) => ages.is_late(message, self.now),
+        let has_late_message = match (*input, obligations.grace) {
+            (Input::Message { message, .. }, Some(grace)) => {
+                self.now.since(obligations.in_flight[message.index()].sent) >= grace
+            }
             _ => false,
         };
         let step =

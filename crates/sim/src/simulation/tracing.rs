@@ -119,21 +119,6 @@ impl Simulation<'_> {
         }
     }
 
-    /// Reports that a message was sent between nodes.
-    #[inline]
-    pub(super) fn trace_sent(
-        &mut self,
-        replicas: &mut dyn Replicas,
-        id: MessageId,
-        from: NodeId,
-        to: NodeId,
-        message: MessageHandle,
-    ) {
-        if self.trace_level == TraceLevel::Everything {
-            self.trace_message(replicas, id, from, to, message, "");
-        }
-    }
-
     /// Reports the [`Claim`](anachron_node::Claim)s in a message, such as votes, if invariants are traced.
     pub(super) fn trace_claims(
         &mut self,
@@ -148,22 +133,9 @@ impl Simulation<'_> {
         }
     }
 
-    /// Reports that the network duplicated a message.
+    /// Reports that a message was sent between nodes. `suffix` follows its label.
     #[inline]
-    pub(super) fn trace_duplicate(
-        &mut self,
-        replicas: &mut dyn Replicas,
-        id: MessageId,
-        from: NodeId,
-        to: NodeId,
-        message: MessageHandle,
-    ) {
-        if self.trace_level == TraceLevel::Everything {
-            self.trace_message(replicas, id, from, to, message, " (duplicate)");
-        }
-    }
-
-    fn trace_message(
+    pub(super) fn trace_message(
         &mut self,
         replicas: &mut dyn Replicas,
         id: MessageId,
@@ -172,6 +144,9 @@ impl Simulation<'_> {
         message: MessageHandle,
         suffix: &str,
     ) {
+        if self.trace_level != TraceLevel::Everything {
+            return;
+        }
         let summary = replicas.summary(message);
         let payload = replicas.message(message);
         let event = EventKind::Sent {

@@ -6,41 +6,10 @@
 //! Few runs time such a copy so that it arrives after the purge. A node that agrees to a purge is therefore checked as it sends.
 
 use anachron_node::{AuditedVersion, Position};
-use anachron_vocabulary::{Key, NodeId, VirtualDuration, VirtualTime};
+use anachron_vocabulary::{Key, NodeId};
 
 use super::lineage::VersionIndex;
 use super::{Breach, DELETE_DURABILITY, KeyHistory, VersionAudit};
-use crate::replicas::MessageHandle;
-
-/// The times at which the messages in flight were sent.
-pub(in crate::simulation) struct MessageAges {
-    /// The true length of a grace period on the fastest clock.
-    grace: VirtualDuration,
-    /// Indexed by the message's handle.
-    sent: Vec<VirtualTime>,
-}
-
-impl MessageAges {
-    pub(in crate::simulation) fn new(grace: VirtualDuration) -> Self {
-        Self { grace, sent: Vec::new() }
-    }
-
-    pub(in crate::simulation) fn on_send(&mut self, message: MessageHandle, now: VirtualTime) {
-        if self.sent.len() <= message.index() {
-            self.sent.resize(message.index() + 1, now);
-        }
-        self.sent[message.index()] = now;
-    }
-
-    pub(in crate::simulation) fn sent_at(&self, message: MessageHandle) -> VirtualTime {
-        self.sent[message.index()]
-    }
-
-    /// Returns whether a message that is handled now has outlasted the grace period.
-    pub(in crate::simulation) fn is_late(&self, message: MessageHandle, now: VirtualTime) -> bool {
-        now.since(self.sent[message.index()]) >= self.grace
-    }
-}
 
 /// A node's agreement that a tombstone may be purged, which binds it until it purges that tombstone itself.
 pub(super) struct Consent {

@@ -52,7 +52,6 @@ use super::rules::{
     CAUSAL_SUPERSESSION, CLOCK_CONDITION, DELETE_DURABILITY, DELIVERY_ORDER, READ_QUORUM, READ_REPAIR,
     REPLY_COMPLETENESS, TOMBSTONE_PURGE, VERSION_DURABILITY, VERSION_RETENTION, WRITE_QUORUM,
 };
-pub(super) use deletes::MessageAges;
 use lineage::{Lineage, Origin, VersionIndex};
 use reads::OpenRead;
 use storage::Storage;
