@@ -28,7 +28,8 @@ use super::{Backlog, Evidence, Finding, Observed, convergence};
 use crate::check::{Limits, check_history};
 use crate::coverage::Coverage;
 use crate::run::REPLY_INVARIANT;
-use crate::watch::{InvariantMonitor, InvariantViolation, invariant_title};
+use crate::strategy::obligations::lists_invariant;
+use crate::watch::{InvariantMonitor, InvariantViolation};
 use crate::workload::{response_stats, workload_end};
 use crate::{Experiment, RunResult};
 
@@ -257,12 +258,7 @@ impl Experiment {
         });
 
         // Collect the other failures, apart from those that the scenario expects.
-        let is_expected = |violation: &InvariantViolation| {
-            self.expect
-                .breaks
-                .iter()
-                .any(|name| invariant_title(name) == invariant_title(violation.invariant))
-        };
+        let is_expected = |violation: &InvariantViolation| lists_invariant(&self.expect, violation.invariant);
         let has_panicked = violations.iter().any(|violation| violation.invariant == PANIC_INVARIANT);
         let (expected_violations, violations) = violations.into_iter().partition(is_expected);
         let mut failures = unexpected_failures(&run, self.world.duration, violations, &self.expect);

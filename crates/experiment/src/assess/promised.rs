@@ -5,6 +5,7 @@ mod drills;
 mod history;
 mod progress;
 mod review;
+mod timeline;
 
 use super::Kind;
 use crate::requirements::Promised;

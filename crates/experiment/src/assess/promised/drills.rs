@@ -11,11 +11,11 @@ use std::sync::atomic::AtomicBool;
 
 use anachron_history::{History, Record};
 use anachron_scenario::{Scenario, Variant};
-use anachron_sim::{Environment, PANIC_INVARIANT, Run};
-use anachron_trace::{Audit, Event, EventKind, Observer, TraceLevel};
+use anachron_sim::{Environment, Run};
 use anachron_vocabulary::{NodeId, Outcome, Reply, VirtualDuration, VirtualTime};
 
 use super::progress::finding;
+use super::timeline::{Node, Timeline, are_same_voters};
 use crate::Experiment;
 use crate::assess::Finding;
 use crate::run::with_storm_limit;
@@ -73,11 +73,11 @@ fn confirmed_failure(experiment: &Experiment, seed: u64) -> Option<Failure> {
     Some(if first.text == second.text { first } else { second })
 }
 
-fn simulate(experiment: &Experiment, environment: &Environment) -> (Run, NodeLog) {
-    let mut nodes = NodeLog::default();
+fn simulate(experiment: &Experiment, environment: &Environment) -> (Run, Timeline) {
+    let mut timeline = Timeline::new(environment.nodes, VirtualTime::ZERO);
     let run =
-        experiment.strategy.run_until(&with_storm_limit(environment), &mut nodes, &AtomicBool::new(false));
-    (run, nodes)
+        experiment.strategy.run_until(&with_storm_limit(environment), &mut timeline, &AtomicBool::new(false));
+    (run, timeline)
 }
 
 /// Simulates the steps, and returns the first that fails.
@@ -88,16 +88,15 @@ fn first_failure(
     period: VirtualDuration,
 ) -> Option<Failure> {
     let (environment, ends) = environment::of_steps(&experiment.world, seed, steps, period);
-    let (run, mut nodes) = simulate(experiment, &environment);
+    let (run, mut timeline) = simulate(experiment, &environment);
 
     let names = &experiment.nodes;
     for (index, (step, end)) in steps.iter().zip(ends).enumerate() {
-        let (done, outcome) = match nodes.panic.take_if(|panic| panic.at < end) {
-            Some(panic) => (
-                index + usize::from(step.is_action()),
-                format!("{} {}", names[panic.node.index()], panic.value),
-            ),
-            None if holds(step, end, &run.history, &nodes) => continue,
+        let (done, outcome) = match timeline.panic.take_if(|(at, ..)| *at < end) {
+            Some((_, node, message)) => {
+                (index + usize::from(step.is_action()), format!("{} {message}", names[node.index()]))
+            }
+            None if holds(step, end, &run.history, &timeline.nodes) => continue,
             None => (index, describe(step, names, false)),
         };
         let mut parts: Vec<String> = steps[..done].iter().map(|step| describe(step, names, true)).collect();
@@ -109,7 +108,7 @@ fn first_failure(
 }
 
 /// Returns whether a step that ends at `end` has passed.
-fn holds(step: &DrillStep, end: VirtualTime, history: &History, nodes: &NodeLog) -> bool {
+fn holds(step: &DrillStep, end: VirtualTime, history: &History, nodes: &[Node]) -> bool {
     let mut called = history.records.iter().filter(|record| record.call.0.unsigned_abs() < end.0);
     match step {
         DrillStep::ExpectWrite(..) | DrillStep::ExpectRead(_, None) => {
@@ -120,9 +119,10 @@ fn holds(step: &DrillStep, end: VirtualTime, history: &History, nodes: &NodeLog)
             called.next_back().and_then(|record| outcome_by(record, end)) == Some(&expected)
         }
         DrillStep::ExpectResponse => called.all(|record| outcome_by(record, end).is_some()),
-        DrillStep::ExpectLeader(node) => nodes.leads(*node, end),
+        DrillStep::ExpectLeader(node) => nodes.get(node.index()).is_some_and(|node| node.leads(end)),
         DrillStep::ExpectVoters(voters) => {
-            voters.iter().any(|&node| nodes.leads(node, end) && nodes.has_voters(node, end, voters))
+            let mut candidates = voters.iter().filter_map(|node| nodes.get(node.index()));
+            candidates.any(|node| node.leads(end) && node.has_voters(end, voters))
         }
         _ => step.is_action() || matches!(step, DrillStep::Wait),
     }
@@ -168,57 +168,17 @@ fn describe(step: &DrillStep, names: &[String], has_passed: bool) -> String {
     }
 }
 
-/// The changes of the nodes' roles and voters, in order of time, and any panic.
-#[derive(Default)]
-struct NodeLog {
-    roles: Vec<Change<bool>>,
-    /// Joint consensus has two sets of voters.
-    voters: Vec<Change<Vec<Vec<NodeId>>>>,
-    panic: Option<Change<String>>,
+fn value_before<T>(changes: &[(VirtualTime, T)], time: VirtualTime) -> Option<&T> {
+    changes.iter().rfind(|(at, _)| *at < time).map(|(_, value)| value)
 }
 
-struct Change<T> {
-    at: VirtualTime,
-    node: NodeId,
-    value: T,
-}
-
-fn value_before<T>(changes: &[Change<T>], node: NodeId, time: VirtualTime) -> Option<&T> {
-    changes.iter().rfind(|change| change.node == node && change.at < time).map(|change| &change.value)
-}
-
-impl NodeLog {
-    fn leads(&self, node: NodeId, time: VirtualTime) -> bool {
-        value_before(&self.roles, node, time) == Some(&true)
+impl Node {
+    fn leads(&self, time: VirtualTime) -> bool {
+        matches!(value_before(&self.offices, time), Some(Some(_)))
     }
 
-    fn has_voters(&self, node: NodeId, time: VirtualTime, expected: &[NodeId]) -> bool {
-        let Some([voters]) = value_before(&self.voters, node, time).map(Vec::as_slice) else { return false };
-        voters.len() == expected.len() && expected.iter().all(|voter| voters.contains(voter))
-    }
-}
-
-impl Observer for NodeLog {
-    fn attention(&self) -> TraceLevel {
-        TraceLevel::Invariants
-    }
-
-    fn wants_faults(&self) -> bool {
-        false
-    }
-
-    fn observe(&mut self, event: Event) {
-        let at = event.time;
-        match event.what {
-            EventKind::Role { node, leads, .. } => self.roles.push(Change { at, node, value: leads }),
-            EventKind::Broken { node, invariant: PANIC_INVARIANT, text } => {
-                self.panic = Some(Change { at, node, value: text });
-            }
-            _ => {}
-        }
-    }
-
-    fn audit(&mut self, audit: &Audit<'_>) {
-        self.voters.push(Change { at: audit.time, node: audit.node, value: audit.log.voters_in_force() });
+    fn has_voters(&self, time: VirtualTime, expected: &[NodeId]) -> bool {
+        let Some([voters]) = value_before(&self.voters, time).map(Vec::as_slice) else { return false };
+        are_same_voters(expected, voters)
     }
 }

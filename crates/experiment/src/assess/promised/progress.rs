@@ -3,9 +3,9 @@
 use std::sync::atomic::AtomicBool;
 
 use anachron_sim::{Environment, Fault, Run};
-use anachron_trace::{Audit, Event, EventKind, Observer, TraceLevel};
 use anachron_vocabulary::{Endpoint, NodeId, OperatorCommand, Outcome, VirtualDuration, VirtualTime};
 
+use super::timeline::{Node, Timeline, are_same_voters};
 use super::{Promised, background, drills};
 use crate::Experiment;
 use crate::assess::{Finding, Kind};
@@ -55,15 +55,7 @@ impl Promised {
             findings.extend(pending_operation(environment, run, faults_end));
         }
         if self.stable_leader || self.catch_up || self.membership {
-            let nodes = vec![Node::default(); environment.nodes.into()];
-            let mut progress = Progress {
-                environment,
-                names: &experiment.nodes,
-                nodes,
-                voters: Vec::new(),
-                time_scale: self.time_scale.into(),
-            };
-            experiment.strategy.run_until(environment, &mut progress, &AtomicBool::new(false));
+            let progress = Progress::observe(experiment, environment, self.time_scale.into());
             if self.stable_leader {
                 findings.extend(progress.deposed_leader(faults_end));
             }
@@ -112,19 +104,7 @@ fn pending_operation(environment: &Environment, run: &Run, faults_end: VirtualTi
     ))
 }
 
-#[derive(Clone, Default)]
-struct Node {
-    /// Each change of the term in which it leads, if any.
-    offices: Vec<(VirtualTime, Option<u64>)>,
-    /// Each change of the number of updates that it has applied.
-    applied: Vec<(VirtualTime, u64)>,
-}
-
 impl Node {
-    fn office(&self) -> Option<u64> {
-        self.offices.last()?.1
-    }
-
     fn applied_by(&self, time: VirtualTime) -> u64 {
         self.applied[..self.applied.partition_point(|&(at, _)| at <= time)]
             .last()
@@ -135,23 +115,30 @@ impl Node {
 struct Progress<'a> {
     environment: &'a Environment,
     names: &'a [String],
-    nodes: Vec<Node>,
-    /// The latest leader's sets of voters, of which joint consensus has two.
-    voters: Vec<Vec<NodeId>>,
+    timeline: Timeline,
     time_scale: u64,
 }
 
-impl Progress<'_> {
+impl<'a> Progress<'a> {
+    /// Repeats a run, to observe its nodes.
+    fn observe(experiment: &'a Experiment, environment: &'a Environment, time_scale: u64) -> Self {
+        let voters_since = environment.duration.0.saturating_sub(MAX_LAG.saturating_mul(time_scale).0);
+        let mut timeline = Timeline::new(environment.nodes, VirtualTime(voters_since));
+        experiment.strategy.run_until(environment, &mut timeline, &AtomicBool::new(false));
+        Self { environment, names: &experiment.nodes, timeline, time_scale }
+    }
+
     fn end(&self) -> VirtualTime {
         VirtualTime::ZERO + self.environment.duration
     }
 
-    fn max_lag(&self) -> VirtualDuration {
-        MAX_LAG.saturating_mul(self.time_scale)
+    fn finding_about(&self, node: usize, rule: &'static str, at: VirtualTime, problem: &str) -> Finding {
+        let text = format!("{} {problem}", self.names[node]);
+        Finding { nodes: vec![NodeId::from_index(node)], ..finding(rule, at, text) }
     }
 
     fn deposed_leader(&self, since: VirtualTime) -> Option<Finding> {
-        self.nodes.iter().enumerate().find_map(|(index, node)| {
+        self.timeline.nodes.iter().enumerate().find_map(|(index, node)| {
             let (before, after) = node.offices.split_at(node.offices.partition_point(|&(at, _)| at <= since));
             let &(elected, office) = before.last()?;
             let &(deposed, _) = after.first()?;
@@ -159,16 +146,9 @@ impl Progress<'_> {
                 && elected + TENURE.saturating_mul(self.time_scale) <= since
                 && deposed < self.end()
                 && !self.is_disturbed(NodeId::from_index(index), since);
-            must_stay.then(|| Finding {
-                nodes: vec![NodeId::from_index(index)],
-                ..finding(
-                    "stable-leader",
-                    deposed,
-                    format!(
-                        "{} stops leading at {deposed}, although it and a majority are healthy",
-                        self.names[index]
-                    ),
-                )
+            must_stay.then(|| {
+                let problem = format!("stops leading at {deposed}, although it and a majority are healthy");
+                self.finding_about(index, "stable-leader", deposed, &problem)
             })
         })
     }
@@ -199,79 +179,34 @@ impl Progress<'_> {
     fn lagging_follower(&self) -> Option<Finding> {
         let end = self.end();
         let start = VirtualTime(end.0.saturating_sub(CATCH_UP_PERIOD.saturating_mul(self.time_scale).0));
-        let max_lag = self.max_lag();
+        let max_lag = MAX_LAG.saturating_mul(self.time_scale);
         let is_current = |node: &Node, time: VirtualTime| {
             let earlier = VirtualTime(time.0.saturating_sub(max_lag.0));
-            self.nodes.iter().all(|other| other.applied_by(earlier) <= node.applied_by(time))
+            self.timeline.nodes.iter().all(|other| other.applied_by(earlier) <= node.applied_by(time))
         };
-        let index = self.nodes.iter().position(|node| {
+        let index = self.timeline.nodes.iter().position(|node| {
             let times = node.applied.iter().map(|&(at, _)| at).filter(|at| (start..end).contains(at));
             // A node that never applies an update, such as a master, is not a replica.
             node.applied.iter().any(|&(_, count)| count > 0)
                 && !times.chain([start]).any(|time| is_current(node, time))
         })?;
-        let lag = finding(
-            "catch-up",
-            end,
-            format!(
-                "{} never catches up: from {start} to {end}, it is always more than {max_lag} behind",
-                self.names[index]
-            ),
-        );
-        Some(Finding { nodes: vec![NodeId::from_index(index)], ..lag })
+        let problem =
+            format!("never catches up: from {start} to {end}, it is always more than {max_lag} behind");
+        Some(self.finding_about(index, "catch-up", end, &problem))
     }
 
     fn unfinished_change(&self) -> Option<Finding> {
         let has_effect = |command: &OperatorCommand, current: &[NodeId]| match command {
-            OperatorCommand::SetVoters { voters } => {
-                Some(voters.len() == current.len() && voters.iter().all(|voter| current.contains(voter)))
-            }
+            OperatorCommand::SetVoters { voters } => Some(are_same_voters(voters, current)),
             OperatorCommand::AddVoter { node } => Some(current.contains(node)),
             OperatorCommand::RemoveNode { node } => Some(!current.contains(node)),
             _ => None,
         };
-        let current = self.voters.first()?;
+        let current = self.timeline.voters.first()?;
         let mut actions = self.environment.operator.iter().rev();
         let (at, is_done) =
             actions.find_map(|action| Some((action.at, has_effect(&action.command, current)?)))?;
-        (!is_done || self.voters.len() > 1).then(|| {
-            finding(
-                "membership",
-                at,
-                format!("the membership change that was requested at {at} never completes"),
-            )
-        })
-    }
-}
-
-impl Observer for Progress<'_> {
-    fn attention(&self) -> TraceLevel {
-        TraceLevel::Invariants
-    }
-
-    fn wants_faults(&self) -> bool {
-        false
-    }
-
-    fn observe(&mut self, event: Event) {
-        match event.what {
-            EventKind::Role { node, term, leads, .. } => {
-                let node = &mut self.nodes[node.index()];
-                let office = leads.then_some(term);
-                if node.office() != office {
-                    node.offices.push((event.time, office));
-                }
-            }
-            EventKind::Applied { node, changes, .. } => {
-                self.nodes[node.index()].applied.push((event.time, changes));
-            }
-            _ => {}
-        }
-    }
-
-    fn audit(&mut self, audit: &Audit<'_>) {
-        if audit.time + self.max_lag() >= self.end() && self.nodes[audit.node.index()].office().is_some() {
-            self.voters = audit.log.voters_in_force();
-        }
+        let text = format!("the membership change that was requested at {at} never completes");
+        (!is_done || self.timeline.voters.len() > 1).then(|| finding("membership", at, text))
     }
 }
