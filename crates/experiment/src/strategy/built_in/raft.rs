@@ -33,6 +33,29 @@ pub(super) const ENTRY: StrategyEntry = StrategyEntry {
     configure: |options| DESCRIPTION.configure(options, configure),
 };
 
+// `transactions` passes these options on to its log.
+pub(super) const ELECTION: OptionRow = OptionRow::new(
+    "election_timeout",
+    ValueType::DurationRange,
+    "the range of the randomized timeout after which a node that has not heard from a \
+         leader starts an election",
+)
+.default(RANDOMIZED_TIMEOUT)
+.drawn_since(1, ELECTION_TIMEOUT)
+.purpose(Purpose::ElectionTimeout);
+pub(super) const HEARTBEAT_INTERVAL: OptionRow =
+    OptionRow::new("heartbeat_interval", ValueType::Duration, "how often an idle leader sends heartbeats")
+        .default("50ms")
+        .drawn_since(1, HEARTBEAT)
+        .purpose(Purpose::Heartbeat);
+pub(super) const INITIAL_LEADER: OptionRow = OptionRow::new(
+    "initial_leader",
+    ValueType::Node,
+    "a node that starts an election immediately on its first boot",
+)
+.drawn_since(1, FIRST_CANDIDATE)
+.purpose(Purpose::InitialLeader);
+
 const OPTIONS: &[OptionRow] = &[
     OptionRow::new(
         "reads",
@@ -41,19 +64,8 @@ const OPTIONS: &[OptionRow] = &[
          the bug raft-read-leader-memory) and \"local\" (any node serves reads from its own state)",
     )
     .default("read-index"),
-    OptionRow::new(
-        "election_timeout",
-        ValueType::DurationRange,
-        "the range of the randomized timeout after which a node that has not heard from a \
-         leader starts an election",
-    )
-    .default(RANDOMIZED_TIMEOUT)
-    .drawn_since(1, ELECTION_TIMEOUT)
-    .purpose(Purpose::ElectionTimeout),
-    OptionRow::new("heartbeat_interval", ValueType::Duration, "how often an idle leader sends heartbeats")
-        .default("50ms")
-        .drawn_since(1, HEARTBEAT)
-        .purpose(Purpose::Heartbeat),
+    ELECTION,
+    HEARTBEAT_INTERVAL,
     OptionRow::new(
         "pre_vote",
         ValueType::Flag,
@@ -102,13 +114,7 @@ const OPTIONS: &[OptionRow] = &[
         "the initial learners, which replicate the log but do not vote",
     )
     .purpose(Purpose::Learners),
-    OptionRow::new(
-        "initial_leader",
-        ValueType::Node,
-        "a node that starts an election immediately on its first boot",
-    )
-    .drawn_since(1, FIRST_CANDIDATE)
-    .purpose(Purpose::InitialLeader),
+    INITIAL_LEADER,
     OptionRow::new(
         "entries_per_message",
         ValueType::Number(1, 1_000_000),

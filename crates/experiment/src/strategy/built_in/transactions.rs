@@ -7,13 +7,13 @@ use anachron_scenario::Model;
 
 use super::strategy::description::Need::{Any, Feature, Is};
 use super::strategy::description::{
-    DataType, Description, Need, OptionRow, Promises, Purpose, Remedy, Rule, Subject, ValueType, option_docs,
+    DataType, Description, Need, OptionRow, Promises, Remedy, Rule, Subject, ValueType, option_docs,
 };
 use super::strategy::mode::{
     Consistency, Level, Mode, NodePosition, PaperCost, RequestTargets, RequiredLinks,
 };
 use super::strategy::{BuiltIn, OptionError, Options, Strategy, StrategyEntry};
-use super::{ELECTION_TIMEOUT, FIRST_CANDIDATE, HEARTBEAT, LEADER_CHANGE, RANDOMIZED_TIMEOUT};
+use super::{LEADER_CHANGE, raft};
 
 pub(super) const ENTRY: StrategyEntry = StrategyEntry {
     name: "transactions",
@@ -51,26 +51,9 @@ const OPTIONS: &[OptionRow] = &[
          or is taken from the node's local state, which may be stale",
     )
     .default("latest"),
-    OptionRow::new(
-        "election_timeout",
-        ValueType::DurationRange,
-        "the range of the randomized timeout after which a node that has not heard from a \
-         leader starts an election",
-    )
-    .default(RANDOMIZED_TIMEOUT)
-    .drawn_since(1, ELECTION_TIMEOUT)
-    .purpose(Purpose::ElectionTimeout),
-    OptionRow::new("heartbeat_interval", ValueType::Duration, "how often an idle leader sends heartbeats")
-        .default("50ms")
-        .drawn_since(1, HEARTBEAT)
-        .purpose(Purpose::Heartbeat),
-    OptionRow::new(
-        "initial_leader",
-        ValueType::Node,
-        "a node that starts an election immediately on its first boot",
-    )
-    .drawn_since(1, FIRST_CANDIDATE)
-    .purpose(Purpose::InitialLeader),
+    raft::ELECTION,
+    raft::HEARTBEAT_INTERVAL,
+    raft::INITIAL_LEADER,
 ];
 
 static DESCRIPTION: Description = Description::new(ENTRY, OPTIONS, promises)
