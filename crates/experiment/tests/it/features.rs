@@ -282,3 +282,17 @@ fn a_panic_in_a_drill_is_reported() {
     let drill = run.assessment.findings().iter().find(|finding| finding.rule == "drill").unwrap();
     assert!(drill.text.contains("fails: promote n") && drill.text.ends_with("no commands"), "{}", drill.text);
 }
+
+#[test]
+fn a_recovering_node_must_remember_the_view_that_it_has_announced() {
+    let violation = |text: String| {
+        let scenario = Scenario::parse(&text).unwrap();
+        let experiment = Experiment::new(&scenario, &scenario.variants[0]).unwrap();
+        let run = Assessor::new(&experiment, Limits::default(), &AtomicBool::new(false)).run(&experiment, 2);
+        run.assessment.find(Kind::Invariant).map(|finding| finding.rule)
+    };
+    let correct = builtin_scenario_text("chaos3-viewstamped-2").unwrap();
+    let amnesiac = builtin_scenario_text("chaos3-viewstamped-2+vr-amnesiac-replica-counts").unwrap();
+    assert_eq!(violation(correct), None);
+    assert_eq!(violation(amnesiac), Some("Promise Keeping"));
+}

@@ -365,17 +365,19 @@ impl Replica for Viewstamped {
         let has_committed =
             |state: &messages::State| self.log.starts_with(&state.log[..state.commit.min(state.log.len())]);
         match *message {
+            // A crash erases the log, but not the promise to leave the earlier views, on which a view change may still rely.
+            Message::StartViewChange { view } => Some(self.view >= view),
+            Message::DoViewChange { view, .. } if self.view < view => Some(false),
             _ if matches!(self.status, Status::Recovering(_)) => None,
             Message::Prepare { view, op, ref request, commit } => {
                 let has_request = self.last_normal > view || self.log.get(op - 1) == Some(request);
                 Some(has_request && self.log.len() >= commit)
             }
             Message::PrepareOk { view, op } => Some((self.last_normal, self.log.len()) >= (view, op)),
-            Message::StartViewChange { view } => Some(self.view >= view),
             // The new primary chooses among these logs, so the sender may accept nothing more from an earlier view.
             Message::DoViewChange { view, last_normal, ref state } => {
                 let is_unchanged = self.last_normal == last_normal && self.log[..] == state.log[..];
-                Some(self.view >= view && (self.last_normal >= view || is_unchanged) && has_committed(state))
+                Some((self.last_normal >= view || is_unchanged) && has_committed(state))
             }
             Message::StartView { view, ref state } => {
                 Some((self.last_normal > view || self.log.starts_with(&state.log)) && has_committed(state))
