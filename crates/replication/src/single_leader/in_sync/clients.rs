@@ -12,7 +12,7 @@ impl Member {
     /// determines which nodes serve reads.
     pub(super) fn handle_request(&mut self, request: Request, cx: &mut Context<'_, InSync>) {
         if request.operation.is_read() && self.config.reads == Reads::Any {
-            return cx.reply(request.id, self.state.read(&request));
+            return self.serve_read(&request, cx);
         }
         let controller_reachable = self.can_reach(self.controller, cx);
         let all_in_sync_reachable = self.configuration.in_sync.iter().all(|&node| self.can_reach(node, cx));
@@ -86,13 +86,23 @@ impl Member {
         if waits_for_epoch_start && self.high_watermark < leader_state.epoch_start {
             return;
         }
-        while leader_state
-            .pending_reads
-            .front()
-            .is_some_and(|(ticket, _)| *ticket <= leader_state.confirmed_ticket)
+        while let Some(leader_state) = &mut self.leader_state
+            && let Some((_, request)) = leader_state
+                .pending_reads
+                .pop_front_if(|(ticket, _)| *ticket <= leader_state.confirmed_ticket)
         {
-            let (_, request) = leader_state.pending_reads.pop_front().expect("the queue is not empty");
-            cx.reply(request.id, self.state.read(&request));
+            self.serve_read(&request, cx);
+        }
+    }
+
+    /// Responds to a read with the local state, as soon as all of that state is committed.
+    fn serve_read(&self, request: &Request, cx: &mut Context<'_, InSync>) {
+        let answer = self.state.read(request);
+        match self.takeover {
+            Some(takeover) if takeover.committed < self.high_watermark => {
+                cx.reply_after_sync(takeover.position, request.id, answer);
+            }
+            _ => cx.reply(request.id, answer),
         }
     }
 

@@ -14,7 +14,7 @@ use anachron_sorted::{SortedMap, SortedSet};
 use anachron_vocabulary::NodeId;
 
 use super::super::{EntryId, Epoch, Index, PendingWrite};
-use super::member::Member;
+use super::member::{Member, Takeover};
 use super::{InSync, InjectedBug, Message, Timer};
 use crate::common::waits;
 
@@ -63,6 +63,10 @@ impl Member {
         let epoch = self.configuration.epoch;
         cx.note(|| format!("becomes leader of epoch {epoch} with {} log entries", start.0));
         cx.cancel_timer(Timer::Fetch);
+        if self.config.syncs_before_ack() {
+            self.takeover =
+                Some(Takeover { position: self.configuration_position, committed: self.committed() });
+        }
         self.leader_state = Some(Box::new(LeaderState {
             epoch_start: start,
             followers: replicas.map(|node| (node, Progress::default())).collect(),

@@ -31,12 +31,24 @@ pub(super) struct Member {
     /// The index up to which this node knows that the log is committed. It never exceeds the end of the log,
     /// and decreases only if committed entries are lost.
     pub(super) high_watermark: Index,
+    /// Set from the moment at which this node becomes leader until its epoch is durable.
+    pub(super) takeover: Option<Takeover>,
     pub(super) state: StateMachine,
     pub(super) detector: FailureDetector,
     /// The journal position after the last record that needs a sync. High watermark records need no sync.
     pub(super) sync_target: Position,
     /// The position up to which a sync has been requested.
     sync_requested: Position,
+}
+
+/// A new leader's epoch that is not durable yet. After a crash, the node would follow the old leader again, which may
+/// truncate the entries by which the high watermark has risen since. They are therefore not committed yet.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Takeover {
+    /// The journal position at which the epoch is durable.
+    pub(super) position: Position,
+    /// The high watermark before the takeover.
+    pub(super) committed: Index,
 }
 
 impl Member {
@@ -57,6 +69,7 @@ impl Member {
             log: Log::default(),
             durable: DurablePrefix::default(),
             high_watermark: Index::ZERO,
+            takeover: None,
             state: StateMachine::new((&config.initial_value, &config.own_initial), config.sessions),
             detector: FailureDetector::new(config.session_timeout, cx),
             sync_target: cx.appended(),
@@ -99,6 +112,11 @@ impl Member {
 
     pub(super) fn is_leader(&self) -> bool {
         self.leader_state.is_some()
+    }
+
+    /// Returns the index up to which no crash can undo the log.
+    pub(super) fn committed(&self) -> Index {
+        self.takeover.map_or(self.high_watermark, |takeover| takeover.committed.min(self.high_watermark))
     }
 
     pub(super) fn has_bug(&self, bug: InjectedBug) -> bool {
@@ -162,6 +180,7 @@ impl Member {
 
     pub(super) fn on_synced(&mut self, synced: Position, cx: &mut Context<'_, InSync>) {
         self.durable.on_synced(synced);
+        self.takeover.take_if(|takeover| takeover.position <= synced);
         self.advance_high_watermark(cx);
     }
 

@@ -93,7 +93,7 @@ impl InSync {
     pub fn log(&self) -> Option<(&Log, Index)> {
         match &self.0 {
             Role::Controller(_) => None,
-            Role::Replica(member) => Some((&member.log, member.high_watermark)),
+            Role::Replica(member) => Some((&member.log, member.committed())),
         }
     }
 }
@@ -154,7 +154,7 @@ impl Replica for InSync {
             Role::Controller(_) => ("controller", 0),
             Role::Replica(member) => {
                 let role = if member.is_leader() { "leader" } else { "follower" };
-                (role, member.high_watermark.0)
+                (role, member.committed().0)
             }
         };
         View { role, term, commit, facts: Vec::new() }

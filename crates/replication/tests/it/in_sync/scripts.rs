@@ -56,6 +56,16 @@ fn election_waits_for_last_in_sync_replica() {
 }
 
 #[test]
+fn new_leader_serves_no_read_before_its_epoch_is_durable() {
+    let any = Config { reads: Reads::Any, ..Config::default() };
+    let outputs = run_two_replicas("takeover", &[("leader", Config::default()), ("any", any)]);
+    outputs.assert_response("c2#1", &["ok 1"; 2]);
+    outputs.assert_order("> sync n2", "n2 answers c2#1", &[true; 2]);
+    outputs.assert_order("n2 leader term 2 commit 0", "> sync n2", &[true; 2]);
+    outputs.assert_order("> sync n2", "n2 leader term 2 commit 1", &[true; 2]);
+}
+
+#[test]
 fn deposed_leader_serves_stale_reads_unless_confirmed() {
     let outputs = run_two_replicas(
         "replaced",
