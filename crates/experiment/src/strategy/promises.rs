@@ -2,6 +2,7 @@
 
 use anachron_vocabulary::VirtualDuration;
 
+use super::option_row::{OptionRow, ValueType};
 use super::prerequisites::Subject;
 use super::{DataType, Declared, Purpose};
 
@@ -148,8 +149,13 @@ impl Subject<'_> {
         let Some((heartbeat, _)) = option_for(Purpose::Heartbeat).and_then(range) else { return true };
 
         let delay = self.message_delay();
-        // Candidates whose timeouts hardly vary may split the vote again and again.
-        let has_rivals = option_for(Purpose::ElectionTimeout).is_some() && self.nodes() > 1;
+        // Candidates whose timeouts hardly vary may split the vote again and again. A single duration does not say how
+        // much they vary, so it excuses nothing.
+        let is_election_range = |row: &OptionRow| {
+            row.purpose == Some(Purpose::ElectionTimeout)
+                && matches!(row.value_type, ValueType::DurationRange)
+        };
+        let has_rivals = self.description.options.iter().any(is_election_range) && self.nodes() > 1;
         let breaks_ties = !has_rivals || longest.0.saturating_sub(shortest.0) > delay.0 / 10;
         let is_inactive = || self.check(timeout, false).is_some();
         heartbeat.max(delay) < shortest && breaks_ties || is_inactive()

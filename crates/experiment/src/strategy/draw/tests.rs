@@ -185,3 +185,27 @@ fn a_new_option_changes_only_the_versions_that_draw_it() {
         assert_eq!(scenarios(&raft_with_option::<3>(), generator) != released, generator == Generator::Chaos);
     }
 }
+
+#[test]
+fn only_a_range_of_election_timeouts_can_vary_too_little() {
+    use crate::strategy::description::{Description, OptionRow, Promises, Subject};
+
+    const fn options(timeout: ValueType) -> [OptionRow; 2] {
+        [
+            OptionRow::new("timeout", timeout, "").default("150ms").purpose(Purpose::ElectionTimeout),
+            OptionRow::new("heartbeat", ValueType::Duration, "").default("50ms").purpose(Purpose::Heartbeat),
+        ]
+    }
+    const SINGLE: &[OptionRow] = &options(ValueType::Duration);
+    const RANGE: &[OptionRow] = &options(ValueType::DurationRange);
+    const ENTRY: StrategyEntry =
+        StrategyEntry { options: option_docs!(SINGLE), ..StrategyEntry::new("own", |_| unreachable!()) };
+    static WITH_SINGLE: Description = Description::new(ENTRY, SINGLE, |_| Promises::state_machine(true));
+    static WITH_RANGE: Description = Description::new(ENTRY, RANGE, |_| Promises::state_machine(true));
+
+    let (entry, mode) = modes().find(|(entry, _)| entry.name == "raft").unwrap();
+    let scenario = &scenario(entry, mode, true);
+    let variant = &scenario.variants[0];
+    assert!(Subject { description: &WITH_SINGLE, scenario, variant }.promises().recovers);
+    assert!(!Subject { description: &WITH_RANGE, scenario, variant }.promises().recovers);
+}
