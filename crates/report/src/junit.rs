@@ -14,12 +14,7 @@
 //!
 //! Every duration is zero: cases share threads, so the time of a single case is meaningless, but some viewers require one.
 
-use std::io;
-use std::slice::Iter;
-
-use quick_xml::Writer;
-use quick_xml::events::BytesText;
-
+use crate::xml::Document;
 use crate::{Style, text};
 
 const ZERO_TIME: (&str, &str) = ("time", "0");
@@ -76,84 +71,52 @@ pub fn document(name: &str, suites: &[Suite]) -> String {
 
 /// Like [`document`], with the standard output of each case, in the order of the suites. An empty one is omitted.
 pub(crate) fn document_with_outputs(name: &str, suites: &[Suite], outputs: &[String]) -> String {
-    let mut writer = Writer::new_with_indent(Vec::new(), b' ', 2);
-    write(&mut writer, name, suites, outputs).expect("writing to a Vec cannot fail");
-    let body = String::from_utf8(writer.into_inner()).expect("the document is UTF-8");
-    format!("<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n{body}\n")
-}
-
-fn write(writer: &mut Writer<Vec<u8>>, name: &str, suites: &[Suite], outputs: &[String]) -> io::Result<()> {
+    let mut xml = Document::new(2);
     let all: Vec<&Case> = suites.iter().flat_map(|suite| &suite.cases).collect();
-    let counts = counts(&all);
-    writer
-        .create_element("testsuites")
-        .with_attribute(("name", &*escape_controls(name)))
-        // The schema allows `skipped` on `testsuite`, but not on `testsuites`.
-        .with_attributes(counts[..3].iter().map(|(attribute, number)| (*attribute, &**number)))
-        .with_attribute(ZERO_TIME)
-        .write_inner_content(|writer| {
-            let mut outputs = outputs.iter();
-            suites.iter().try_for_each(|suite| write_suite(writer, suite, &mut outputs))
-        })?;
-    Ok(())
-}
-
-fn write_suite(
-    writer: &mut Writer<Vec<u8>>,
-    suite: &Suite,
-    outputs: &mut Iter<'_, String>,
-) -> io::Result<()> {
-    let counts = counts(&suite.cases.iter().collect::<Vec<_>>());
-    let file = suite.cases.first().map(|case| escape_controls(&case.file)).filter(|file| !file.is_empty());
-    writer
-        .create_element("testsuite")
-        .with_attribute(("name", &*escape_controls(&suite.name)))
-        .with_attributes(file.iter().map(|file| ("file", &**file)))
-        .with_attributes(counts.iter().map(|(attribute, number)| (*attribute, &**number)))
-        .with_attribute(ZERO_TIME)
-        .write_inner_content(|writer| {
-            suite.cases.iter().try_for_each(|case| {
-                let output = outputs.next().map(String::as_str).filter(|output| !output.is_empty());
-                write_case(writer, &suite.name, case, output)
-            })
-        })?;
-    Ok(())
-}
-
-fn write_case(
-    writer: &mut Writer<Vec<u8>>,
-    suite: &str,
-    case: &Case,
-    output: Option<&str>,
-) -> io::Result<()> {
-    let element = writer
-        .create_element("testcase")
-        .with_attribute(("name", &*escape_controls(&case.name)))
-        .with_attribute(("classname", &*escape_controls(suite)))
-        .with_attribute(ZERO_TIME);
-    if case.outcome.element().is_none() && output.is_none() {
-        element.write_empty()?;
-        return Ok(());
+    // The schema allows `skipped` on `testsuite`, but not on `testsuites`.
+    begin_group(&mut xml, "testsuites", name, "", &counts(&all)[..3]);
+    let mut outputs = outputs.iter();
+    for Suite { name, cases } in suites {
+        let file = cases.first().map_or("", |case| &case.file);
+        begin_group(&mut xml, "testsuite", name, file, &counts(&Vec::from_iter(cases)));
+        for case in cases {
+            write_case(&mut xml, name, case, outputs.next().map_or("", String::as_str));
+        }
+        xml.end("testsuite");
     }
-    element.write_inner_content(|writer| {
-        let child = writer.create_element(case.outcome.element().unwrap_or_default());
-        match &case.outcome {
-            Outcome::Failed(message, detail) | Outcome::Error(message, detail) => {
-                child
-                    .with_attribute(("message", &*escape_controls(message)))
-                    .write_text_content(BytesText::new(&escape_lines(detail)))?;
-            }
-            Outcome::Skipped(reason) => {
-                child.with_attribute(("message", &*escape_controls(reason))).write_empty()?;
-            }
-            Outcome::Passed => {}
+    xml.end("testsuites");
+    format!("<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n{}", xml.finish())
+}
+
+/// Opens an element that contains suites or cases. An empty `file` is omitted.
+fn begin_group(xml: &mut Document, element: &str, name: &str, file: &str, counts: &[(&str, String)]) {
+    let [name, file] = [name, file].map(escape_controls);
+    let mut attributes = vec![("name", &*name)];
+    attributes.extend((!file.is_empty()).then_some(("file", &*file)));
+    attributes.extend(counts.iter().map(|(attribute, number)| (*attribute, &**number)));
+    attributes.push(ZERO_TIME);
+    xml.begin(element, &attributes);
+}
+
+fn write_case(xml: &mut Document, suite: &str, case: &Case, output: &str) {
+    let [name, suite] = [&*case.name, suite].map(escape_controls);
+    let attributes = [("name", &*name), ("classname", &*suite), ZERO_TIME];
+    let element = case.outcome.element().unwrap_or_default();
+    if element.is_empty() && output.is_empty() {
+        return xml.empty("testcase", &attributes);
+    }
+    xml.begin("testcase", &attributes);
+    match &case.outcome {
+        Outcome::Failed(message, detail) | Outcome::Error(message, detail) => {
+            xml.text(element, &[("message", &escape_controls(message))], &escape_lines(detail));
         }
-        if let Some(output) = output {
-            writer.create_element("system-out").write_text_content(BytesText::new(&escape_lines(output)))?;
-        }
-        Ok(())
-    })?;
-    Ok(())
+        Outcome::Skipped(reason) => xml.empty(element, &[("message", &escape_controls(reason))]),
+        Outcome::Passed => {}
+    }
+    if !output.is_empty() {
+        xml.text("system-out", &[], &escape_lines(output));
+    }
+    xml.end("testcase");
 }
 
 /// Returns the count attributes: the total, and the number of cases with each outcome other than a pass.

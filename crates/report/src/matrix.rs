@@ -6,13 +6,9 @@
 //! The image has its own background and follows `prefers-color-scheme`. It uses no scripts, web fonts or
 //! other features that an image viewer would not render.
 
-use std::io;
-
-use quick_xml::Writer;
-
 pub use crate::renamed::matrix::*;
 use crate::text::wrap;
-use crate::xml;
+use crate::xml::{Attributes, Document};
 
 /// The content of a matrix.
 #[derive(Clone, Debug)]
@@ -148,22 +144,18 @@ a:hover .box{stroke:#0969da}a:focus .box{stroke:#0969da}
 
 /// Renders the matrix as SVG. The output is deterministic.
 pub fn svg(matrix: &Matrix) -> String {
-    let mut writer = Writer::new_with_indent(Vec::new(), b' ', 1);
-    Drawing { matrix, writer: &mut writer }.document().expect("writing to a Vec cannot fail");
-    let mut text = String::from_utf8(writer.into_inner()).expect("the document is UTF-8");
-    text.push('\n');
-    text
+    let mut drawing = Drawing { matrix, xml: Document::new(1) };
+    drawing.document();
+    drawing.xml.finish()
 }
-
-type Attributes<'a> = &'a [(&'a str, &'a str)];
 
 struct Drawing<'a> {
     matrix: &'a Matrix,
-    writer: &'a mut Writer<Vec<u8>>,
+    xml: Document,
 }
 
 impl Drawing<'_> {
-    fn document(&mut self) -> io::Result<()> {
+    fn document(&mut self) {
         let matrix = self.matrix;
         let titles: Vec<Vec<String>> =
             matrix.columns.iter().map(|column| wrap(&column.title, TITLE_CHARACTERS)).collect();
@@ -185,146 +177,121 @@ impl Drawing<'_> {
             ("role", "graphics-document"),
             ("aria-labelledby", "title desc"),
         ];
-        self.element("svg", root, |drawing| {
-            drawing.text("title", &[("id", "title")], &matrix.title)?;
-            drawing.text("desc", &[("id", "desc")], &matrix.description)?;
-            drawing.text("style", &[], STYLE)?;
-            let (page_width, page_height) = ((width - 1).to_string(), (height - 1).to_string());
-            drawing.empty(
-                "rect",
-                &[
-                    ("class", "page"),
-                    ("x", "0.5"),
-                    ("y", "0.5"),
-                    ("width", &page_width),
-                    ("height", &page_height),
-                    ("rx", "8"),
-                ],
-            )?;
-            drawing.label(MARGIN, MARGIN + 14, "ink title", "start", &matrix.title)?;
-            for (index, line) in description.iter().enumerate() {
-                drawing.label(MARGIN, MARGIN + 34 + LINE_HEIGHT * index, "soft", "start", line)?;
-            }
-            drawing.legend(MARGIN + 34 + LINE_HEIGHT * description.len() + 12)?;
-            drawing.headers(&titles, table_top + 10, header_bottom)?;
-            drawing.rows(header_bottom)
-        })
+        self.xml.begin("svg", root);
+        self.xml.text("title", &[("id", "title")], &matrix.title);
+        self.xml.text("desc", &[("id", "desc")], &matrix.description);
+        self.xml.text("style", &[], STYLE);
+        let (page_width, page_height) = ((width - 1).to_string(), (height - 1).to_string());
+        self.xml.empty(
+            "rect",
+            &[
+                ("class", "page"),
+                ("x", "0.5"),
+                ("y", "0.5"),
+                ("width", &page_width),
+                ("height", &page_height),
+                ("rx", "8"),
+            ],
+        );
+        self.label(MARGIN, MARGIN + 14, "ink title", "start", &matrix.title);
+        for (index, line) in description.iter().enumerate() {
+            self.label(MARGIN, MARGIN + 34 + LINE_HEIGHT * index, "soft", "start", line);
+        }
+        self.legend(MARGIN + 34 + LINE_HEIGHT * description.len() + 12);
+        self.headers(&titles, table_top + 10, header_bottom);
+        self.rows(header_bottom);
+        self.xml.end("svg");
     }
 
-    fn legend(&mut self, y: usize) -> io::Result<()> {
+    fn legend(&mut self, y: usize) {
         let mut x = MARGIN;
         for (mark, text) in &self.matrix.legend {
-            self.element("g", &[("class", mark.class())], |drawing| {
-                drawing.rect("box", x, y - 11, 20, 16)?;
-                drawing.shape(*mark, x + 10, y - 3)
-            })?;
-            self.label(x + 26, y + 1, "soft", "start", text)?;
+            self.xml.begin("g", &[("class", mark.class())]);
+            self.rect("box", x, y - 11, 20, 16);
+            self.shape(*mark, x + 10, y - 3);
+            self.xml.end("g");
+            self.label(x + 26, y + 1, "soft", "start", text);
             x += 26 + 7 * text.chars().count() + 18;
         }
-        self.rect("promised", x, y - 11, 20, 16)?;
-        self.label(x + 26, y + 1, "soft", "start", &self.matrix.promised)
+        self.rect("promised", x, y - 11, 20, 16);
+        self.label(x + 26, y + 1, "soft", "start", &self.matrix.promised);
     }
 
-    fn headers(&mut self, titles: &[Vec<String>], top: usize, bottom: usize) -> io::Result<()> {
+    fn headers(&mut self, titles: &[Vec<String>], top: usize, bottom: usize) {
         for (index, (column, lines)) in self.matrix.columns.iter().zip(titles).enumerate() {
             let x = MARGIN + NAME_WIDTH + COLUMN_WIDTH * index;
             if let Some(heading) = &column.begins {
-                self.label(x + 4, top, "ink group", "start", heading)?;
+                self.label(x + 4, top, "ink group", "start", heading);
             }
             for (line, text) in lines.iter().enumerate() {
                 let y = bottom + 8 - LINE_HEIGHT * (lines.len() - line);
-                self.label(x + COLUMN_WIDTH / 2, y, "ink head", "middle", text)?;
+                self.label(x + COLUMN_WIDTH / 2, y, "ink head", "middle", text);
             }
         }
-        Ok(())
     }
 
-    fn rows(&mut self, top: usize) -> io::Result<()> {
+    fn rows(&mut self, top: usize) {
         let mut y = top;
         let matrix = self.matrix;
         let right = MARGIN + NAME_WIDTH + COLUMN_WIDTH * matrix.columns.len();
         for group in &matrix.groups {
             let (rule_y, x1, x2) = ((y + 8).to_string(), MARGIN.to_string(), right.to_string());
-            self.empty(
+            self.xml.empty(
                 "line",
                 &[("class", "rule"), ("x1", &x1), ("x2", &x2), ("y1", &rule_y), ("y2", &rule_y)],
-            )?;
-            self.label(MARGIN, y + 24, "soft group", "start", &group.name)?;
+            );
+            self.label(MARGIN, y + 24, "soft group", "start", &group.name);
             y += GROUP_HEIGHT;
             for row in &group.lines {
-                self.row(row, y)?;
+                self.row(row, y);
                 y += ROW_HEIGHT;
             }
         }
-        Ok(())
     }
 
-    fn row(&mut self, row: &Row, y: usize) -> io::Result<()> {
-        self.element("a", &[("href", &row.link)], |drawing| {
-            drawing.label(MARGIN + 8, y + 17, "ink", "start", &row.name)
-        })?;
+    fn row(&mut self, row: &Row, y: usize) {
+        self.xml.begin("a", &[("href", &row.link)]);
+        self.label(MARGIN + 8, y + 17, "ink", "start", &row.name);
+        self.xml.end("a");
         for (index, cell) in row.cells.iter().enumerate() {
             let x = MARGIN + NAME_WIDTH + COLUMN_WIDTH * index;
-            self.element("a", &[("href", &row.link), ("class", cell.mark.class())], |drawing| {
-                drawing.text("title", &[], &cell.hint)?;
-                drawing.rect("box", x + 2, y + 2, COLUMN_WIDTH - 4, ROW_HEIGHT - 4)?;
-                if cell.is_promised {
-                    drawing.rect("promised", x + 3, y + 3, COLUMN_WIDTH - 6, ROW_HEIGHT - 6)?;
-                }
-                if cell.said.is_empty() {
-                    return drawing.shape(cell.mark, x + COLUMN_WIDTH / 2, y + ROW_HEIGHT / 2);
-                }
-                drawing.shape(cell.mark, x + 14, y + ROW_HEIGHT / 2)?;
-                drawing.label(x + 25, y + 17, "said", "start", &cell.said)
-            })?;
+            self.xml.begin("a", &[("href", &row.link), ("class", cell.mark.class())]);
+            self.xml.text("title", &[], &cell.hint);
+            self.rect("box", x + 2, y + 2, COLUMN_WIDTH - 4, ROW_HEIGHT - 4);
+            if cell.is_promised {
+                self.rect("promised", x + 3, y + 3, COLUMN_WIDTH - 6, ROW_HEIGHT - 6);
+            }
+            if cell.said.is_empty() {
+                self.shape(cell.mark, x + COLUMN_WIDTH / 2, y + ROW_HEIGHT / 2);
+            } else {
+                self.shape(cell.mark, x + 14, y + ROW_HEIGHT / 2);
+                self.label(x + 25, y + 17, "said", "start", &cell.said);
+            }
+            self.xml.end("a");
         }
-        Ok(())
     }
 
-    fn shape(&mut self, mark: Mark, x: usize, y: usize) -> io::Result<()> {
+    fn shape(&mut self, mark: Mark, x: usize, y: usize) {
         let transform = format!("translate({x} {y})");
         if mark == Mark::Partly {
-            self.empty(
+            self.xml.empty(
                 "path",
                 &[("class", "half"), ("transform", &transform), ("d", "M0 -4.5 A4.5 4.5 0 0 0 0 4.5 Z")],
-            )?;
+            );
         }
-        self.empty("path", &[("class", "shape"), ("transform", &transform), ("d", mark.path())])
+        self.xml.empty("path", &[("class", "shape"), ("transform", &transform), ("d", mark.path())]);
     }
 
-    fn rect(&mut self, class: &str, x: usize, y: usize, width: usize, height: usize) -> io::Result<()> {
+    fn rect(&mut self, class: &str, x: usize, y: usize, width: usize, height: usize) {
         let [x, y, width, height] = [x, y, width, height].map(|number| number.to_string());
         let attributes: Attributes<'_> =
             &[("class", class), ("x", &x), ("y", &y), ("width", &width), ("height", &height), ("rx", "4")];
-        self.empty("rect", attributes)
+        self.xml.empty("rect", attributes);
     }
 
-    fn label(&mut self, x: usize, y: usize, class: &str, anchor: &str, label: &str) -> io::Result<()> {
+    fn label(&mut self, x: usize, y: usize, class: &str, anchor: &str, label: &str) {
         let (x, y) = (x.to_string(), y.to_string());
-        self.text("text", &[("class", class), ("x", &x), ("y", &y), ("text-anchor", anchor)], label)
-    }
-
-    fn text(&mut self, name: &str, attributes: Attributes<'_>, content: &str) -> io::Result<()> {
-        let element = self.writer.create_element(name).with_attributes(xml::attributes(attributes));
-        element.write_text_content(xml::text(content))?;
-        Ok(())
-    }
-
-    fn empty(&mut self, name: &str, attributes: Attributes<'_>) -> io::Result<()> {
-        self.writer.create_element(name).with_attributes(xml::attributes(attributes)).write_empty()?;
-        Ok(())
-    }
-
-    fn element(
-        &mut self,
-        name: &str,
-        attributes: Attributes<'_>,
-        write_children: impl FnOnce(&mut Drawing<'_>) -> io::Result<()>,
-    ) -> io::Result<()> {
-        let matrix = self.matrix;
-        let element = self.writer.create_element(name).with_attributes(xml::attributes(attributes));
-        element.write_inner_content(|writer| write_children(&mut Drawing { matrix, writer }))?;
-        Ok(())
+        self.xml.text("text", &[("class", class), ("x", &x), ("y", &y), ("text-anchor", anchor)], label);
     }
 }
 

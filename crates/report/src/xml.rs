@@ -1,21 +1,58 @@
-//! Text and attributes that are safe to write to an XML document.
+//! Writes an XML document to a string.
 //!
 //! `quick-xml` escapes markup, but XML 1.0 cannot represent most control characters at all, even as
 //! character references. They are replaced with a visible escape such as `\u{1}`.
 
 use std::borrow::Cow;
 
-use quick_xml::events::BytesText;
-use quick_xml::events::attributes::Attribute;
+use quick_xml::Writer;
+use quick_xml::events::{BytesEnd, BytesStart, BytesText, Event};
 
-/// Returns a text node.
-pub(crate) fn text(content: &str) -> BytesText<'static> {
-    BytesText::new(&escape_forbidden(content)).into_owned()
+/// The names and values of an element's attributes.
+pub(crate) type Attributes<'a> = &'a [(&'a str, &'a str)];
+
+/// An XML document under construction.
+pub(crate) struct Document(Writer<Vec<u8>>);
+
+impl Document {
+    /// Creates a document in which each level is indented by `indent` spaces.
+    pub(crate) fn new(indent: usize) -> Self {
+        Self(Writer::new_with_indent(Vec::new(), b' ', indent))
+    }
+
+    /// Opens an element, which [`end`](Self::end) must close.
+    pub(crate) fn begin(&mut self, name: &str, attributes: Attributes<'_>) {
+        self.write(Event::Start(tag(name, attributes)));
+    }
+
+    pub(crate) fn end(&mut self, name: &str) {
+        self.write(Event::End(BytesEnd::new(name)));
+    }
+
+    pub(crate) fn empty(&mut self, name: &str, attributes: Attributes<'_>) {
+        self.write(Event::Empty(tag(name, attributes)));
+    }
+
+    /// Writes an element that contains only text.
+    pub(crate) fn text(&mut self, name: &str, attributes: Attributes<'_>, content: &str) {
+        self.begin(name, attributes);
+        self.write(Event::Text(BytesText::new(&escape_forbidden(content))));
+        self.end(name);
+    }
+
+    /// Returns the document's text, which ends with a line feed.
+    pub(crate) fn finish(self) -> String {
+        String::from_utf8(self.0.into_inner()).expect("the document is UTF-8") + "\n"
+    }
+
+    fn write(&mut self, event: Event<'_>) {
+        self.0.write_event(event).expect("writing to a Vec cannot fail");
+    }
 }
 
-/// Returns an element's attributes.
-pub(crate) fn attributes<'a>(pairs: &'a [(&'a str, &'a str)]) -> impl Iterator<Item = Attribute<'a>> {
-    pairs.iter().map(|&(name, value)| Attribute::from((name, escape_forbidden(value))))
+fn tag<'a>(name: &'a str, attributes: Attributes<'_>) -> BytesStart<'a> {
+    let escaped = attributes.iter().map(|&(name, value)| (name, escape_forbidden(value)));
+    BytesStart::new(name).with_attributes(escaped)
 }
 
 fn escape_forbidden(content: &str) -> Cow<'_, str> {

@@ -72,7 +72,7 @@ impl Panel {
 
         drawing.begin_group([0.0, heading_height]);
         let drawn = self.draw_chart(drawing, legend, settings);
-        drawing.end("g");
+        drawing.xml.end("g");
         Drawn { height: heading_height + drawn.height, ..drawn }
     }
 

@@ -1,14 +1,9 @@
 //! SVG primitives and the style sheet for light pages, dark pages and print.
 
-use quick_xml::Writer;
-use quick_xml::events::{BytesEnd, BytesStart, Event};
-
 use super::labels::LINE_HEIGHT;
 use super::look::Look;
 use super::to_f64;
-use crate::xml;
-
-pub(super) type Attributes<'a> = &'a [(&'a str, &'a str)];
+use crate::xml::{Attributes, Document};
 
 /// The style sheet. Series colours are based on the colour-blind-safe palette of Okabe and Ito, darkened for
 /// light pages and lightened for dark ones.
@@ -32,7 +27,7 @@ text{font-family:-apple-system,'Segoe UI','Noto Sans','DejaVu Sans',Helvetica,Ar
 
 /// An SVG document under construction.
 pub(super) struct Drawing {
-    writer: Writer<Vec<u8>>,
+    pub(super) xml: Document,
     /// The width of each panel.
     pub(super) width: f64,
     /// The height of each panel that has a vertical axis.
@@ -43,17 +38,9 @@ pub(super) struct Drawing {
     is_draft: bool,
 }
 
-const INFALLIBLE_WRITE: &str = "writing to a Vec cannot fail";
-
 impl Drawing {
     pub(super) fn new(width: f64, height: f64) -> Self {
-        Self {
-            writer: Writer::new_with_indent(Vec::new(), b' ', 1),
-            width,
-            height,
-            has_arrows: false,
-            is_draft: false,
-        }
+        Self { xml: Document::new(1), width, height, has_arrows: false, is_draft: false }
     }
 
     pub(super) fn draft(width: f64, height: f64) -> Self {
@@ -75,44 +62,22 @@ impl Drawing {
             ("role", "img"),
             ("aria-labelledby", "title"),
         ];
-        self.begin("svg", root);
-        self.text_element("title", &[("id", "title")], title);
-        self.text_element("style", &[], STYLE);
-        self.empty_element("rect", &[("class", "page"), ("width", &width), ("height", &height)]);
+        self.xml.begin("svg", root);
+        self.xml.text("title", &[("id", "title")], title);
+        self.xml.text("style", &[], STYLE);
+        self.xml.empty("rect", &[("class", "page"), ("width", &width), ("height", &height)]);
     }
 
     /// Opens a group whose origin is at a point.
     pub(super) fn begin_group(&mut self, origin: [f64; 2]) {
         let [x, y] = origin.map(format_coordinate);
-        self.begin("g", &[("transform", &format!("translate({x} {y})"))]);
-    }
-
-    pub(super) fn begin(&mut self, name: &str, attributes: Attributes<'_>) {
-        let start = BytesStart::new(name).with_attributes(xml::attributes(attributes));
-        self.writer.write_event(Event::Start(start)).expect(INFALLIBLE_WRITE);
-    }
-
-    pub(super) fn end(&mut self, name: &str) {
-        self.writer.write_event(Event::End(BytesEnd::new(name))).expect(INFALLIBLE_WRITE);
-    }
-
-    pub(super) fn empty_element(&mut self, name: &str, attributes: Attributes<'_>) {
-        self.writer
-            .create_element(name)
-            .with_attributes(xml::attributes(attributes))
-            .write_empty()
-            .expect(INFALLIBLE_WRITE);
-    }
-
-    pub(super) fn text_element(&mut self, name: &str, attributes: Attributes<'_>, content: &str) {
-        let element = self.writer.create_element(name).with_attributes(xml::attributes(attributes));
-        element.write_text_content(xml::text(content)).expect(INFALLIBLE_WRITE);
+        self.xml.begin("g", &[("transform", &format!("translate({x} {y})"))]);
     }
 
     /// Draws text at a point. `anchor` is `start`, `middle` or `end`.
     pub(super) fn label(&mut self, [x, y]: [f64; 2], class: &str, anchor: &str, label: &str) {
         let (x, y) = (format_coordinate(x), format_coordinate(y));
-        self.text_element("text", &[("class", class), ("x", &x), ("y", &y), ("text-anchor", anchor)], label);
+        self.xml.text("text", &[("class", class), ("x", &x), ("y", &y), ("text-anchor", anchor)], label);
     }
 
     /// Draws the lines of a label, of which the first is at a point. Returns their height.
@@ -127,7 +92,7 @@ impl Drawing {
     pub(super) fn vertical_label(&mut self, centre: [f64; 2], label: &str) {
         let [x, y] = centre.map(format_coordinate);
         let transform = format!("translate({x} {y}) rotate(-90)");
-        self.text_element(
+        self.xml.text(
             "text",
             &[("class", "ink"), ("transform", &transform), ("text-anchor", "middle")],
             label,
@@ -136,13 +101,13 @@ impl Drawing {
 
     pub(super) fn line(&mut self, class: &str, from: [f64; 2], to: [f64; 2]) {
         let [x1, y1, x2, y2] = [from[0], from[1], to[0], to[1]].map(format_coordinate);
-        self.empty_element("line", &[("class", class), ("x1", &x1), ("y1", &y1), ("x2", &x2), ("y2", &y2)]);
+        self.xml.empty("line", &[("class", class), ("x1", &x1), ("y1", &y1), ("x2", &x2), ("y2", &y2)]);
     }
 
     /// Fills a polygon, unless it has no area.
     pub(super) fn polygon(&mut self, class: &str, points: &[[f64; 2]]) {
         if points.len() > 2 && !self.is_draft {
-            self.empty_element("path", &[("class", class), ("d", &(path_data(points) + "Z"))]);
+            self.xml.empty("path", &[("class", class), ("d", &(path_data(points) + "Z"))]);
         }
     }
 
@@ -150,10 +115,7 @@ impl Drawing {
     pub(super) fn curve(&mut self, look: Look, points: &[[f64; 2]]) {
         if points.len() > 1 && !self.is_draft {
             let (class, data) = (look.class("line"), path_data(points));
-            self.empty_element(
-                "path",
-                &[("class", &class), ("stroke-dasharray", look.dashes()), ("d", &data)],
-            );
+            self.xml.empty("path", &[("class", &class), ("stroke-dasharray", look.dashes()), ("d", &data)]);
         }
     }
 
@@ -172,13 +134,7 @@ impl Drawing {
     fn symbol(&mut self, class: &str, origin: [f64; 2], data: &str) {
         let [x, y] = origin.map(format_coordinate);
         let transform = format!("translate({x} {y})");
-        self.empty_element("path", &[("class", class), ("transform", &transform), ("d", data)]);
-    }
-
-    pub(super) fn finish(self) -> String {
-        let mut text = String::from_utf8(self.writer.into_inner()).expect("the document is UTF-8");
-        text.push('\n');
-        text
+        self.xml.empty("path", &[("class", class), ("transform", &transform), ("d", data)]);
     }
 }
 

@@ -144,12 +144,12 @@ impl Layout {
                 outside.extend(
                     panel.draw(&mut drawing, legend, panel_settings.next().unwrap_or(&default)).outside,
                 );
-                drawing.end("g");
+                drawing.xml.end("g");
             }
             y += height;
         }
         legend.draw(&mut drawing, [MARGIN, y], self.inner_width());
-        drawing.end("svg");
+        drawing.xml.end("svg");
         (drawing, outside)
     }
 }

@@ -269,7 +269,7 @@ pub fn render(plot: &Plot, settings: &Settings) -> Rendered {
     }
 
     Rendered {
-        svg: drawing.finish(),
+        svg: drawing.xml.finish(),
         outside,
         shrunk_labels: settings.size.and_then(|size| layout.shrunk_labels(size)),
         repeats_styles: legend.style_count() > Look::DISTINCT,

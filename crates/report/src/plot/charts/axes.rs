@@ -168,9 +168,9 @@ pub(super) fn draw_free_axis(drawing: &mut Drawing, positions: &Positions, axis:
     let frame = Frame::new(scale.extent(), (TOP, bottom));
     for Shade { start, end, intensity } in joined_shades(positions) {
         let [left, right] = [start, end].map(|value| scale.position(value));
-        drawing.begin("g", &[("opacity", &format!("{:.2}", 0.04 + 0.2 * intensity))]);
+        drawing.xml.begin("g", &[("opacity", &format!("{:.2}", 0.04 + 0.2 * intensity))]);
         frame.polygon(drawing, "soft", vec![[left, TOP], [right, TOP], [right, bottom], [left, bottom]]);
-        drawing.end("g");
+        drawing.xml.end("g");
     }
     draw_ticks(drawing, numeric_ticks(&scale));
     scale

@@ -54,7 +54,7 @@ fn draw_cell(drawing: &mut Drawing, [x, y]: [f64; 2], [width, height]: [f64; 2],
     let bounds = [x - width / 2.0 + 1.0, y - height / 2.0 + 1.0, width - 2.0, height - 2.0]
         .map(|number| format!("{number:.1}"));
     let opacity = format!("{:.2}", 0.08 + 0.92 * intensity);
-    drawing.empty_element(
+    drawing.xml.empty(
         "rect",
         &[
             ("class", "heat"),
