@@ -100,6 +100,18 @@ fn set_optional<T: Into<Json>>(fields: &mut Json, name: &str, value: Option<T>) 
     }
 }
 
+fn ids(operations: &[OperationId]) -> Vec<u32> {
+    operations.iter().map(|id| id.0).collect()
+}
+
+fn outcome_name(outcome: &Outcome) -> &'static str {
+    match outcome {
+        Outcome::Ok(_) => "ok",
+        Outcome::Failed => "fail",
+        Outcome::Unknown => "unknown",
+    }
+}
+
 /// Formats an `operation` record: the fields of the native history format, plus the operation's ID and the
 /// time unit.
 pub fn operation(history: &History, id: OperationId) -> String {
@@ -110,11 +122,6 @@ pub fn operation(history: &History, id: OperationId) -> String {
 pub fn operation_with_node(history: &History, id: OperationId, node: Option<&str>) -> String {
     let record = history.record(id);
     let (arg, ret) = argument_and_result(&record.operation, &record.outcome);
-    let outcome = match record.outcome {
-        Outcome::Ok(_) => "ok",
-        Outcome::Failed => "fail",
-        Outcome::Unknown => "unknown",
-    };
     let unit = match history.time_unit {
         TimeUnit::Nanoseconds => "ns",
         TimeUnit::EventIndex => "event",
@@ -130,7 +137,7 @@ pub fn operation_with_node(history: &History, id: OperationId, node: Option<&str
         "call": record.call.0,
         "return": record.returned().map(|time| time.0),
         "end": record.end.map(|time| time.0),
-        "outcome": outcome,
+        "outcome": outcome_name(&record.outcome),
         "unit": unit,
     });
     if let Some(raw) = anachron_history::format::raw::RawOperation::unpack(&record.operation) {
@@ -270,7 +277,6 @@ pub struct LevelRecord<'a> {
 
 /// Formats a `level` record.
 pub fn level(record: &LevelRecord<'_>) -> String {
-    let ids = |ids: &[OperationId]| ids.iter().map(|id| id.0).collect::<Vec<_>>();
     let orders: Vec<Json> =
         record.orders.iter().map(|(owner, order)| json!({ "of": owner, "order": ids(order) })).collect();
     line(
@@ -353,31 +359,25 @@ pub fn explanation(record: &ExplanationRecord<'_>) -> String {
 /// Formats an `explanation` record, with the cited faults and the replays of a tested cause.
 #[doc(hidden)]
 pub fn explanation_with(record: &ExplanationRecord<'_>, tested: Option<&Cause>) -> String {
-    let extra = tested.map_or(json!({}), |cause| json!({ "faults": cause.faults, "replays": cause.replays }));
-    let ids = |ids: &[OperationId]| ids.iter().map(|id| id.0).collect::<Vec<_>>();
     let cause: Vec<Json> =
         record.cause.iter().map(|line| json!({ "at_ns": line.at.0, "text": line.text })).collect();
-    line(
-        "explanation",
-        merge_fields(
-            json!({
-                "key": record.key,
-                "anomaly": record.anomaly,
-                "headline": record.headline,
-                "numbered": ids(record.numbered),
-                "core": ids(record.core),
-                "sentences": record.sentences,
-                "story": cause,
-            }),
-            extra,
-        ),
-    )
+    let mut fields = json!({
+        "key": record.key,
+        "anomaly": record.anomaly,
+        "headline": record.headline,
+        "numbered": ids(record.numbered),
+        "core": ids(record.core),
+        "sentences": record.sentences,
+        "story": cause,
+    });
+    set_optional(&mut fields, "faults", tested.map(|cause| json!(cause.faults)));
+    set_optional(&mut fields, "replays", tested.map(|cause| json!(cause.replays)));
+    line("explanation", fields)
 }
 
 /// Formats a walkthrough step as a `moment` record. Steps are numbered from 1. A step of kind `orders` also
 /// lists the orders that are consistent with real time.
 pub fn walkthrough_step(number: usize, step: &WalkthroughStep, orders: &CandidateOrders) -> String {
-    let ids = |ids: &[OperationId]| ids.iter().map(|id| id.0).collect::<Vec<_>>();
     let mut fields = json!({
         "number": number,
         "what": step.kind,
@@ -449,23 +449,12 @@ pub struct Run<'a> {
 
 /// Formats a `run` record.
 pub fn run(run: &Run<'_>) -> String {
-    line("run", run_fields(run))
+    run_with_fields(run, Json::Null)
 }
 
 /// Like [`run`], but adds the fields of `extra`.
 pub fn run_with_fields(run: &Run<'_>, extra: Json) -> String {
-    line("run", merge_fields(run_fields(run), extra))
-}
-
-fn merge_fields(mut fields: Json, extra: Json) -> Json {
-    if let Json::Object(extra) = extra {
-        extra.into_iter().for_each(|(name, value)| fields[name] = value);
-    }
-    fields
-}
-
-fn run_fields(run: &Run<'_>) -> Json {
-    json!({
+    let fields = json!({
         "scenario": run.scenario,
         "variant": run.variant,
         "seed": run.seed,
@@ -481,7 +470,15 @@ fn run_fields(run: &Run<'_>) -> Json {
         "converged": run.converged,
         "progressed": run.progressed,
         "replay": run.replay,
-    })
+    });
+    line("run", merge_fields(fields, extra))
+}
+
+fn merge_fields(mut fields: Json, extra: Json) -> Json {
+    if let Json::Object(extra) = extra {
+        extra.into_iter().for_each(|(name, value)| fields[name] = value);
+    }
+    fields
 }
 
 /// The result of running one variant with a range of seeds.
@@ -505,17 +502,13 @@ pub struct Sweep<'a> {
 
 /// Formats a `sweep` record, with the violation rate among decided runs and its 95% Wilson interval.
 pub fn sweep(sweep: &Sweep<'_>) -> String {
-    line("sweep", sweep_fields(sweep))
+    sweep_with_fields(sweep, Json::Null)
 }
 
 /// Like [`sweep`], but adds the fields of `extra`, replacing any with the same name.
 pub fn sweep_with_fields(sweep: &Sweep<'_>, extra: Json) -> String {
-    line("sweep", merge_fields(sweep_fields(sweep), extra))
-}
-
-fn sweep_fields(sweep: &Sweep<'_>) -> Json {
     let rate = wilson(sweep.violations, sweep.judged - sweep.undecided);
-    json!({
+    let fields = json!({
         "scenario": sweep.scenario,
         "variant": sweep.variant,
         "first_seed": sweep.seeds.0,
@@ -527,7 +520,8 @@ fn sweep_fields(sweep: &Sweep<'_>) -> Json {
         "rate_low": rate.low,
         "rate_high": rate.high,
         "first_violation": sweep.first_violation,
-    })
+    });
+    line("sweep", merge_fields(fields, extra))
 }
 
 /// Formats a `progress` record.

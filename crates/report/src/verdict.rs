@@ -218,7 +218,7 @@ pub fn key_events(events: &[CauseLine], style: Style) -> String {
 
 pub(crate) fn format_events(title: &str, events: &[CauseLine], style: Style) -> String {
     let lines: Vec<(VirtualTime, &str)> = events.iter().map(|line| (line.at, &*line.text)).collect();
-    join_lines(&heading(title, style)) + &format_timed_lines(&lines, style)
+    format_cited_events(title, &lines, &[], style)
 }
 
 /// Like [`format_events`], with the calls that belong to each event below it.
@@ -252,11 +252,7 @@ fn format_cited_lines(
     for (number, ((_, message), time)) in lines.iter().zip(&times).enumerate() {
         let text = wrap(message.as_ref(), style.columns().saturating_sub(widest + 4).max(20));
         for (index, line) in text.iter().enumerate() {
-            let left = if index == 0 {
-                format!("{}{time}", " ".repeat(widest - width(time)))
-            } else {
-                " ".repeat(widest)
-            };
+            let left = format!("{:>widest$}", if index == 0 { time.as_str() } else { "" });
             out.push(format!("  {}  {line}", style.paint(Ink::Dim, &left)));
         }
         let calls = calls.get(number).into_iter().flatten();

@@ -40,18 +40,15 @@ use anachron_vocabulary::{NodeId, Operation, Outcome};
 use serde_json::{Value as Json, json};
 
 use super::state::property_to_json;
-use super::{argument_and_result, line, merge_fields};
+use super::{argument_and_result, ids, line, merge_fields, outcome_name};
 use crate::describe::{Names, with_node_names};
 
 /// Formats an `event` record. `history` and `nodes` supply the names of clients, keys and nodes.
 pub fn event(history: &History, nodes: &[String], event: &Event) -> String {
     let names = Names::new(history, |node: NodeId| nodes.get(node.index()).map(String::as_str));
     let (kind, details) = event_fields(&names, &event.what);
-    let mut fields = json!({ "at_ns": event.time.0, "step": event.step, "what": kind });
-    if let (Json::Object(fields), Json::Object(details)) = (&mut fields, details) {
-        fields.extend(details);
-    }
-    line("event", fields)
+    let fields = json!({ "at_ns": event.time.0, "step": event.step, "what": kind });
+    line("event", merge_fields(fields, details))
 }
 
 fn endpoint_name(names: &dyn Naming, endpoint: Endpoint) -> Cow<'_, str> {
@@ -79,11 +76,11 @@ fn event_fields(names: &dyn Naming, kind: &EventKind) -> (&'static str, Json) {
             ("call", fields)
         }
         EventKind::Return { client, id, outcome } => {
-            let (status, ret) = outcome_fields(outcome);
+            let (_, ret) = argument_and_result(&Operation::Read, outcome);
             let fields = json!({
                 "client": names.client(*client),
                 "operation": id.0,
-                "outcome": status,
+                "outcome": outcome_name(outcome),
                 "ret": ret,
             });
             ("return", fields)
@@ -95,7 +92,7 @@ fn event_fields(names: &dyn Naming, kind: &EventKind) -> (&'static str, Json) {
                 "to": endpoint_name(names, *to),
                 "label": rename_nodes(label),
                 "type": summary.kind,
-                "operations": operations.iter().map(|id| id.0).collect::<Vec<_>>(),
+                "operations": ids(operations),
                 "carries": summary.carries.iter().map(|(property, datum)| property_to_json(names, *property, Some(datum))).collect::<Json>(),
             });
             ("sent", fields)
@@ -164,14 +161,4 @@ fn event_fields(names: &dyn Naming, kind: &EventKind) -> (&'static str, Json) {
         }
         EventKind::FaultEnds { fault } => ("fault-ends", json!({ "fault": fault })),
     }
-}
-
-/// Returns the `outcome` and `ret` fields of the native history format. They do not depend on the operation.
-fn outcome_fields(outcome: &Outcome) -> (&'static str, Json) {
-    let status = match outcome {
-        Outcome::Ok(_) => "ok",
-        Outcome::Failed => "fail",
-        Outcome::Unknown => "unknown",
-    };
-    (status, argument_and_result(&Operation::Read, outcome).1)
 }
