@@ -137,8 +137,9 @@ fn write_compressed(bytes: &[u8], out: &mut dyn Write) -> io::Result<()> {
 fn write_fallback(page: &Page<'_>, data: &Json, heading: &str, out: &mut dyn Write) -> io::Result<()> {
     let index = if page.open < page.views.len() { page.open } else { 0 };
     let Some(view) = page.views.get(index) else { return Ok(()) };
-    if let Some(slide) = data["views"][index]["script"]["slide"].as_str() {
-        let text = escape_html(data["views"][index]["text"].as_str().unwrap_or_default());
+    let data = &data["views"][index];
+    if let Some(slide) = data["script"]["slide"].as_str() {
+        let text = escape_html(data["text"].as_str().unwrap_or_default());
         return writeln!(out, "<div class=\"still\">{slide}<pre>{text}</pre></div>");
     }
     let input = &view.telling;
@@ -153,19 +154,16 @@ fn write_fallback(page: &Page<'_>, data: &Json, heading: &str, out: &mut dyn Wri
     for sentence in sentences {
         write!(out, "<li>{}</li>", escape_html(&sentence))?;
     }
-    let window = match data["views"][index]["window"]
-        .as_array()
-        .filter(|_| data["views"][index]["failure"].is_object())
-    {
+    let window = match data["window"].as_array().filter(|_| data["failure"].is_object()) {
         Some(window) => Window::Between(window[0].as_i64().unwrap_or(0), window[1].as_i64().unwrap_or(0)),
         None => Window::Auto,
     };
     let text_timeline = timeline(&input.timeline_input(window, FALLBACK_STYLE));
     write!(out, "</ol>\n<pre>{}</pre>", escape_html(&text_timeline))?;
-    if let Some(text) = data["views"][index]["text"].as_str().filter(|text| !text.is_empty()) {
+    if let Some(text) = data["text"].as_str().filter(|text| !text.is_empty()) {
         write!(out, "<pre>{}</pre>", escape_html(text))?;
     }
-    if let Some(omitted) = data["views"][index]["omitted"].as_str().filter(|omitted| !omitted.is_empty()) {
+    if let Some(omitted) = data["omitted"].as_str().filter(|omitted| !omitted.is_empty()) {
         write!(out, "<p>{}</p>", escape_html(omitted))?;
     }
     writeln!(out, "</div>")
@@ -173,18 +171,8 @@ fn write_fallback(page: &Page<'_>, data: &Json, heading: &str, out: &mut dyn Wri
 
 /// Escapes text for use in HTML content and attribute values.
 pub(crate) fn escape_html(text: &str) -> String {
-    let mut out = String::with_capacity(text.len());
-    for c in text.chars() {
-        match c {
-            '&' => out.push_str("&amp;"),
-            '<' => out.push_str("&lt;"),
-            '>' => out.push_str("&gt;"),
-            '"' => out.push_str("&quot;"),
-            '\'' => out.push_str("&#39;"),
-            _ => out.push(c),
-        }
-    }
-    out
+    let entities = [('&', "&amp;"), ('<', "&lt;"), ('>', "&gt;"), ('"', "&quot;"), ('\'', "&#39;")];
+    entities.iter().fold(text.to_owned(), |text, &(character, entity)| text.replace(character, entity))
 }
 
 #[cfg(test)]

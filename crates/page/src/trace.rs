@@ -143,8 +143,6 @@ struct Builder<'a> {
     causal_keys: Option<SortedSet<MessageKey<'a>>>,
     /// The messages that explain an invariant, liveness or convergence failure, if there is one.
     failure_messages: Option<&'a [MessageId]>,
-    /// The category of the current event in the event log.
-    category: &'static str,
 }
 
 impl<'a> Builder<'a> {
@@ -176,7 +174,6 @@ impl<'a> Builder<'a> {
             is_outside_detail: false,
             causal_keys: None,
             failure_messages: None,
-            category: "",
         }
     }
 
@@ -273,24 +270,6 @@ impl<'a> Builder<'a> {
         })
     }
 
-    fn name(&self, endpoint: Endpoint) -> String {
-        match endpoint {
-            Endpoint::Node(node) => self.names.node(node).into_owned(),
-            Endpoint::Client(client) => self.names.client(client).into_owned(),
-        }
-    }
-
-    fn push_event(&mut self, time: VirtualTime, endpoint: Option<Endpoint>, text: String) {
-        let (at, endpoint) = (self.time_offset(time), endpoint.map(endpoint_number));
-        let kind = self.category.into();
-        self.data.events.push(object([
-            ("at", at.into()),
-            ("where", endpoint.into()),
-            ("kind", kind),
-            ("text", text.into()),
-        ]));
-    }
-
     /// Updates a node's state bar from `time` onwards.
     fn update_bar(&mut self, time: VirtualTime, node: NodeId, change: impl FnOnce(&mut Bar)) {
         let Some(bars) = self.bars.get_mut(node.index()) else { return };
@@ -311,14 +290,15 @@ impl<'a> Builder<'a> {
         self.data.changes.push(object(fields));
     }
 
+    /// Applies an event to the bars, messages and faults, and adds its entry to the event log if it has one.
     #[allow(clippy::too_many_lines)] // A flat match with one arm per event kind.
     fn add_event(&mut self, event: &Event) {
         let time = event.time;
-        self.category = category(&event.what);
-        match &event.what {
+        let at = self.time_offset(time);
+        let (endpoint, category, text) = match &event.what {
             EventKind::Call { client, key, operation, .. } => {
                 let text = format!("calls {}", self.names.operation(*key, operation));
-                self.push_event(time, Some(Endpoint::Client(*client)), text);
+                (Some(Endpoint::Client(*client)), "operation", text)
             }
             EventKind::Return { client, outcome, .. } => {
                 let text = match outcome {
@@ -330,7 +310,7 @@ impl<'a> Builder<'a> {
                     Outcome::Failed => "receives a failure: the operation had no effect".to_owned(),
                     Outcome::Unknown => "gives up: the operation may have taken effect".to_owned(),
                 };
-                self.push_event(time, Some(Endpoint::Client(*client)), text);
+                (Some(Endpoint::Client(*client)), "operation", text)
             }
             EventKind::Sent { message, from, to, label, summary, operations } => {
                 // The browser derives the send and delivery events from the message itself.
@@ -354,10 +334,11 @@ impl<'a> Builder<'a> {
                     value,
                     operations: operations.clone(),
                 });
+                return;
             }
-            EventKind::Delivered { message } => self.finish_message(time, *message, None),
+            EventKind::Delivered { message } => return self.finish_message(time, *message, None),
             EventKind::Lost { message, why: reason } => {
-                self.finish_message(time, *message, Some(reason.to_string()));
+                return self.finish_message(time, *message, Some(reason.to_string()));
             }
             EventKind::Role { node, role, term, commit, leads } => {
                 let (noun, number) = (self.terms.noun().to_owned(), self.terms.number(*term, &self.names));
@@ -377,80 +358,54 @@ impl<'a> Builder<'a> {
                     self.data.term_names.insert(term.to_string(), name.clone().into());
                 }
                 self.push_change(time, *node, "commit index", Some(commit.to_string()));
-                self.push_event(
-                    time,
-                    Some(Endpoint::Node(*node)),
-                    format!("is {role}, {name}, commit index {commit}"),
-                );
+                (Some(Endpoint::Node(*node)), "state", format!("is {role}, {name}, commit index {commit}"))
             }
-            EventKind::Facts { .. } if matches!(event.what.view(), EventView::StepFact(_)) => {}
+            EventKind::Facts { .. } if matches!(event.what.view(), EventView::StepFact(_)) => return,
             EventKind::Facts { node, changed } => {
                 let Some(state) = self.states.get_mut(node.index()) else { return };
                 state.apply(changed);
-                self.show_changes(time, *node, changed);
+                return self.show_changes(time, *node, changed);
             }
             EventKind::Crashed { node, lost_records } => {
                 self.update_bar(time, *node, |bar| *bar = Bar { down: true, ..Bar::default() });
                 self.reset_state(*node);
-                self.push_event(
-                    time,
-                    Some(Endpoint::Node(*node)),
-                    match lost_records {
-                        0 => "crashes".to_owned(),
-                        lost => format!("crashes (unsynced records lost: {lost})"),
-                    },
-                );
+                let loss = (*lost_records > 0).then(|| format!(" (unsynced records lost: {lost_records})"));
+                (Some(Endpoint::Node(*node)), "fault", format!("crashes{}", loss.unwrap_or_default()))
             }
             EventKind::Booted { node, boot } => {
                 self.update_bar(time, *node, |bar| bar.down = false);
-                self.push_event(
-                    time,
-                    Some(Endpoint::Node(*node)),
-                    match boot {
-                        1 => "starts".to_owned(),
-                        _ => format!("restarts (incarnation {boot})"),
-                    },
-                );
+                let text =
+                    if *boot == 1 { "starts".into() } else { format!("restarts (incarnation {boot})") };
+                (Some(Endpoint::Node(*node)), "fault", text)
             }
             EventKind::Paused { node } => {
                 self.update_bar(time, *node, |bar| bar.paused = true);
-                self.push_event(time, Some(Endpoint::Node(*node)), "pauses".to_owned());
+                (Some(Endpoint::Node(*node)), "fault", "pauses".to_owned())
             }
             EventKind::Resumed { node } => {
                 self.update_bar(time, *node, |bar| bar.paused = false);
-                self.push_event(time, Some(Endpoint::Node(*node)), "resumes".to_owned());
+                (Some(Endpoint::Node(*node)), "fault", "resumes".to_owned())
             }
             EventKind::Timer { node, label } => {
-                self.push_event(
-                    time,
-                    Some(Endpoint::Node(*node)),
-                    format!("timer fires: {}", with_node_names(label, &self.names)),
-                );
+                let text = format!("timer fires: {}", with_node_names(label, &self.names));
+                (Some(Endpoint::Node(*node)), "timer", text)
             }
             EventKind::Appended { node, label } => {
-                self.push_event(
-                    time,
-                    Some(Endpoint::Node(*node)),
-                    format!("writes to disk: {}", with_node_names(label, &self.names)),
-                );
+                let text = format!("writes to disk: {}", with_node_names(label, &self.names));
+                (Some(Endpoint::Node(*node)), "disk", text)
             }
             EventKind::Synced { node, .. } => {
-                self.push_event(time, Some(Endpoint::Node(*node)), "finishes syncing to disk".to_owned());
+                (Some(Endpoint::Node(*node)), "disk", "finishes syncing to disk".to_owned())
             }
             EventKind::Note { node, text } => {
-                self.push_event(time, Some(Endpoint::Node(*node)), with_node_names(text, &self.names));
+                (Some(Endpoint::Node(*node)), "log", with_node_names(text, &self.names))
             }
             EventKind::Broken { node, invariant, text } => {
                 #[cfg(feature = "simulation")]
                 let invariant = anachron_experiment::watch::invariant_title(invariant);
-                self.push_event(
-                    time,
-                    Some(Endpoint::Node(*node)),
-                    format!("invariant violated ({invariant}): {text}"),
-                );
+                (Some(Endpoint::Node(*node)), "failure", format!("invariant violated ({invariant}): {text}"))
             }
             EventKind::FaultBegins { fault, label, nodes, separates, cuts } => {
-                let at = self.time_offset(time);
                 self.open_faults.insert(*fault, self.data.faults.len());
                 self.data.faults.push(json!({
                     "fault": fault,
@@ -461,19 +416,16 @@ impl<'a> Builder<'a> {
                     "side": separates.iter().map(|node| node.0).collect::<Vec<_>>(),
                     "cuts": cuts.iter().map(|(from, to)| [from.0, to.0]).collect::<Vec<_>>(),
                 }));
-                self.push_event(time, None, format!("fault begins: {label}"));
+                (None, "fault", format!("fault begins: {label}"))
             }
             EventKind::FaultEnds { fault } => {
-                let at = self.time_offset(time);
-                if let Some(index) = self.open_faults.remove(fault) {
-                    self.data.faults[index]["to"] = at.into();
-                    let label = self.data.faults[index]["label"].as_str().unwrap_or_default().to_owned();
-                    self.push_event(time, None, format!("fault ends: {label}"));
-                }
+                let Some(index) = self.open_faults.remove(fault) else { return };
+                self.data.faults[index]["to"] = at.into();
+                let label = self.data.faults[index]["label"].as_str().unwrap_or_default();
+                (None, "fault", format!("fault ends: {label}"))
             }
             EventKind::Operator { node, label, .. } => {
-                let at = self.time_offset(time);
-                let name = self.name(Endpoint::Node(*node));
+                let name = self.names.node(*node).into_owned();
                 let label = if label.contains(&name) {
                     label.to_lowercase()
                 } else {
@@ -482,14 +434,16 @@ impl<'a> Builder<'a> {
                 self.data
                     .faults
                     .push(json!({ "from": at, "to": at, "label": label, "nodes": [node.0], "side": [] }));
-                self.push_event(
-                    time,
-                    Some(Endpoint::Node(*node)),
-                    format!("receives an operator command: {label}"),
-                );
+                (Some(Endpoint::Node(*node)), "fault", format!("receives an operator command: {label}"))
             }
-            EventKind::Applied { .. } => {}
-        }
+            EventKind::Applied { .. } => return,
+        };
+        self.data.events.push(object([
+            ("at", at.into()),
+            ("where", endpoint.map(endpoint_number).into()),
+            ("kind", category.into()),
+            ("text", text.into()),
+        ]));
     }
 
     fn finish_message(&mut self, time: VirtualTime, message: MessageId, reason: Option<String>) {
@@ -686,20 +640,6 @@ impl<'a> Builder<'a> {
         let mut data = std::mem::take(&mut self.data);
         (data.texts, data.message_indices) = (self.texts, self.message_indices);
         data
-    }
-}
-
-/// Returns the category by which the event log can filter an event.
-fn category(event: &EventKind) -> &'static str {
-    match event {
-        EventKind::Call { .. } | EventKind::Return { .. } => "operation",
-        EventKind::Sent { .. } | EventKind::Delivered { .. } | EventKind::Lost { .. } => "message",
-        EventKind::Timer { .. } => "timer",
-        EventKind::Note { .. } => "log",
-        EventKind::Appended { .. } | EventKind::Synced { .. } => "disk",
-        EventKind::Role { .. } | EventKind::Facts { .. } | EventKind::Applied { .. } => "state",
-        EventKind::Broken { .. } => "failure",
-        _ => "fault",
     }
 }
 
