@@ -1,8 +1,9 @@
 // The context of a counterexample in a recorded history: the operations around it, and the isolation levels.
 
-import { at, type View } from "./data";
+import { at, cachedByView, labelOf, type View } from "./data";
 import { describeOperation } from "./describe";
 import { htmlEl } from "./dom";
+import { buttonEl, namedSection, smallPrint } from "./elements";
 
 /** The maximum number of operations per list. */
 const MAX_LISTED = 8;
@@ -14,24 +15,19 @@ export interface Surroundings {
   unknown: number[];
 }
 
-const cache = new WeakMap<View, Surroundings>();
-
 /**
  * Returns the operations near the counterexample that access the same objects but are not part of it. Both
  * lists are empty unless the view is a recorded history with a violation.
  */
-export function surroundings(view: View): Surroundings {
-  const cached = cache.get(view);
-  if (cached !== undefined) return cached;
+export const surroundings = cachedByView((view): Surroundings => {
   const result: Surroundings = { concurrent: [], unknown: [] };
-  cache.set(view, result);
   if (view.verdict !== "not-linearizable" || view.nodes.length > 0 || view.numbered.length === 0)
     return result;
-  const { call, end, key, outcome, label } = view.operations;
+  const { call, end, key, outcome } = view.operations;
   const keys = new Set(view.numbered.map((index) => key[index]));
   const from = Math.min(...view.numbered.map((index) => at(call, index)));
   const to = Math.max(...view.numbered.map((index) => end[index] ?? at(call, index)));
-  const isRead = (index: number): boolean => at(view.labels, at(label, index)).read;
+  const isRead = (index: number): boolean => labelOf(view, index).read;
   call.forEach((called, index) => {
     if (called > to || !keys.has(key[index]) || view.numbered.includes(index)) return;
     if (outcome[index] === "u") {
@@ -41,27 +37,21 @@ export function surroundings(view: View): Surroundings {
   result.unknown.sort((a, b) => at(call, b) - at(call, a));
   result.concurrent.sort((a, b) => Number(isRead(a)) - Number(isRead(b)) || at(call, a) - at(call, b));
   return result;
-}
+});
 
 function renderList(view: View, title: string, operations: number[]): HTMLElement[] {
   if (operations.length === 0) return [];
   const items = operations
     .slice(0, MAX_LISTED)
-    .map((index) =>
-      htmlEl(
-        "li",
-        {},
-        htmlEl("button", { type: "button", "data-op": index }, describeOperation(view, index)),
-      ),
-    );
+    .map((index) => htmlEl("li", {}, buttonEl({ "data-op": index }, describeOperation(view, index))));
   const rest = operations.length - items.length;
   return [
-    htmlEl("p", { class: "dim small" }, `${title} (${operations.length.toLocaleString("en")})`),
+    smallPrint(`${title} (${operations.length.toLocaleString("en")})`),
     htmlEl(
       "ul",
       { class: "small" },
       ...items,
-      ...(rest > 0 ? [htmlEl("li", { class: "dim" }, `and ${rest} more`)] : []),
+      rest > 0 && htmlEl("li", { class: "dim" }, `and ${rest} more`),
     ),
   ];
 }
@@ -69,9 +59,7 @@ function renderList(view: View, title: string, operations: number[]): HTMLElemen
 /** Renders the isolation levels and the operations around the counterexample, if there are any. */
 export function renderContext(view: View): HTMLElement[] {
   const section = (title: string, content: HTMLElement[]): HTMLElement[] =>
-    content.length === 0
-      ? []
-      : [htmlEl("section", { class: "context", "aria-label": title }, htmlEl("h2", {}, title), ...content)];
+    content.length === 0 ? [] : [namedSection(title, "context", ...content)];
   const levels = (view.isolation ?? []).map(([title, holds]) =>
     htmlEl("li", {}, `${holds ? "✓" : "✗"} ${title}: ${holds ? "holds" : "violated"}`),
   );

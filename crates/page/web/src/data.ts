@@ -511,6 +511,23 @@ export async function loadReport<Data = Report>(element: HTMLElement): Promise<D
 export const hasCounterexample = (view: View): boolean =>
   view.verdict === "not-linearizable" && (view.judged ?? null) === null;
 
+export const labelOf = (view: View, operation: number): Label =>
+  at(view.labels, at(view.operations.label, operation));
+
+export const plainText = (spans: Span[]): string => spans.map(({ text }) => text).join("");
+
+/** Returns a function that calls `compute` only once for each view. */
+export function cachedByView<T>(compute: (view: View) => T): (view: View) => T {
+  const cache = new WeakMap<View, T>();
+  return (view) => {
+    const cached = cache.get(view);
+    if (cached !== undefined) return cached;
+    const value = compute(view);
+    cache.set(view, value);
+    return value;
+  };
+}
+
 /** Returns `list[index]`, or throws if there is no such element. */
 export function at<T>(list: ArrayLike<T>, index: number): T {
   const item = list[index];

@@ -1,6 +1,6 @@
 // Text descriptions of operations.
 
-import { at, type View } from "./data";
+import { at, labelOf, type View } from "./data";
 import { fileTime, formatTime } from "./time";
 
 /**
@@ -8,7 +8,7 @@ import { fileTime, formatTime } from "./time";
  * for a transaction, whose steps name their own keys.
  */
 export function operationName(view: View, index: number): string {
-  const { verb } = at(view.labels, at(view.operations.label, index));
+  const { verb } = labelOf(view, index);
   if (verb === "txn") return "";
   const key = view.keys[at(view.operations.key, index)] ?? "";
   return view.keys.length > 1 && key !== "" ? `${verb} [${key}]` : verb;
@@ -19,7 +19,7 @@ export const opLabel = (index: number): string => `op${index + 1}`;
 
 /** Returns a description such as `A: write 10`. */
 export function summarizeOperation(view: View, index: number): string {
-  const { value } = at(view.labels, at(view.operations.label, index));
+  const { value } = labelOf(view, index);
   return `${at(view.clients, at(view.operations.client, index))}: ${`${operationName(view, index)} ${value}`.trim()}`;
 }
 

@@ -2,15 +2,23 @@
 
 const SVG_NAMESPACE = "http://www.w3.org/2000/svg";
 
-type Attributes = Record<string, string | number | undefined>;
+/** `true` sets an attribute that has no value, such as `disabled`. `false`, `undefined` and `""` omit it. */
+export type Attributes = Record<string, string | number | boolean | undefined>;
 export type Content = Element | string;
+/** Content that is left out if it is `false` or `undefined`, as in `isEdited && element`. */
+export type OptionalContent = Content | false | undefined;
 
-function populate<E extends Element>(element: E, attributes: Attributes, content: Content[]): E {
+/** Returns the elements that are not `false` or `undefined`. */
+export const present = (...items: (HTMLElement | false | undefined)[]): HTMLElement[] =>
+  items.filter((item) => item !== false && item !== undefined);
+
+function populate<E extends Element>(element: E, attributes: Attributes, content: OptionalContent[]): E {
   for (const [name, value] of Object.entries(attributes)) {
-    if (value !== undefined && value !== "")
+    if (typeof value === "boolean") element.toggleAttribute(name, value);
+    else if (value !== undefined && value !== "")
       element.setAttribute(name, typeof value === "number" ? String(Number(value.toFixed(2))) : value);
   }
-  element.append(...content);
+  element.append(...content.filter((item) => item !== false && item !== undefined));
   return element;
 }
 
@@ -18,7 +26,7 @@ function populate<E extends Element>(element: E, attributes: Attributes, content
 export function svgEl<K extends keyof SVGElementTagNameMap>(
   name: K,
   attributes: Attributes = {},
-  ...content: Content[]
+  ...content: OptionalContent[]
 ): SVGElementTagNameMap[K] {
   return populate(document.createElementNS(SVG_NAMESPACE, name), attributes, content);
 }
@@ -27,9 +35,23 @@ export function svgEl<K extends keyof SVGElementTagNameMap>(
 export function htmlEl<K extends keyof HTMLElementTagNameMap>(
   name: K,
   attributes: Attributes = {},
-  ...content: Content[]
+  ...content: OptionalContent[]
 ): HTMLElementTagNameMap[K] {
   return populate(document.createElement(name), attributes, content);
+}
+
+/** Creates SVG text whose baseline is centred on a point. */
+export const centredText = (x: number, y: number, className: string, ...content: Content[]): SVGTextElement =>
+  svgEl("text", { x, y, "text-anchor": "middle", class: className }, ...content);
+
+/** Calls `show` once, when an element comes within `rootMargin` of the window. */
+export function whenVisible(element: Element, rootMargin: string, show: () => void): void {
+  const onChange = (entries: IntersectionObserverEntry[], observer: IntersectionObserver): void => {
+    if (!entries.some(({ isIntersecting }) => isIntersecting)) return;
+    observer.disconnect();
+    show();
+  };
+  new IntersectionObserver(onChange, { rootMargin }).observe(element);
 }
 
 const measuringContext = document.createElement("canvas").getContext("2d");
@@ -92,13 +114,8 @@ export class LabelPlacer {
 
   isFree({ x, y, width, height }: Box): boolean {
     const { bounds } = this;
-    if (
-      x < bounds.x ||
-      y < bounds.y ||
-      x + width > bounds.x + bounds.width ||
-      y + height > bounds.y + bounds.height
-    )
-      return false;
+    if (x < bounds.x || x + width > bounds.x + bounds.width) return false;
+    if (y < bounds.y || y + height > bounds.y + bounds.height) return false;
     return this.occupied.every(
       (box) =>
         x >= box.x + box.width + 4 ||

@@ -1,7 +1,8 @@
 // The charts of a cluster's entire run: latency, traffic between hosts, and the data that power losses discarded.
 
 import { at, type Hosts, type View } from "./data";
-import { htmlEl, svgEl, truncate } from "./dom";
+import { centredText, htmlEl, svgEl, truncate } from "./dom";
+import { eventRow, namedSection, smallPrint, timeButton } from "./elements";
 import { Axis, formatDuration, formatTime } from "./time";
 import type { Viewport } from "./timeline/types";
 
@@ -55,13 +56,7 @@ export class HostCharts {
     });
     const ticks = axis
       .ticks(90, false)
-      .map((time) =>
-        svgEl(
-          "text",
-          { x: axis.position(time), y: height + 16, "text-anchor": "middle" },
-          formatTime(view, time),
-        ),
-      );
+      .map((time) => centredText(axis.position(time), height + 16, "", formatTime(view, time)));
     const frame = svgEl("rect", { y: 0, height, class: "visible" });
     const size = { width: this.width, height: height + 22, role: "img", "aria-label": `${title}. ${legend}` };
     const svg = svgEl("svg", size, ...faults, ...content, frame, ...ticks);
@@ -69,8 +64,7 @@ export class HostCharts {
     svg.addEventListener("click", (event) => {
       svg.dataset.time = String(Math.round(axis.time(event.clientX - svg.getBoundingClientRect().left)));
     });
-    const note = htmlEl("p", { class: "dim small" }, legend);
-    return htmlEl("section", { "aria-label": title }, htmlEl("h2", {}, title), svg, note);
+    return namedSection(title, "", svg, smallPrint(legend));
   }
 
   private latency(axis: Axis): HTMLElement[] {
@@ -148,27 +142,10 @@ export class HostCharts {
     if (hosts.discarded.length === 0) return [];
     const rows = hosts.discarded
       .slice(0, MAX_DISCARDED_ROWS)
-      .map(([time, node, text]) =>
-        htmlEl(
-          "tr",
-          {},
-          htmlEl(
-            "td",
-            {},
-            htmlEl("button", { type: "button", class: "time", "data-time": time }, formatTime(view, time)),
-          ),
-          htmlEl("th", { scope: "row" }, at(view.nodes, node).name),
-          htmlEl("td", {}, text),
-        ),
-      );
+      .map(([time, node, text]) => eventRow(timeButton(view, time), at(view.nodes, node).name, text));
     const rest = hosts.discarded.length - rows.length;
-    const note =
-      rest > 0
-        ? [htmlEl("p", { class: "dim small" }, `The event log has ${count(rest)} more under Disk.`)]
-        : [];
+    const note = rest > 0 && smallPrint(`The event log has ${count(rest)} more under Disk.`);
     const table = htmlEl("table", { class: "events" }, htmlEl("tbody", {}, ...rows));
-    return [
-      htmlEl("section", { "aria-label": "Power losses" }, htmlEl("h2", {}, "Power losses"), table, ...note),
-    ];
+    return [namedSection("Power losses", "", table, note)];
   }
 }

@@ -118,9 +118,7 @@ export function parseFragment(report: Report, hash: string): ViewState {
   const namedViewIndex = report.views.findIndex((view) => view.name === decoded);
   const view =
     namedViewIndex < 0 ? Math.min(Math.max(report.open, 0), report.views.length - 1) : namedViewIndex;
-  const params = new Map(
-    parts.map((part): [string, number] => [part.split("=")[0] ?? "", Number(part.split("=")[1])]),
-  );
+  const params = new Map(parts.map((part) => [part.split("=")[0], Number(part.split("=")[1])]));
   const getNumber = (key: string): number | undefined => {
     const value = params.get(key);
     return value !== undefined && Number.isFinite(value) ? value : undefined;
@@ -129,12 +127,7 @@ export function parseFragment(report: Report, hash: string): ViewState {
   const [start, end] = viewData?.window ?? [0, 1];
   const [from, to] = [getNumber("from") ?? start, getNumber("to") ?? end];
   const operation = getNumber("op");
-  const isValidOperation =
-    operation !== undefined &&
-    viewData !== undefined &&
-    Number.isInteger(operation) &&
-    operation >= 0 &&
-    operation < viewData.operations.call.length;
+  const isValidOperation = operation !== undefined && viewData?.operations.call[operation] !== undefined;
   const { edits, warning } = parseEdits(report, parts);
   // A fragment without a variant, such as `#moment=4`, opens the default variant's walkthrough.
   const step = /(?:^#?|&)moment=(\d+)/.exec(hash)?.[1];

@@ -9,28 +9,21 @@ import { embedWalkthrough } from "./animation/container";
 import { examplePlayground } from "./site/playground";
 import { ReportPage } from "./report-page";
 import { isScriptReport, ScriptReport } from "./script/script-report";
+import { whenVisible } from "./dom";
 
 /** Initializes each run on a site page when it approaches the viewport. */
 function initSiteRuns(): void {
   const wasm = sharedWasmClient();
   const runs = [...document.querySelectorAll<HTMLElement>(".run")];
-  const observer = new IntersectionObserver(
-    (entries) => {
-      for (const { isIntersecting, target } of entries) {
-        const data = target.querySelector<HTMLElement>("script");
-        if (!isIntersecting || data === null || !(target instanceof HTMLElement)) continue;
-        observer.unobserve(target);
-        void loadReport(data).then((report) => {
-          if (isScriptReport(report)) new ScriptReport(report, target, wasm, false);
-          else if (target.dataset.stage === undefined)
-            new ReportPage(report, target, wasm, runs.length === 1);
-          else void embedWalkthrough(report, target, examplePlayground(report, wasm));
-        });
-      }
-    },
-    { rootMargin: "600px" },
-  );
-  for (const run of runs) observer.observe(run);
+  for (const run of runs) {
+    const data = run.querySelector<HTMLElement>("script");
+    const show = (report: Report): void => {
+      if (isScriptReport(report)) new ScriptReport(report, run, wasm, false);
+      else if (run.dataset.stage === undefined) new ReportPage(report, run, wasm, runs.length === 1);
+      else void embedWalkthrough(report, run, examplePlayground(report, wasm));
+    };
+    if (data !== null) whenVisible(run, "600px", () => void loadReport(data).then(show));
+  }
 }
 
 async function main(): Promise<void> {

@@ -2,6 +2,7 @@
 
 import { at, type View } from "./data";
 import { htmlEl } from "./dom";
+import { namedSection, rowHeading, scrollRegion, tableEl, tableRow, timeButton } from "./elements";
 import { formatTime } from "./time";
 
 /** The number of elements of an array or object that are shown before the others are folded away. */
@@ -35,12 +36,8 @@ const lastChange = (fields: Iterable<Field>): number =>
   [...fields].reduce((latest, { since }) => Math.max(latest, since), 0);
 
 function section(view: View, cursor: number, content: HTMLElement): HTMLElement {
-  return htmlEl(
-    "section",
-    { class: "state" },
-    htmlEl("h2", {}, `Node state at ${formatTime(view, cursor, 1000)}`),
-    htmlEl("div", { class: "scroll", tabindex: 0, role: "region", "aria-label": "Node state" }, content),
-  );
+  const heading = htmlEl("h2", {}, `Node state at ${formatTime(view, cursor, 1000)}`);
+  return htmlEl("section", { class: "state" }, heading, scrollRegion("Node state", content));
 }
 
 /** Renders a table with a column for each node, and highlights the latest changes. */
@@ -57,23 +54,12 @@ export function renderStateTable(view: View, cursor: number): HTMLElement | unde
       ...(note === "" ? [] : [" ", htmlEl("span", { class: "dim" }, note)]),
     ),
   );
+  const cell = (field: Field | undefined): HTMLElement =>
+    htmlEl("td", { class: latest > 0 && field?.since === latest ? "changed" : "" }, field?.value ?? "");
   const rows = [...new Set(present.map(([name]) => name))].map((name) =>
-    htmlEl(
-      "tr",
-      {},
-      htmlEl("th", { scope: "row" }, name),
-      ...states.map((fields) => {
-        const field = fields.get(name);
-        return htmlEl(
-          "td",
-          { class: latest > 0 && field?.since === latest ? "changed" : "" },
-          field?.value ?? "",
-        );
-      }),
-    ),
+    htmlEl("tr", {}, rowHeading(name), ...states.map((fields) => cell(fields.get(name)))),
   );
-  const head = htmlEl("thead", {}, htmlEl("tr", {}, htmlEl("td"), ...heads));
-  return section(view, cursor, htmlEl("table", {}, head, htmlEl("tbody", {}, ...rows)));
+  return section(view, cursor, tableEl(htmlEl("tr", {}, htmlEl("td"), ...heads), rows));
 }
 
 /**
@@ -92,16 +78,11 @@ export function renderStateList(view: View, cursor: number): HTMLElement | undef
     for (const [name, field] of fields) {
       if (field.value === null && field.since !== latest) continue;
       const group = name.replace(/[.[].*/, "");
-      groups
-        .set(group, groups.get(group) ?? [])
-        .get(group)
-        ?.push([name, field]);
+      const members = groups.get(group) ?? [];
+      members.push([name, field]);
+      groups.set(group, members);
     }
-    const when = htmlEl(
-      "button",
-      { type: "button", class: "time", "data-time": latest },
-      formatTime(view, latest, 1000),
-    );
+    const when = timeButton(view, latest, 1000);
     const heading = htmlEl("p", {}, htmlEl("b", {}, at(view.nodes, node).name), " last changed at ", when);
     const lists = [...groups].flatMap(([name, group]) => renderGroup(name, group, latest));
     return [htmlEl("div", { class: "node-fields", "data-fields": node }, heading, ...lists)];
@@ -125,29 +106,16 @@ function renderGroup(name: string, group: [string, Field][], latest: number): HT
   const isFolded = ([, { since }]: [string, Field], index: number): boolean =>
     index < group.length - MAX_ELEMENTS && since !== latest;
   const folded = group.filter(isFolded);
-  const details = htmlEl(
-    "details",
-    {},
-    htmlEl("summary", { class: "dim" }, `${folded.length} more in ${name}`),
-  );
+  const summary = htmlEl("summary", { class: "dim" }, `${folded.length} more in ${name}`);
+  const details = htmlEl("details", {}, summary);
   details.addEventListener("toggle", () => details.append(...folded.map(line)), { once: true });
-  return [
-    ...(folded.length > 0 ? [details] : []),
-    ...group.filter((...item) => !isFolded(item[0], item[1])).map(line),
-  ];
+  const shown = group.filter((field, index) => !isFolded(field, index)).map(line);
+  return folded.length > 0 ? [details, ...shown] : shown;
 }
 
 /** Renders each node's state when a liveness or convergence failure is evident. */
 export function renderFinalState({ failure }: View): HTMLElement | undefined {
   if (!failure?.final?.length) return undefined;
-  const rows = failure.final.map(([name, state]) =>
-    htmlEl("tr", {}, htmlEl("th", { scope: "row" }, name), htmlEl("td", {}, state)),
-  );
-  const table = htmlEl("table", {}, htmlEl("tbody", {}, ...rows));
-  return htmlEl(
-    "section",
-    { class: "final", "aria-label": failure.heading },
-    htmlEl("h2", {}, failure.heading),
-    table,
-  );
+  const rows = failure.final.map(([name, state]) => tableRow(name, state));
+  return namedSection(failure.heading, "final", htmlEl("table", {}, htmlEl("tbody", {}, ...rows)));
 }

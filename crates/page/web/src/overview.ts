@@ -3,6 +3,7 @@
 import { at, type Overview, type View } from "./data";
 import { describeOperation } from "./describe";
 import { htmlEl, svgEl, textWidth, truncate } from "./dom";
+import { buttonEl, stepper, toolButton } from "./elements";
 import { Axis, fileTime, formatTime } from "./time";
 import { GUTTER, VERTICAL_BREAKPOINT } from "./timeline/constants";
 import { barEnd, passesFilter } from "./timeline/rows";
@@ -48,15 +49,10 @@ export function renderOverview(
   );
   if (overview.gaps.length > 0) {
     const edges = [0, ...overview.gaps.flat(), view.end];
-    for (let index = 0; index < edges.length; index += 2)
-      svg.append(
-        svgEl("rect", {
-          ...extent(axis, at(edges, index), at(edges, index + 1)),
-          y,
-          height: 4,
-          class: "shown",
-        }),
-      );
+    for (let index = 0; index < edges.length; index += 2) {
+      const shown = extent(axis, at(edges, index), at(edges, index + 1));
+      svg.append(svgEl("rect", { ...shown, y, height: 4, class: "shown" }));
+    }
     y += 6;
   }
   y = drawBands(svg, "leaders", leaderBands(view), axis, y);
@@ -79,12 +75,8 @@ export function renderOverview(
   );
   svg.setAttribute("height", String(y + 18));
   svg.addEventListener("click", (event) => jump(axis.time(event.clientX - svg.getBoundingClientRect().left)));
-  const counts = htmlEl(
-    "span",
-    { class: "dim counts" },
-    summary,
-    view.threads ? ` Client n is thread n mod ${view.threads}.` : "",
-  );
+  const threads = view.threads ? ` Client n is thread n mod ${view.threads}.` : "";
+  const counts = htmlEl("span", { class: "dim counts" }, summary, threads);
   return [
     htmlEl("p", { class: "totals small" }, counts, ...anomalyStepper(view, viewport)),
     svg,
@@ -118,13 +110,8 @@ function drawBands(svg: SVGElement, name: string, bands: Band[], axis: Axis, top
     const row = Math.min(free, MAX_BAND_ROWS - 1);
     ends[row] = Math.max(ends[row] ?? 0, to ?? Infinity);
     const y = top + row * BAND_HEIGHT;
-    svg.append(
-      svgEl(
-        "rect",
-        { x, y, width, height: BAND_HEIGHT - 1, class: `band-${name}` },
-        svgEl("title", {}, at(labels, 0)),
-      ),
-    );
+    const title = svgEl("title", {}, at(labels, 0));
+    svg.append(svgEl("rect", { x, y, width, height: BAND_HEIGHT - 1, class: `band-${name}` }, title));
     const text =
       labels.find((label) => textWidth(label, 12) <= width - 4) ?? truncate(at(labels, 0), width - 4, 12);
     if (row === free && text !== "") svg.append(svgEl("text", { x: x + 2, y: y + 12, class: "band" }, text));
@@ -168,15 +155,11 @@ function anomalyStepper(view: View, viewport: Viewport): HTMLElement[] {
     `${total.toLocaleString("en")} anomalous result${total === 1 ? "" : "s"}`,
     total > anomalies.length ? `, ${anomalies.length.toLocaleString("en")} marked` : "",
   ];
-  const button = (sign: string, label: string, action: string): HTMLElement =>
-    htmlEl("button", { type: "button", "data-do": action, "aria-label": label, title: label }, sign);
   return [
-    htmlEl(
-      "span",
-      { class: "step" },
-      button("◂", "Previous anomaly (Shift+N)", "previous-anomaly"),
+    stepper(
+      toolButton("◂", "Previous anomaly (Shift+N)", "previous-anomaly"),
       htmlEl("b", { class: "got anomalies" }, words.join("")),
-      button("▸", "Next anomaly (n)", "next-anomaly"),
+      toolButton("▸", "Next anomaly (n)", "next-anomaly"),
     ),
   ];
 }
@@ -186,7 +169,7 @@ function jumpButtons({ overview, end }: View, jump: (time: number) => void): HTM
   if (overview === undefined) return [];
   const targets = [{ at: 0, text: "the start" }, ...overview.violations, { at: end, text: "the end" }];
   const buttons = targets.map(({ at: time, text }, index) => {
-    const button = htmlEl("button", { type: "button", "data-jump": index }, text);
+    const button = buttonEl({ "data-jump": index }, text);
     button.addEventListener("click", () => jump(time));
     return button;
   });

@@ -1,20 +1,17 @@
 // The panels around the timeline: the explanation and the cause.
 
-import { at, type Span, type View } from "./data";
+import { at, labelOf, type Span, type View } from "./data";
 import { describeOperation, opLabel } from "./describe";
 import { svgEl, htmlEl, type Content } from "./dom";
-import { formatTime } from "./time";
+import { buttonEl, namedSection, smallPrint, tableRow, timeButton } from "./elements";
 
 /** An operation label in an explanation: `op1`, `op2`, and so on. */
 const OP_LABEL = /\bop([1-9]\d*)\b/;
 
 function passFailIcon(passed: boolean): SVGSVGElement {
   const path = passed ? "M1.5 6.5l3 3.5L10.5 2" : "M2 2l8 8M10 2l-8 8";
-  return svgEl(
-    "svg",
-    { class: passed ? "v" : "v no", viewBox: "0 0 12 12", "aria-hidden": "true" },
-    svgEl("path", { d: path }),
-  );
+  const attributes = { class: passed ? "v" : "v no", viewBox: "0 0 12 12", "aria-hidden": "true" };
+  return svgEl("svg", attributes, svgEl("path", { d: path }));
 }
 
 /**
@@ -23,12 +20,8 @@ function passFailIcon(passed: boolean): SVGSVGElement {
  */
 export function verdictIcon(view: View): Element {
   if (view.unanswered?.length) {
-    const circle = svgEl("circle", { cx: 6, cy: 6, r: 4.2 });
-    return svgEl(
-      "svg",
-      { class: "v none", viewBox: "0 0 12 12", role: "img", "aria-label": "no response" },
-      circle,
-    );
+    const attributes = { class: "v none", viewBox: "0 0 12 12", role: "img", "aria-label": "no response" };
+    return svgEl("svg", attributes, svgEl("circle", { cx: 6, cy: 6, r: 4.2 }));
   }
   if (view.verdict === "linearizable") return passFailIcon(true);
   return view.verdict === "not-linearizable" ? passFailIcon(false) : htmlEl("span", {}, "?");
@@ -37,19 +30,11 @@ export function verdictIcon(view: View): Element {
 /** Renders an operation's label as a button that selects it on the timeline. */
 function operationBadge(view: View, index: number): HTMLButtonElement {
   const operation = at(view.numbered, index);
-  const label = at(view.labels, at(view.operations.label, operation));
+  const label = labelOf(view, operation);
   const tone = view.tones[index] ?? "";
   const classes = ["n", label.read ? "r" : "", tone].filter(Boolean).join(" ");
-  return htmlEl(
-    "button",
-    {
-      type: "button",
-      class: classes,
-      "data-op": operation,
-      "aria-label": `${opLabel(index)}, ${describeOperation(view, operation)}`,
-    },
-    opLabel(index),
-  );
+  const name = `${opLabel(index)}, ${describeOperation(view, operation)}`;
+  return buttonEl({ class: classes, "data-op": operation, "aria-label": name }, opLabel(index));
 }
 
 /** Turns the operation labels of a sentence into buttons. Punctuation after a label stays on the label's line. */
@@ -81,20 +66,13 @@ export function renderExplanation(view: View): HTMLElement {
   const customTitle = view.judged ?? undefined;
   if (view.verdict === "linearizable" && customTitle === undefined) {
     view.numbered.forEach((operation, index) => {
-      const label = at(view.labels, at(view.operations.label, operation));
+      const label = labelOf(view, operation);
       const client = at(view.clients, at(view.operations.client, operation));
       // The timeline at first leaves out the final reads too.
       if (view.seed !== null && client === "final" && at(view.operations.call, operation) > view.window[1])
         return;
-      list.append(
-        htmlEl(
-          "li",
-          {},
-          operationBadge(view, index),
-          ` ${client}: ${label.verb} `,
-          htmlEl("b", {}, label.value),
-        ),
-      );
+      const badge = operationBadge(view, index);
+      list.append(htmlEl("li", {}, badge, ` ${client}: ${label.verb} `, htmlEl("b", {}, label.value)));
     });
   } else {
     for (const text of view.proof) list.append(htmlEl("li", {}, ...linkOperations(view, text)));
@@ -106,59 +84,31 @@ export function renderExplanation(view: View): HTMLElement {
     "nothing-observed": "No successful operations",
   };
   const title = customTitle ?? titles[view.verdict];
-  const section = htmlEl("section", { "aria-label": title }, htmlEl("h2", {}, title), list);
-  if (view.footnote !== "") section.append(htmlEl("p", { class: "dim small" }, view.footnote));
-  return section;
+  return namedSection(title, "", list, view.footnote !== "" && smallPrint(view.footnote));
 }
 
 /** Renders the trace events that explain the verdict. Replays and other failures have no time. */
 export function renderCause(view: View): HTMLElement | undefined {
   if (view.cause.length === 0) return undefined;
-  const rows = view.cause.map((line) =>
-    htmlEl(
-      "li",
-      {},
-      line.at === null
-        ? htmlEl("span")
-        : htmlEl(
-            "button",
-            { type: "button", class: "time", "data-time": line.at },
-            formatTime(view, line.at),
-          ),
-      htmlEl(
-        "span",
-        {},
-        // Quoted messages and log lines are at the odd indices.
-        ...line.text
-          .split(/`([^`]*)`/)
-          .flatMap((part, index) =>
-            index % 2 === 1 ? htmlEl("code", {}, `“${part}”`) : linkOperations(view, part),
-          ),
-      ),
-    ),
-  );
+  const rows = view.cause.map((line) => {
+    const time = line.at === null ? htmlEl("span") : timeButton(view, line.at);
+    // Quoted messages and log lines are at the odd indices.
+    const parts = line.text
+      .split(/`([^`]*)`/)
+      .flatMap((part, index) =>
+        index % 2 === 1 ? htmlEl("code", {}, `“${part}”`) : linkOperations(view, part),
+      );
+    return htmlEl("li", {}, time, htmlEl("span", {}, ...parts));
+  });
   const heading = `${view.verdict === "linearizable" ? "Key events" : "Cause"} (from the trace)`;
-  return htmlEl(
-    "section",
-    { class: "cause", "aria-label": heading },
-    htmlEl("h2", {}, heading),
-    htmlEl("ol", {}, ...rows),
-  );
+  return namedSection(heading, "cause", htmlEl("ol", {}, ...rows));
 }
 
 /** Renders the labelled operations as a table for screen readers. */
 export function renderOperationTable(view: View): HTMLElement {
   const rows = view.numbered.map((operation, index) =>
-    htmlEl(
-      "tr",
-      {},
-      htmlEl("th", { scope: "row" }, opLabel(index)),
-      htmlEl("td", {}, describeOperation(view, operation)),
-    ),
+    tableRow(opLabel(index), describeOperation(view, operation)),
   );
-  return htmlEl(
-    "div",
-    { class: "unseen" },
-    htmlEl("table", {}, htmlEl("caption", {}, "Labelled operations"), htmlEl("tbody", {}, ...rows)),
-  );
+  const caption = htmlEl("caption", {}, "Labelled operations");
+  return htmlEl("div", { class: "unseen" }, htmlEl("table", {}, caption, htmlEl("tbody", {}, ...rows)));
 }

@@ -1,6 +1,6 @@
 // The interactive view of one report: its layout, input handling and URL state.
 
-import { at, type DerivedRun, type PendingVariant, type Report, type View } from "./data";
+import { at, plainText, type DerivedRun, type PendingVariant, type Report, type View } from "./data";
 import { WasmError, type WasmClient } from "./wasm-client";
 import { describeMissingFaults, renderFaultList } from "./timeline/faults";
 import { parseFragment, formatFragment, type ViewState } from "./link";
@@ -11,10 +11,11 @@ import { rangeNear, renderOverview } from "./overview";
 import { traceValue } from "./timeline/value-path";
 import { renderCause, renderHeadline, renderExplanation, renderOperationTable } from "./panel";
 import { renderTimeline } from "./timeline/renderer";
-import type { Timeline } from "./timeline/types";
+import { READ_ONLY, type Timeline } from "./timeline/types";
 import { Editor } from "./editor/editor";
 import { renderContext } from "./context";
-import { clearWidthCache, htmlEl } from "./dom";
+import { clearWidthCache, htmlEl, present } from "./dom";
+import { actionButton, smallPrint } from "./elements";
 import { renderControls } from "./report/controls";
 import { enableScrubbing, enableWheel } from "./report/gestures";
 import { renderBanner, renderPendingVariants, renderPlayerButtons, renderTabs } from "./report/header";
@@ -121,16 +122,14 @@ export class ReportPage {
       updateUrl: () => this.updateUrl(),
       url: this.ownsUrl ? currentUrl : isShared ? () => shareUrl(root, "stories") : undefined,
     });
-    const parameterPanel = this.editor === undefined ? [] : [this.editor.parameterPanel];
     // While debugging, the events share a column with the timeline, so that the nodes' state stays beside them.
-    const charts = this.hostCharts === undefined ? [] : [this.hostCharts.element];
-    const details = [
+    const details = present(
       this.below,
-      ...parameterPanel,
+      this.editor?.parameterPanel,
       this.eventLog.element,
-      ...charts,
+      this.hostCharts?.element,
       this.resultText.element,
-    ];
+    );
     const [inside, after] = this.isForDebugging ? [details, []] : [[], details];
     root.replaceChildren(
       ...(root.id === "page" ? [] : [this.toolbar]),
@@ -250,7 +249,7 @@ export class ReportPage {
    */
   private stabilizeHeaderHeight(view: View): void {
     const width = this.header.clientWidth;
-    const key = `${width} ${this.state.view} ${view.headline.map((span) => span.text).join("")} ${view.deck}`;
+    const key = `${width} ${this.state.view} ${plainText(view.headline)} ${view.deck}`;
     if (this.headerKey === key) return;
     const sameLayout = this.headerKey.startsWith(`${width} ${this.state.view} `);
     this.headerKey = key;
@@ -271,10 +270,11 @@ export class ReportPage {
 
   /** Renders the headline, tabs, toolbar and side panel. */
   private renderText(view: View): void {
-    if (this.standalone) document.title = `${view.headline.map((span) => span.text).join("")} · Anachron`;
+    if (this.standalone) document.title = `${plainText(view.headline)} · Anachron`;
     const focused =
       this.header.contains(document.activeElement) && document.activeElement?.getAttribute("role") === "tab";
-    this.header.replaceChildren(
+    const verdictLine = { class: "verdict-line", "data-run": view.seed === null ? "" : view.name };
+    const header = present(
       ...renderBanner(this.derived?.run, this.state.warning),
       ...renderTabs(this.report, this.state.view, (index) => this.editor?.session.view(index)),
       ...renderPendingVariants(
@@ -283,25 +283,18 @@ export class ReportPage {
         (variant) => void this.runPending(variant),
       ),
       // The line stays if it is empty, so that an edit which changes the verdict does not move the timeline.
-      ...(this.standalone
-        ? [
-            htmlEl(
-              "p",
-              { class: "verdict-line", "data-run": view.seed === null ? "" : view.name },
-              view.status ?? "",
-            ),
-          ]
-        : []),
+      this.standalone && htmlEl("p", verdictLine, view.status ?? ""),
       htmlEl(
         this.root.id === "page" ? "h1" : "h3",
         { class: "headline", "data-verdict": view.verdict },
         ...renderHeadline(view.headline),
       ),
-      ...(view.deck === "" ? [] : [htmlEl("p", { class: "deck" }, view.deck)]),
-      ...(view.omitted === "" ? [] : [htmlEl("p", { class: "omitted small", role: "note" }, view.omitted)]),
+      view.deck !== "" && htmlEl("p", { class: "deck" }, view.deck),
+      view.omitted !== "" && htmlEl("p", { class: "omitted small", role: "note" }, view.omitted),
       ...renderRemarks(view),
       ...renderPlayerButtons(view, this.players.isPlayable),
     );
+    this.header.replaceChildren(...header);
     this.stabilizeHeaderHeight(view);
     if (focused) this.header.querySelector<HTMLElement>('[aria-selected="true"]')?.focus();
     const subtitle = document.getElementById("story");
@@ -342,13 +335,12 @@ export class ReportPage {
   render(): void {
     const { view, state } = this;
     const width = Math.floor(this.figure.clientWidth) || 976;
-    const focusSelector = this.focusedElementSelector();
-    const focusedButton = this.focusedButtonSelector();
-    const options = this.editor?.timelineOptions() ?? {
-      oldValues: new Map(),
-      requiredFaults: new Map(),
-      editable: false,
-    };
+    // Rendering replaces the focused element. On the timeline, only focus from the keyboard is restored.
+    const isKeyboardFocus = document.activeElement?.matches(":focus-visible") === true;
+    const focusSelector = focusedSelector([this.figure], ["op", "fault", "end", "point", "server", "back"]);
+    const panels = [this.overview, this.keyList.element, this.order, this.controls];
+    const focusedButton = focusedSelector(panels, ["do", "jump", "key", "select"]);
+    const options = this.editor?.timelineOptions() ?? READ_ONLY;
     this.timeline = renderTimeline(view, state.viewport, width, options);
     this.faultList = renderFaultList(view, this.timeline, options.requiredFaults, options.editable);
     const missing = describeMissingFaults(this.timeline);
@@ -358,7 +350,8 @@ export class ReportPage {
     this.figure.prepend(this.timeline.svg);
     if (this.renderedView !== view || this.editor !== undefined) this.renderText(view);
     this.renderedView = view;
-    if (focusSelector !== undefined) this.figure.querySelector<SVGElement>(focusSelector)?.focus();
+    if (isKeyboardFocus && focusSelector !== undefined)
+      this.figure.querySelector<SVGElement>(focusSelector)?.focus();
     this.keyList.update(view, state.viewport.key);
     // A chapter's figure has its own text.
     const showsOrder = this.root.closest(".chapter") === null || state.viewport.operation !== null;
@@ -370,57 +363,25 @@ export class ReportPage {
     if (focusedButton !== undefined)
       this.root.querySelector<HTMLElement>(focusedButton)?.focus({ preventScroll: true });
     const cursor = state.viewport.cursor;
-    const parts = [
-      view.legend === "" ? undefined : htmlEl("p", { class: "dim small" }, view.legend),
+    const command = this.editor?.commandLine() ?? view.command;
+    const parts = present(
+      view.legend !== "" && smallPrint(view.legend),
       renderCause(view),
       renderFinalState(view),
-      cursor === null || this.isForDebugging ? undefined : renderStateTable(view, cursor),
-    ].filter((part) => part !== undefined);
+      cursor !== null && !this.isForDebugging && renderStateTable(view, cursor),
+      command !== "" && smallPrint("Command line: ", htmlEl("code", {}, command)),
+      this.report.isExample === true && actionButton("Save scenario", "save"),
+    );
     if (this.isForDebugging)
       this.sideState.replaceChildren(
         renderStateList(view, cursor ?? focusTime(view) ?? view.window[1]) ?? "",
       );
     this.hostCharts?.update(state.viewport, width);
-    const command = this.editor?.commandLine() ?? view.command;
-    const footer = [
-      command === ""
-        ? undefined
-        : htmlEl("p", { class: "dim small" }, "Command line: ", htmlEl("code", {}, command)),
-      this.report.isExample === true
-        ? htmlEl("button", { type: "button", class: "box", "data-do": "save" }, "Save scenario")
-        : undefined,
-    ];
-    const focusedTime = this.below.contains(document.activeElement)
-      ? document.activeElement?.getAttribute("data-time")
-      : null;
-    this.below.replaceChildren(...parts, ...footer.filter((part) => part !== undefined));
-    if (focusedTime !== null && focusedTime !== undefined)
-      this.below.querySelector<HTMLElement>(`[data-time="${CSS.escape(focusedTime)}"]`)?.focus();
+    const focusedTime = focusedSelector([this.below], ["time"]);
+    this.below.replaceChildren(...parts);
+    if (focusedTime !== undefined) this.below.querySelector<HTMLElement>(focusedTime)?.focus();
     this.eventLog.update(view, cursor);
     this.updateUrl();
-  }
-
-  /** Returns a selector for the focused timeline element, so that focus can be restored after a redraw. */
-  private focusedElementSelector(): string | undefined {
-    const focused = document.activeElement;
-    if (focused?.matches(":focus-visible") !== true || !this.figure.contains(focused)) return undefined;
-    const name = ["op", "fault", "end", "point", "server", "back"].find((attribute) =>
-      focused.hasAttribute(`data-${attribute}`),
-    );
-    return name === undefined
-      ? undefined
-      : `[data-${name}="${CSS.escape(focused.getAttribute(`data-${name}`) ?? "")}"]`;
-  }
-
-  /** Like `focusedElementSelector`, for the buttons around the timeline. */
-  private focusedButtonSelector(): string | undefined {
-    const focused = document.activeElement;
-    const panels = [this.overview, this.keyList.element, this.order, this.controls];
-    if (focused === null || !panels.some((panel) => panel.contains(focused))) return undefined;
-    const name = ["data-do", "data-jump", "data-key", "data-select"].find((attribute) =>
-      focused.hasAttribute(attribute),
-    );
-    return name === undefined ? undefined : `[${name}="${CSS.escape(focused.getAttribute(name) ?? "")}"]`;
   }
 
   private updateOverview(width: number): void {
@@ -448,8 +409,7 @@ export class ReportPage {
   private highlightValuePath(): void {
     const { operation } = this.state.viewport;
     const svg = this.timeline?.svg;
-    if (svg === undefined) return;
-    if (operation === null) return;
+    if (svg === undefined || operation === null) return;
     const path = traceValue(this.view, operation);
     svg.classList.toggle("following", path.messages.length > 0);
     for (const index of path.operations) svg.querySelector(`[data-op="${index}"]`)?.classList.add("lit");
@@ -543,22 +503,17 @@ export class ReportPage {
   /** Handles a click or Enter on an element. Returns whether it was handled. */
   private activate(target: Element, event?: MouseEvent): boolean {
     if (this.editor?.activate(target, event) === true) return true;
-    const element = target.closest(
+    const element = target.closest<SVGElement | HTMLElement>(
       "[data-op],[data-do],[data-view],[data-time],[data-select],.keys [data-key]",
     );
     if (element === null) return false;
-    const getData = (name: string): string | null => element.getAttribute(`data-${name}`);
-    const [operation, action, view, time] = [
-      getData("op") ?? getData("select"),
-      getData("do"),
-      getData("view"),
-      getData("time"),
-    ];
-    if (operation !== null) this.navigation.toggleOperation(Number(operation));
-    else if (getData("key") !== null) this.navigation.toggleKey(Number(getData("key")));
-    else if (action !== null) this.runAction(action);
-    else if (view !== null) this.openTab(Number(view));
-    else if (time !== null) {
+    const { op, select, key, do: action, view, time } = element.dataset;
+    const operation = op ?? select;
+    if (operation !== undefined) this.navigation.toggleOperation(Number(operation));
+    else if (key !== undefined) this.navigation.toggleKey(Number(key));
+    else if (action !== undefined) this.runAction(action);
+    else if (view !== undefined) this.openTab(Number(view));
+    else if (time !== undefined) {
       this.state.viewport.cursor = Number(time);
       this.navigation.reveal(Number(time));
       this.scheduleRedraw();
@@ -583,15 +538,11 @@ export class ReportPage {
       (event) => event instanceof KeyboardEvent && this.handleKey(event),
       { signal },
     );
-    this.root.addEventListener(
-      "click",
-      (event) => event.target instanceof Element && this.activate(event.target, event),
-      { signal },
-    );
-    if (this.root.id === "page")
-      this.toolbar.addEventListener("click", (event) => {
-        if (event.target instanceof Element) this.activate(event.target, event);
-      });
+    const onClick = (event: MouseEvent): void => {
+      if (event.target instanceof Element) this.activate(event.target, event);
+    };
+    this.root.addEventListener("click", onClick, { signal });
+    if (this.root.id === "page") this.toolbar.addEventListener("click", onClick);
     const gestures = {
       figure: this.figure,
       navigation: this.navigation,
@@ -623,4 +574,15 @@ export class ReportPage {
       this.scheduleRedraw();
     });
   }
+}
+
+/**
+ * If the focus is within one of the containers, returns a selector for the focused element: the first of the
+ * named `data-` attributes that it has.
+ */
+function focusedSelector(containers: Element[], names: string[]): string | undefined {
+  const focused = document.activeElement;
+  if (focused === null || !containers.some((container) => container.contains(focused))) return undefined;
+  const attribute = names.map((name) => `data-${name}`).find((name) => focused.hasAttribute(name));
+  return attribute && `[${attribute}="${CSS.escape(focused.getAttribute(attribute) ?? "")}"]`;
 }

@@ -8,6 +8,9 @@ const DEFAULT_TIMEOUT_MS = 8000;
 
 export class WasmError extends Error {}
 
+export const errorMessage = (error: unknown): string =>
+  error instanceof Error ? error.message : String(error);
+
 /** The WebAssembly module as base64-encoded gzip. */
 export type CompressedModule = string;
 

@@ -1,16 +1,13 @@
 // Dragging of operations and faults on the timeline. Each new position is simulated immediately.
 
 import type { EditSession } from "./session";
-import type { Timeline } from "../timeline/types";
+import type { EditorHost } from "./editor";
 import type { OperationPart, Edits, DragHandle } from "./source";
 
-export interface DragHost {
+export interface DragHost extends Pick<EditorHost, "figure" | "variant" | "timeline"> {
   session: EditSession;
-  variant: () => number;
-  timeline: () => Timeline | undefined;
   /** Freezes or unfreezes the time axis, which must not rescale during a drag. */
   freezeAxis: (frozen: boolean) => void;
-  redraw: () => void;
 }
 
 /** The distance in pixels that the pointer must move to start a drag. */
@@ -25,10 +22,8 @@ export class DragController {
   /** Set after a drag, so that the click that follows it is ignored. */
   suppressClick = false;
 
-  constructor(
-    private readonly figure: HTMLElement,
-    private readonly host: DragHost,
-  ) {
+  constructor(private readonly host: DragHost) {
+    const { figure } = host;
     figure.addEventListener("pointerdown", (event) => this.onPointerDown(event));
     figure.addEventListener("pointermove", (event) => this.onPointerMove(event));
     figure.addEventListener("pointerup", () => this.onPointerUp());
@@ -41,23 +36,16 @@ export class DragController {
 
   /** Returns the drag handle of a timeline element, if it has one. */
   findHandle(target: Element, event?: PointerEvent): DragHandle | undefined {
-    const element = target.closest("[data-op],[data-fault],[data-end]");
-    const { session, variant } = this.host;
+    const element = target.closest<SVGElement | HTMLElement>("[data-op],[data-fault],[data-end]");
+    const { op, fault, end } = element?.dataset ?? {};
+    const { session, variant, timeline } = this.host;
     const view = session.view(variant());
-    const getData = (name: string): number | undefined =>
-      element?.hasAttribute(`data-${name}`) === true
-        ? Number(element.getAttribute(`data-${name}`))
-        : undefined;
-    const [operation, fault, faultEnd] = [getData("op"), getData("fault"), getData("end")];
-    if (operation !== undefined)
-      return session.source.operationHandle(
-        view,
-        operation,
-        session.edits,
-        grabbedPart(element, event, this.host.timeline()?.vertical === true),
-      );
-    if (fault !== undefined) return session.source.faultHandle(view, fault, session.edits, "begin");
-    if (faultEnd !== undefined) return session.source.faultHandle(view, faultEnd, session.edits, "end");
+    if (op !== undefined) {
+      const part = grabbedPart(element, event, timeline()?.vertical === true);
+      return session.source.operationHandle(view, Number(op), session.edits, part);
+    }
+    if (fault !== undefined) return session.source.faultHandle(view, Number(fault), session.edits, "begin");
+    if (end !== undefined) return session.source.faultHandle(view, Number(end), session.edits, "end");
     return undefined;
   }
 
@@ -93,8 +81,8 @@ export class DragController {
     if (!this.dragging) {
       if (Math.abs(position - this.startPosition) < DRAG_THRESHOLD) return;
       this.dragging = true;
-      this.figure.setPointerCapture(event.pointerId);
-      this.figure.classList.add("dragging");
+      this.host.figure.setPointerCapture(event.pointerId);
+      this.host.figure.classList.add("dragging");
       host.freezeAxis(true);
       void host.session.sampleVerdicts(host.variant(), handle, timeline.axis.from, timeline.axis.to);
     }
@@ -133,7 +121,7 @@ export class DragController {
 
   private reset(): void {
     [this.handle, this.dragging, this.time] = [undefined, false, NaN];
-    this.figure.classList.remove("dragging");
+    this.host.figure.classList.remove("dragging");
     this.host.freezeAxis(false);
   }
 

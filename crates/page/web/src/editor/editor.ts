@@ -20,7 +20,9 @@ import {
   type Json,
 } from "./source";
 import type { Origin } from "../playground/attempt";
-import { downloadJson, htmlEl, type Content } from "../dom";
+import { downloadJson, htmlEl, present, type Content } from "../dom";
+import { timeAt } from "../report/gestures";
+import { actionButton, buttonEl, smallPrint } from "../elements";
 import { formatTime, type Axis } from "../time";
 
 /** The interface through which the editor accesses its page. */
@@ -36,12 +38,6 @@ export interface EditorHost {
 
 /** The text before the tip's verdict strip, in which orange marks the times that cause a violation. */
 const DRAG_HINT = " out of the orange interval: ";
-
-const button = (name: string, action: string, disabled = false): HTMLButtonElement => {
-  const element = htmlEl("button", { type: "button", "data-do": action }, name);
-  element.disabled = disabled;
-  return element;
-};
 
 export class Editor {
   readonly session: EditSession;
@@ -68,13 +64,7 @@ export class Editor {
       this.frozenAxis = frozen ? host.timeline()?.axis : undefined;
       if (!frozen) this.session.strip = undefined;
     };
-    this.drag = new DragController(host.figure, {
-      session: this.session,
-      variant: host.variant,
-      timeline: host.timeline,
-      freezeAxis,
-      redraw: host.redraw,
-    });
+    this.drag = new DragController({ ...host, session: this.session, freezeAxis });
     this.parameterPanel.addEventListener("toggle", () => this.updateParameterPanel());
     host.figure.addEventListener("pointermove", (event) => this.movePoint(event));
     for (const type of ["pointerup", "pointercancel"] as const)
@@ -114,11 +104,10 @@ export class Editor {
         });
     return {
       disabledFaults,
-      oldValues: isEdited ? changedValues(this.view, this.original) : new Map<number, string>(),
-      requiredFaults:
-        this.session.previewEdits === undefined
-          ? this.session.requiredFaults(this.host.variant())
-          : new Map<number, boolean>(),
+      oldValues: isEdited ? changedValues(view, original) : new Map<number, string>(),
+      requiredFaults: session.previewEdits
+        ? new Map<number, boolean>()
+        : session.requiredFaults(this.host.variant()),
       axis: this.frozenAxis,
       editable: true,
       suggestedOperation: this.suggestedOperation(),
@@ -131,36 +120,27 @@ export class Editor {
    */
   drawOverlays(timeline: Timeline): void {
     const { session, view, original } = this;
-    if (view !== original) {
-      drawGhosts(timeline, view, original);
-    }
+    if (view !== original) drawGhosts(timeline, view, original);
     if (session.strip !== undefined) {
       const { path } = session.strip.handle;
-      const operation = view.operations.call.findIndex(
-        (_, index) => session.source.operationHandle(view, index, session.edits, "whole")?.path === path,
-      );
+      const operation = view.operations.call.findIndex((_, index) => this.operationPath(index) === path);
       const clientLane =
         operation < 0 ? undefined : timeline.lanes.clients.get(at(view.operations.client, operation));
-      drawVerdictStrip(
-        timeline,
-        clientLane ?? { start: timeline.lanes.nodesStart - 14, size: 6 },
-        view,
-        session.strip,
-      );
+      const lane = clientLane ?? { start: timeline.lanes.nodesStart - 14, size: 6 };
+      drawVerdictStrip(timeline, lane, view, session.strip);
     }
     this.puzzle?.draw(timeline);
   }
 
   /** Renders the Undo and Reset buttons and, unless the run is derived, the Copy link button. */
   renderToolbar(): HTMLElement[] {
-    const buttons = [
-      button("Undo", "undo", !this.session.canUndo),
-      button("Reset", "reset", !this.session.hasEdits),
-    ];
-    // A derived run cannot be linked to, because the URL describes the original.
-    return this.host.openDerivedRun === undefined
-      ? buttons
-      : [...buttons, button(this.copyStatus === "" ? "Copy link" : this.copyStatus, "copy")];
+    const { canUndo, hasEdits } = this.session;
+    return present(
+      buttonEl({ "data-do": "undo", disabled: !canUndo }, "Undo"),
+      buttonEl({ "data-do": "reset", disabled: !hasEdits }, "Reset"),
+      // A derived run cannot be linked to, because the URL describes the original.
+      this.host.openDerivedRun && buttonEl({ "data-do": "copy" }, this.copyStatus || "Copy link"),
+    );
   }
 
   /** Renders the last error and the list of edits, each with a button that reverts it. */
@@ -173,12 +153,7 @@ export class Editor {
     if (Object.keys(edits).length > 0) {
       const descriptions = session.source.describeEdits(edits, this.original);
       const chips = descriptions.map(([path, text]) =>
-        htmlEl(
-          "li",
-          {},
-          text,
-          htmlEl("button", { type: "button", "data-drop": path, "aria-label": `Revert: ${text}` }, "×"),
-        ),
+        htmlEl("li", {}, text, buttonEl({ "data-drop": path, "aria-label": `Revert: ${text}` }, "×")),
       );
       elements.push(htmlEl("ul", { class: "changes", "aria-label": "Edits" }, ...chips));
     }
@@ -191,13 +166,11 @@ export class Editor {
       this.hint?.view === this.view && this.session.previewEdits === undefined
         ? this.hint.strips[0]
         : undefined;
-    return best === undefined
-      ? undefined
-      : this.view.numbered.find(
-          (operation) =>
-            this.session.source.operationHandle(this.view, operation, this.session.edits, "whole")?.path ===
-            best.handle.path,
-        );
+    return best && this.view.numbered.find((operation) => this.operationPath(operation) === best.handle.path);
+  }
+
+  private operationPath(operation: number): string | undefined {
+    return this.session.source.operationHandle(this.view, operation, this.session.edits, "whole")?.path;
   }
 
   /** Renders a suggestion of what to try, shown below the timeline. */
@@ -217,7 +190,7 @@ export class Editor {
         ? []
         : [
             "click ",
-            htmlEl("button", { type: "button", class: "m", "data-fault": requiredFault }, `● ${fault.label}`),
+            buttonEl({ class: "m", "data-fault": requiredFault }, `● ${fault.label}`),
             " to disable it",
           ];
     const operation = this.suggestedOperation();
@@ -237,13 +210,10 @@ export class Editor {
         ...clickHint,
         ...(best === undefined ? [] : [`, or drag it${DRAG_HINT}`, renderInlineStrip(best)]),
       );
-    if (best !== undefined)
-      return paragraph(
-        "Try it: drag ",
-        htmlEl("b", {}, `● ${best.handle.name}`),
-        DRAG_HINT,
-        renderInlineStrip(best),
-      );
+    if (best !== undefined) {
+      const name = htmlEl("b", {}, `● ${best.handle.name}`);
+      return paragraph("Try it: drag ", name, DRAG_HINT, renderInlineStrip(best));
+    }
     return paragraph(
       `Try it: drag an operation${view.nodes.length > 0 ? ", or click a node’s name to inject a fault" : ""}. Does the verdict change?`,
     );
@@ -292,8 +262,7 @@ export class Editor {
     const axis = host.timeline()?.axis;
     if (this.prediction === undefined && axis !== undefined)
       this.prediction = { view, quiz: new PredictionQuiz(this.session, host.variant(), host.redraw, axis) };
-    const question = this.prediction?.quiz.renderPanel();
-    return question === undefined ? [] : [question];
+    return present(this.prediction?.quiz.renderPanel());
   }
 
   /** Whether the counterexample must be hidden because it would reveal the quiz's answer. */
@@ -308,12 +277,7 @@ export class Editor {
   renderPanel(): HTMLElement[] {
     if (this.puzzle !== undefined) return [this.puzzle.renderPanel()];
     const search = this.search.render(this.view);
-    return this.canQuiz
-      ? [
-          htmlEl("button", { type: "button", class: "box", "data-do": "order" }, "Try to linearize it"),
-          ...search,
-        ]
-      : search;
+    return present(this.canQuiz && actionButton("Try to linearize it", "order"), ...search);
   }
 
   /** Renders the parameter form and its buttons. */
@@ -334,16 +298,11 @@ export class Editor {
     const focusedMenu = this.parameterPanel.querySelector("select:focus")?.getAttribute("name");
     const choices = this.report.source?.kind === "story" ? this.report.source.choices : undefined;
     const strip = htmlEl("div", { class: "seed-strip" });
-    const tools = htmlEl(
-      "p",
-      { class: "buttons" },
-      htmlEl("button", { type: "button", class: "box", "data-do": "seeds" }, "Try 200 seeds"),
-      htmlEl("button", { type: "button", class: "box", "data-do": "save" }, "Save scenario"),
-    );
+    const buttons = [actionButton("Try 200 seeds", "seeds"), actionButton("Save scenario", "save")];
     this.parameterPanel.replaceChildren(
       summary,
       renderParameterForm(session, session.source, host.variant(), choices ?? {}),
-      tools,
+      htmlEl("p", { class: "buttons" }, ...buttons),
       this.parameterPanel.querySelector(".seed-strip") ?? strip,
     );
     [...this.parameterPanel.querySelectorAll("select")].find(({ name }) => name === focusedMenu)?.focus();
@@ -376,32 +335,25 @@ export class Editor {
       this.drag.suppressClick = false;
       return true;
     }
-    const element = target.closest(
+    const element = target.closest<SVGElement | HTMLElement>(
       "[data-fault],[data-server],[data-back],[data-drop],[data-inject],[data-seed],[data-do]",
     );
-    const getData = (name: string): string | null => element?.getAttribute(`data-${name}`) ?? null;
-    const [fault, node, revertPath, faultEdits, seed, action] = [
-      getData("fault"),
-      getData("server"),
-      getData("back") ?? getData("drop"),
-      getData("inject"),
-      getData("seed"),
-      getData("do"),
-    ];
+    const { fault, server, back, drop, inject, seed, do: action } = element?.dataset ?? {};
+    const revertPath = back ?? drop;
     this.closeMenu();
-    if (fault !== null) {
+    if (fault !== undefined) {
       const handle = session.source.faultHandle(this.view, Number(fault), session.edits, "begin");
       if (handle !== undefined) void session.commit(variant, session.source.removalEdits(handle));
-    } else if (revertPath !== null) void session.revert(variant, revertPath);
-    else if (node !== null) this.openFaultMenu(Number(node), event);
-    else if (faultEdits !== null) void session.commit(variant, JSON.parse(faultEdits) as Edits);
-    else if (seed !== null) void session.commit(variant, { seed });
-    else return action !== null && this.runAction(action);
+    } else if (revertPath !== undefined) void session.revert(variant, revertPath);
+    else if (server !== undefined) this.openFaultMenu(Number(server), event);
+    else if (inject !== undefined) void session.commit(variant, JSON.parse(inject) as Edits);
+    else if (seed !== undefined) void session.commit(variant, { seed });
+    else return action !== undefined && this.runAction(action);
     return true;
   }
 
   private runAction(action: string): boolean {
-    const { session, host } = this;
+    const { session, host, parameterPanel: panel } = this;
     const variant = host.variant();
     const quiz = this.prediction?.quiz;
     const actions: Record<string, () => void> = {
@@ -423,12 +375,7 @@ export class Editor {
       shrink: () => void this.search.shrink(this.original),
       explore: () => void this.search.explore(this.view, this.original),
       cancel: () => session.wasm.cancel("search"),
-      seeds: () =>
-        void sweepSeeds(
-          session,
-          variant,
-          this.parameterPanel.querySelector<HTMLElement>(".seed-strip") ?? this.parameterPanel,
-        ),
+      seeds: () => void sweepSeeds(session, variant, panel.querySelector(".seed-strip") ?? panel),
     };
     actions[action]?.();
     return action in actions;
@@ -490,17 +437,13 @@ export class Editor {
       [`Isolate ${name}`, { ...when, isolate: name, label: `${name} is isolated` }],
     ];
     const items = choices.map(([text, fault]) =>
-      htmlEl(
-        "button",
-        { type: "button", role: "menuitem", "data-inject": JSON.stringify({ [path]: fault }) },
-        text,
-      ),
+      buttonEl({ role: "menuitem", "data-inject": JSON.stringify({ [path]: fault }) }, text),
     );
     const box = host.figure.getBoundingClientRect();
     this.menu = htmlEl(
       "div",
       { class: "menu", role: "menu", "aria-label": `${name} at ${formatTime(view, time)}` },
-      htmlEl("p", { class: "dim small" }, `from ${formatTime(view, time)} to ${formatTime(view, until)}`),
+      smallPrint(`from ${formatTime(view, time)} to ${formatTime(view, until)}`),
       ...items,
     );
     this.menu.style.left = `${event === undefined ? 0 : Math.max(0, Math.min(event.clientX - box.left, box.width - 190))}px`;
@@ -517,9 +460,7 @@ export class Editor {
   private movePoint(event: PointerEvent): void {
     const timeline = this.host.timeline();
     if (this.draggedPoint === undefined || timeline === undefined) return;
-    const box = timeline.svg.getBoundingClientRect();
-    const position = timeline.vertical ? event.clientY - box.top : event.clientX - box.left;
-    this.puzzle?.move(this.draggedPoint, timeline.axis.time(position));
+    this.puzzle?.move(this.draggedPoint, timeAt(timeline, event));
   }
 
   /** Handles a key press on the focused element. Returns whether it was handled. */

@@ -1,9 +1,10 @@
 // The form for editing a scenario's times, options and seed, and the sweep over many seeds.
 
-import { at, type OptionChoices, type View } from "../data";
+import type { OptionChoices, View } from "../data";
 import type { EditSession } from "./session";
-import { getPath, formatValue, operatorLabel, ScenarioSource, type Json } from "./source";
+import { asList, formatValue, getPath, operatorLabel, ScenarioSource, type Json } from "./source";
 import { htmlEl } from "../dom";
+import { buttonEl } from "../elements";
 
 interface Field {
   path: string;
@@ -12,22 +13,14 @@ interface Field {
 
 function editableFields(scenario: ScenarioSource, session: EditSession, view: View): Field[] {
   const json = scenario.toFile({});
-  const list = (path: string): Json[] => {
-    const value = getPath(json, path);
-    return Array.isArray(value) ? value : [];
-  };
+  const list = (path: string): Json[] => asList(getPath(json, path));
   const text = (path: string): string => {
     const value = getPath(json, path);
     return typeof value === "string" || typeof value === "number" ? String(value) : "";
   };
   const isEditable = ({ path }: Field): boolean => {
     const value = scenario.valueAt(path, session.edits);
-    return (
-      value !== undefined &&
-      value !== null &&
-      (typeof value !== "object" || Array.isArray(value)) &&
-      !(Array.isArray(value) && value.some((item) => typeof item === "object"))
-    );
+    return value !== undefined && [value].flat().every((item) => typeof item !== "object");
   };
   const operations = list("clients").flatMap((_, client) =>
     list(`clients/${client}/operations`).map((_, index) => ({
@@ -90,6 +83,7 @@ export function renderParameterForm(
     const values = optionChoices
       .find(([option]) => path === `${strategy}/options/${option}`)?.[1]
       .map(String);
+    const options = [...new Set([...(values ?? []), value])].map((text) => new Option(text));
     const input =
       values === undefined
         ? htmlEl("input", {
@@ -100,19 +94,12 @@ export function renderParameterForm(
             autocomplete: "off",
             inputmode: path === "seed" ? "numeric" : "text",
           })
-        : htmlEl(
-            "select",
-            { name: path },
-            ...[...new Set([...values, value])].map((text) => new Option(text)),
-          );
+        : htmlEl("select", { name: path }, ...options);
     input.value = value;
-    input.addEventListener(
-      "change",
-      () =>
-        void session.commit(variant, {
-          [path]: path === "seed" ? input.value.trim() : parseFieldValue(input.value.trim()),
-        }),
-    );
+    input.addEventListener("change", () => {
+      const text = input.value.trim();
+      void session.commit(variant, { [path]: path === "seed" ? text : parseFieldValue(text) });
+    });
     return htmlEl("label", {}, htmlEl("span", {}, name), input);
   };
   const inputs = editableFields(scenario, session, view).map(({ path, name }) =>
@@ -129,7 +116,7 @@ export async function sweepSeeds(
   variant: number,
   container: HTMLElement,
 ): Promise<void> {
-  const view = at([session.view(variant)], 0);
+  const view = session.view(variant);
   const row = htmlEl("div", { class: "seeds", role: "group", "aria-label": "Seeds" });
   const status = htmlEl("p", { class: "dim small", role: "status" }, "Running…");
   container.replaceChildren(row, status);
@@ -138,7 +125,7 @@ export async function sweepSeeds(
   let [done, failed] = [0, 0];
   await Promise.all(
     Array.from({ length: SEED_COUNT }, async (_, seed) => {
-      const cell = htmlEl("button", { type: "button", "data-seed": seed, title: `seed ${seed}` });
+      const cell = buttonEl({ "data-seed": seed, title: `seed ${seed}` });
       row.append(cell);
       const summary = await session.summarize(variant, { ...session.edits, seed: String(seed) }, "seeds");
       if (summary === undefined) return;

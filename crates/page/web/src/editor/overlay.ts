@@ -1,11 +1,12 @@
 // Shows the effect of edits: outlines and values from the original run, and verdict strips, which show the
 // verdict for each time to which an operation or fault could be moved.
 
-import { at, type View } from "../data";
+import { at, labelOf, type View } from "../data";
 import { verdictIntervals, type VerdictStrip } from "./session";
 import { MIN_LABELLED_WIDTH } from "../timeline/constants";
 import type { Timeline } from "../timeline/types";
-import { svgEl, textWidth } from "../dom";
+import { svgEl, textWidth, type Box } from "../dom";
+import { orient, type Lane } from "../timeline/lanes";
 import { formatTime } from "../time";
 
 /** Maps each operation of an edited run to its original, matching by client, verb, key and occurrence. */
@@ -14,7 +15,7 @@ export function matchOperations(view: View, original: View): Map<number, number>
     const counts = new Map<string, number>();
     const indices = new Map<string, number>();
     source.operations.client.forEach((client, index) => {
-      const name = `${source.clients[client] ?? client} ${at(source.labels, at(source.operations.label, index)).verb} ${at(source.keys, at(source.operations.key, index))}`;
+      const name = `${source.clients[client] ?? client} ${labelOf(source, index).verb} ${at(source.keys, at(source.operations.key, index))}`;
       const occurrence = counts.get(name) ?? 0;
       counts.set(name, occurrence + 1);
       indices.set(`${name} ${occurrence}`, index);
@@ -31,33 +32,23 @@ export function matchOperations(view: View, original: View): Map<number, number>
 
 /** Returns the original value of each operation whose value the edits changed. */
 export function changedValues(view: View, original: View): Map<number, string> {
-  const value = (source: View, index: number): string =>
-    at(source.labels, at(source.operations.label, index)).value;
-  return new Map(
-    [...matchOperations(view, original)].flatMap(([index, old]) =>
-      value(view, index) === value(original, old) ? [] : [[index, value(original, old)] as [number, string]],
-    ),
-  );
+  const changed = new Map<number, string>();
+  for (const [index, old] of matchOperations(view, original)) {
+    const { value } = labelOf(original, old);
+    if (value !== labelOf(view, index).value) changed.set(index, value);
+  }
+  return changed;
 }
 
-type BoxMapper = (
-  from: number,
-  to: number,
-  lane: { start: number; size: number },
-) => { x: number; y: number; width: number; height: number };
-
-const boxMapper =
-  ({ axis, vertical }: Timeline): BoxMapper =>
-  (from, to, lane) => {
-    const [a, b] = [axis.position(from), axis.position(to)];
-    return vertical
-      ? { x: lane.start, y: a, width: lane.size, height: Math.max(b - a, 6) }
-      : { x: a, y: lane.start, width: Math.max(b - a, MIN_LABELLED_WIDTH), height: lane.size };
-  };
+function ghostBox({ axis, vertical }: Timeline, from: number, to: number, lane: Lane): Box {
+  const [a, b] = [axis.position(from), axis.position(to)];
+  return vertical
+    ? { x: lane.start, y: a, width: lane.size, height: Math.max(b - a, 6) }
+    : { x: a, y: lane.start, width: Math.max(b - a, MIN_LABELLED_WIDTH), height: lane.size };
+}
 
 /** Draws outlines at the original positions of the operations and faults that have moved. */
 export function drawGhosts(timeline: Timeline, view: View, original: View): void {
-  const toBox = boxMapper(timeline);
   const { lanes, axis, vertical } = timeline;
   const layer = svgEl("g", { class: "ghosts" });
   for (const [index, old] of matchOperations(view, original)) {
@@ -69,13 +60,8 @@ export function drawGhosts(timeline: Timeline, view: View, original: View): void
       Math.abs(axis.position(newCall) - axis.position(oldCall)) < 4
     )
       continue;
-    layer.append(
-      svgEl("rect", {
-        ...toBox(oldCall, original.operations.end[old] ?? oldCall, lane),
-        rx: 4,
-        class: "ghost",
-      }),
-    );
+    const box = ghostBox(timeline, oldCall, original.operations.end[old] ?? oldCall, lane);
+    layer.append(svgEl("rect", { ...box, rx: 4, class: "ghost" }));
   }
   for (const { label, nodes, from } of original.faults) {
     const index = view.faults.findIndex(
@@ -87,10 +73,8 @@ export function drawGhosts(timeline: Timeline, view: View, original: View): void
     const across =
       lanes.barriers.find(({ fault }) => fault === index)?.at ??
       (lane === undefined ? 0 : lane.start + lane.size / 2);
-    const along = axis.position(from);
-    layer.append(
-      svgEl("circle", { cx: vertical ? across : along, cy: vertical ? along : across, r: 5, class: "ghost" }),
-    );
+    const [cx, cy] = orient(vertical, axis.position(from), across);
+    layer.append(svgEl("circle", { cx, cy, r: 5, class: "ghost" }));
   }
   timeline.svg.append(layer);
 }
@@ -99,12 +83,7 @@ export function drawGhosts(timeline: Timeline, view: View, original: View): void
  * Draws the dragged item's verdict strip: thick where dropping it would cause a violation, and thin
  * elsewhere.
  */
-export function drawVerdictStrip(
-  timeline: Timeline,
-  lane: { start: number; size: number },
-  view: View,
-  strip: VerdictStrip,
-): void {
+export function drawVerdictStrip(timeline: Timeline, lane: Lane, view: View, strip: VerdictStrip): void {
   const { axis, vertical, svg } = timeline;
   const middle = lane.start + lane.size / 2;
   const layer = svgEl("g", { class: "strip" });
@@ -116,15 +95,8 @@ export function drawVerdictStrip(
     layer.append(svgEl("line", { ...line, class: fails ? "fails" : "works" }));
     if (!fails || vertical) continue;
     const text = `✗ ${formatTime(view, from).replace(/ ms$/, "")} to ${formatTime(view, to)}: ${description}`;
-    const width = textWidth(text);
-    if (b - a > 24)
-      layer.append(
-        svgEl(
-          "text",
-          { x: Math.max(0, Math.min(a, axis.start + axis.length - width)), y: lane.start - 25, class: "got" },
-          text,
-        ),
-      );
+    const x = Math.max(0, Math.min(a, axis.start + axis.length - textWidth(text)));
+    if (b - a > 24) layer.append(svgEl("text", { x, y: lane.start - 25, class: "got" }, text));
   }
   svg.querySelector(".pale")?.before(layer);
 }
@@ -141,15 +113,9 @@ export function renderInlineStrip(strip: VerdictStrip): SVGSVGElement {
     class: "small-strip",
     "aria-hidden": "true",
   });
-  for (const interval of verdictIntervals(strip))
+  for (const { from: start, to: end, fails } of verdictIntervals(strip))
     svg.append(
-      svgEl("line", {
-        x1: toX(interval.from),
-        y1: 7,
-        x2: toX(interval.to),
-        y2: 7,
-        class: interval.fails ? "fails" : "works",
-      }),
+      svgEl("line", { x1: toX(start), y1: 7, x2: toX(end), y2: 7, class: fails ? "fails" : "works" }),
     );
   svg.append(svgEl("rect", { x: toX(strip.handle.time) - 2, y: 1, width: 4, height: 12, class: "here" }));
   return svg;

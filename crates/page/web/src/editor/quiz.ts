@@ -1,12 +1,14 @@
 // Interactive exercises in a report: linearizing a history by hand, and predicting the effect of an edit.
 
-import { at, type View } from "../data";
+import { at, labelOf, type Label, type View } from "../data";
 import { opLabel } from "../describe";
 import type { EditSession } from "./session";
 import { MIN_LABELLED_WIDTH } from "../timeline/constants";
 import { isInAxisBreak } from "../timeline/canvas";
 import type { Timeline } from "../timeline/types";
-import { svgEl, htmlEl } from "../dom";
+import { centredText, htmlEl, svgEl } from "../dom";
+import { orient } from "../timeline/lanes";
+import { actionButton } from "../elements";
 import { formatTime, type Axis } from "../time";
 
 /**
@@ -88,7 +90,7 @@ export class LinearizationPuzzle {
       ];
       const along = from + ((time - call) / Math.max(end - call, 1)) * (to - from);
       const across = lane.start + lane.size + 12;
-      const [x, y] = vertical ? [across, along] : [along, across];
+      const [x, y] = orient(vertical, along, across);
       const className = operation === this.invalidOperation ? "point wrong" : "point";
       const label = `Linearization point of ${opLabel(view.numbered.indexOf(operation))}: position ${position + 1} in the order`;
       layer.append(
@@ -104,7 +106,7 @@ export class LinearizationPuzzle {
             "aria-valuetext": `position ${position + 1}`,
           },
           svgEl("circle", { cx: x, cy: y, r: 10 }),
-          svgEl("text", { x, y: y + 4, "text-anchor": "middle", class: "m num xs" }, `#${position + 1}`),
+          centredText(x, y + 4, "m num xs", `#${position + 1}`),
         ),
       );
     });
@@ -127,7 +129,7 @@ export class LinearizationPuzzle {
         { class: this.invalidOperation === undefined ? "want" : "got", role: "status" },
         `${prefix}${this.feedback}`,
       ),
-      htmlEl("button", { type: "button", class: "box", "data-do": "order" }, "Done"),
+      actionButton("Done", "order"),
     );
   }
 }
@@ -164,9 +166,8 @@ export class PredictionQuiz {
     if (view.verdict !== "not-linearizable") return undefined;
     const { operations, numbered, tones } = view;
     const expected = numbered[tones.indexOf("want")];
-    const value = expected === undefined ? undefined : at(view.labels, at(operations.label, expected)).value;
-    const label = (index: number): { read: boolean; value: string; verb: string } =>
-      at(view.labels, at(operations.label, index));
+    const value = expected === undefined ? undefined : labelOf(view, expected).value;
+    const label = (index: number): Label => labelOf(view, index);
     const score = (index: number): number =>
       (label(index).read ? 2 : 0) +
       (label(index).value === value ? 1 : 0) -
@@ -181,11 +182,9 @@ export class PredictionQuiz {
           axis.overlaps(at(operations.call, index), operations.end[index] ?? Infinity),
       );
     const best = candidates.sort((a, b) => score(b) - score(a))[0];
-    const handle =
-      best === undefined
-        ? undefined
-        : this.session.source.operationHandle(view, best, this.session.edits, "whole");
-    if (best === undefined || handle === undefined) return undefined;
+    if (best === undefined) return undefined;
+    const handle = this.session.source.operationHandle(view, best, this.session.edits, "whole");
+    if (handle === undefined) return undefined;
     const client = at(view.clients, at(operations.client, best));
     const description = `${label(best).verb} ${label(best).value}`.trimEnd();
     // Add the time if another operation of the same client has the same label.
@@ -241,20 +240,15 @@ export class PredictionQuiz {
 
   renderPanel(): HTMLElement | undefined {
     if (this.question === undefined || this.isSkipped) return undefined;
-    const button = (name: string, action: string): HTMLElement =>
-      htmlEl("button", { type: "button", class: "box", "data-do": action }, name);
+    const answers = [
+      actionButton("Yes", "yes"),
+      actionButton("No", "no"),
+      actionButton("Show the counterexample", "skip"),
+    ];
     const controls =
       this.feedback === ""
-        ? [
-            htmlEl(
-              "p",
-              { class: "buttons" },
-              button("Yes", "yes"),
-              button("No", "no"),
-              button("Show the counterexample", "skip"),
-            ),
-          ]
-        : [htmlEl("p", { role: "status" }, this.feedback), button("Show that run", "show")];
+        ? [htmlEl("p", { class: "buttons" }, ...answers)]
+        : [htmlEl("p", { role: "status" }, this.feedback), actionButton("Show that run", "show")];
     return htmlEl(
       "section",
       { class: "learn" },

@@ -1,10 +1,12 @@
 // Long-running searches: shrinking a failing run, and model-checking a passing one.
 
-import type { ExploreResult, DerivedRun, ShrinkResult, View } from "../data";
+import type { ExploreResult, ShrinkResult, View } from "../data";
 import { WasmError } from "../wasm-client";
 import type { EditSession } from "./session";
+import type { EditorHost } from "./editor";
 import { ScenarioSource } from "./source";
-import { htmlEl } from "../dom";
+import { htmlEl, type Content } from "../dom";
+import { actionButton } from "../elements";
 
 const SEARCH_TIMEOUT_MS = 60_000;
 
@@ -13,11 +15,8 @@ const SEARCH_TIMEOUT_MS = 60_000;
  * maximum takes several.
  */
 const [INITIAL_STATES, MAX_STATES] = [20_000, 1_300_000];
-
-interface SearchHost {
-  redraw: () => void;
-  openDerivedRun?: ((run: DerivedRun) => void) | undefined;
-}
+const SHRINK_HELP = "Reduce the run to the operations and faults that the violation needs";
+const EXPLORE_HELP = "Model-check these operations: search every interleaving for a violation";
 
 export class SearchPanel {
   /** The progress message of the running search, or an empty string. */
@@ -27,36 +26,20 @@ export class SearchPanel {
 
   constructor(
     private readonly session: EditSession,
-    private readonly host: SearchHost,
+    private readonly host: EditorHost,
   ) {}
 
   /** Renders the available search, its progress or its result. */
   render(view: View): HTMLElement[] {
     if (this.host.openDerivedRun === undefined || !(this.session.source instanceof ScenarioSource)) return [];
-    const button = (name: string, action: string, title = ""): HTMLElement =>
-      htmlEl("button", { type: "button", class: "box", "data-do": action, title }, name);
-    if (this.status !== "")
-      return [
-        htmlEl("p", { class: "shrinking", role: "status" }, `${this.status}… `, button("Cancel", "cancel")),
-      ];
-    if (view.verdict === "not-linearizable")
-      return [
-        button(
-          "Shrink this run",
-          "shrink",
-          "Reduce the run to the operations and faults that the violation needs",
-        ),
-      ];
-    if (view.verdict !== "linearizable") return [];
-    if (this.lastResult?.view === view)
-      return [htmlEl("p", { class: "shrinking", role: "status" }, this.lastResult.summary)];
-    return [
-      button(
-        "Explore all interleavings",
-        "explore",
-        "Model-check these operations: search every interleaving for a violation",
-      ),
+    const status = (...content: Content[]): HTMLElement[] => [
+      htmlEl("p", { class: "shrinking", role: "status" }, ...content),
     ];
+    if (this.status !== "") return status(`${this.status}… `, actionButton("Cancel", "cancel"));
+    if (view.verdict === "not-linearizable") return [actionButton("Shrink this run", "shrink", SHRINK_HELP)];
+    if (view.verdict !== "linearizable") return [];
+    if (this.lastResult?.view === view) return status(this.lastResult.summary);
+    return [actionButton("Explore all interleavings", "explore", EXPLORE_HELP)];
   }
 
   /** Searches for a smaller run with the same anomaly. */
@@ -99,12 +82,8 @@ export class SearchPanel {
 
   private request<T>(original: View, command: object): Promise<T | undefined> {
     const { wasm, source, edits } = this.session;
-    return wasm.request<T>(
-      "search",
-      { ...source.buildRequest(edits, original), ...command },
-      true,
-      SEARCH_TIMEOUT_MS,
-    );
+    const request = { ...source.buildRequest(edits, original), ...command };
+    return wasm.request<T>("search", request, true, SEARCH_TIMEOUT_MS);
   }
 
   private async runSearch(status: string, search: () => Promise<void>): Promise<void> {

@@ -1,6 +1,6 @@
 // Editable scenarios and histories. Converts the user's edits into requests for the WebAssembly module.
 
-import { at, type Source, type View } from "../data";
+import { at, labelOf, type Source, type View } from "../data";
 import { formatDuration } from "../time";
 
 export type Json = null | boolean | number | string | Json[] | { [name: string]: Json };
@@ -92,14 +92,16 @@ export function toDurationLiteral(time: number): string {
 export const isObject = (json: Json | undefined): json is Record<string, Json> =>
   typeof json === "object" && json !== null && !Array.isArray(json);
 
+/** Returns the items of a list. Any other value has none. */
+export const asList = (json: Json | undefined): Json[] => (Array.isArray(json) ? json : []);
+
+const child = (json: Json | undefined, name: string): Json | undefined =>
+  Array.isArray(json) ? json[Number(name)] : isObject(json) ? json[name] : undefined;
+
 /** Returns the value at a path such as `clients/0/name`. */
 export function getPath(json: Json, path: string): Json | undefined {
   let current: Json | undefined = json;
-  for (const name of path.split("/")) {
-    if (Array.isArray(current)) current = current[Number(name)];
-    else if (isObject(current)) current = current[name];
-    else return undefined;
-  }
+  for (const name of path.split("/")) current = child(current, name);
   return current;
 }
 
@@ -142,11 +144,7 @@ export class ScenarioSource implements EditableSource {
       let current: Json | undefined = json;
       for (const name of names) {
         if (isObject(current)) current[name] ??= name === "faults" || name === "operator" ? [] : {};
-        current = Array.isArray(current)
-          ? current[Number(name)]
-          : isObject(current)
-            ? current[name]
-            : undefined;
+        current = child(current, name);
       }
       if (Array.isArray(current)) current[Number(last)] = value;
       else if (isObject(current)) current[last] = value;
@@ -171,13 +169,11 @@ export class ScenarioSource implements EditableSource {
           if (typeof object[name] === "string") object[name] = object[name].replace(/\{[^}]*\}/g, "…");
       };
       stripPlaceholders(file);
-      if (Array.isArray(file.variants))
-        for (const variant of file.variants) if (isObject(variant)) stripPlaceholders(variant);
+      asList(file.variants).filter(isObject).forEach(stripPlaceholders);
     }
     const seed = Number(edits.seed);
-    const variants = getPath(file, "variants");
-    if (edits.seed !== undefined && Number.isSafeInteger(seed) && Array.isArray(variants))
-      for (const variant of variants) if (isObject(variant)) variant.seed = seed;
+    if (Number.isSafeInteger(seed))
+      for (const variant of asList(getPath(file, "variants")).filter(isObject)) variant.seed = seed;
     return file;
   }
 
@@ -220,10 +216,8 @@ export class ScenarioSource implements EditableSource {
   }
 
   variantIndex(view: View): number {
-    const variants = getPath(this.json, "variants");
-    return Array.isArray(variants)
-      ? variants.findIndex((variant) => isObject(variant) && variant.name === view.name)
-      : -1;
+    const variants = asList(getPath(this.json, "variants"));
+    return variants.findIndex((variant) => isObject(variant) && variant.name === view.name);
   }
 
   /** Returns an operation's path in the scenario, or `undefined` if a workload generated it. */
@@ -231,8 +225,7 @@ export class ScenarioSource implements EditableSource {
     const { operations } = view;
     const client = at(operations.client, index);
     const earlierCount = operations.client.slice(0, index).filter((other) => other === client).length;
-    const clients = getPath(this.applyEdits(edits), "clients");
-    if (!Array.isArray(clients)) return undefined;
+    const clients = asList(this.valueAt("clients", edits));
     let firstClient = 0;
     for (const [entry, group] of clients.entries()) {
       if (!isObject(group)) continue;
@@ -240,13 +233,11 @@ export class ScenarioSource implements EditableSource {
       const streams = getCount("streams");
       const count = getCount("count") * streams;
       if (client < firstClient + count) {
-        const items = group.operations;
-        if (!Array.isArray(items)) return undefined;
-        const remaining = items
+        const remaining = asList(group.operations)
           .map((item, position) => ({ item, index: position }))
           .filter(({ item }) => item !== null);
         const operation = remaining[earlierCount * streams + (client - firstClient)];
-        const verb = at(view.labels, at(operations.label, index)).verb;
+        const verb = labelOf(view, index).verb;
         return operation !== undefined && isObject(operation.item) && operation.item.f === verb
           ? `clients/${entry}/operations/${operation.index}`
           : undefined;
@@ -261,13 +252,11 @@ export class ScenarioSource implements EditableSource {
     if (itemPath === undefined) return undefined;
     const list = itemPath.replace(/\/\d+$/, "");
     const position = Number(itemPath.slice(list.length + 1));
-    const items = getPath(this.applyEdits(edits), list);
-    const times = Array.isArray(items)
-      ? items.map((item) => (isObject(item) ? parseDuration(item.at) : undefined))
-      : [];
-    const label = at(view.labels, at(view.operations.label, index));
+    const items = asList(this.valueAt(list, edits));
+    const times = items.map((item) => (isObject(item) ? parseDuration(item.at) : undefined));
+    const label = labelOf(view, index);
     const argument = getPath(this.json, `${itemPath}/arg`);
-    const name = `${at(view.clients, at(view.operations.client, index))}: ${label.verb}${argument === undefined ? "" : ` ${typeof argument === "string" ? argument : JSON.stringify(argument)}`}`;
+    const name = `${at(view.clients, at(view.operations.client, index))}: ${label.verb}${argument === undefined ? "" : ` ${formatValue(argument)}`}`;
     const before = times.slice(0, position).filter((time) => time !== undefined);
     const after = times.slice(position + 1).filter((time) => time !== undefined);
     return {
@@ -289,15 +278,9 @@ export class ScenarioSource implements EditableSource {
     const fault = at(view.faults, index);
     const json = this.applyEdits(edits);
     const name = fault.label;
-    const list =
-      fault.fault !== undefined
-        ? "faults"
-        : Array.isArray(getPath(json, `variants/${this.variantIndex(view)}/operator`))
-          ? `variants/${this.variantIndex(view)}/operator`
-          : "operator";
-    const items = getPath(json, list);
-    if (!Array.isArray(items)) return undefined;
-    const entries = items.flatMap((item, position) =>
+    const own = `variants/${this.variantIndex(view)}/operator`;
+    const list = fault.fault !== undefined ? "faults" : Array.isArray(getPath(json, own)) ? own : "operator";
+    const entries = asList(getPath(json, list)).flatMap((item, position) =>
       isObject(item) ? [{ index: position, item, start: parseDuration(item.at) }] : [],
     );
     // Match the simulator's order: by start time, with random start times first.
@@ -317,35 +300,20 @@ export class ScenarioSource implements EditableSource {
     const hasRestart = isObject(entry.item.crash) && entry.item.crash.restart !== undefined;
     const endPath = hasRestart ? `${path}/crash/restart` : `${path}/until`;
     const endTime = parseDuration(getPath(json, endPath));
-    if (edge === "end") {
-      if (endTime === undefined) return undefined;
-      return {
-        path,
-        time: endTime,
-        min: fault.from + 1,
-        max: this.duration(edits),
-        name: `${name}, end`,
-        moveTo: (time) => ({ [endPath]: toDurationLiteral(time) }),
-      };
-    }
-    const max = Math.min(endTime ?? Infinity, this.duration(edits)) - 1e3;
-    return {
-      path,
-      time: fault.from,
-      min: 0,
-      max,
-      name,
-      moveTo: (time) => ({ [`${path}/at`]: toDurationLiteral(time) }),
-    };
+    const timePath = edge === "end" ? endPath : `${path}/at`;
+    const moveTo = (time: number): Edits => ({ [timePath]: toDurationLiteral(time) });
+    const duration = this.duration(edits);
+    const latestStart = Math.min(endTime ?? Infinity, duration) - 1e3;
+    if (edge === "begin") return { path, time: fault.from, min: 0, max: latestStart, name, moveTo };
+    if (endTime === undefined) return undefined;
+    return { path, time: endTime, min: fault.from + 1, max: duration, name: `${name}, end`, moveTo };
   }
 
   removalEdits(handle: DragHandle): Edits {
-    const match = /^(clients\/\d+)\/operations\/\d+$/.exec(handle.path);
-    const items = match === null ? undefined : getPath(this.json, `${match[1] ?? ""}/operations`);
+    const [, client] = /^(clients\/\d+)\/operations\/\d+$/.exec(handle.path) ?? [];
     // A client with no operations is invalid, so remove the client along with its only operation.
-    return {
-      [Array.isArray(items) && items.length === 1 && match?.[1] !== undefined ? match[1] : handle.path]: null,
-    };
+    const isOnly = client !== undefined && asList(getPath(this.json, `${client}/operations`)).length === 1;
+    return { [isOnly ? client : handle.path]: null };
   }
 
   describeEdits(edits: Edits, view: View): [string, string][] {
@@ -433,39 +401,20 @@ export class HistorySource implements EditableSource {
     ];
     const line = this.lineOf(view, index, edits);
     if (line === undefined) return undefined;
-    const label = at(view.labels, at(operations.label, index));
+    const label = labelOf(view, index);
     const name = `${at(view.clients, client)}: ${label.verb} ${label.value}`.trimEnd();
     const toAbsolute = (time: number): string => (BigInt(view.origin) + BigInt(Math.round(time))).toString();
     const length = (end ?? call) - call;
-    const base = { path: String(line), name };
+    const path = String(line);
+    const moveCall = (time: number): Edits => ({ [`${line}/call`]: toAbsolute(time) });
+    const moveReturn = (time: number): Edits =>
+      end === null ? {} : { [`${line}/return`]: toAbsolute(time) };
     if (part === "end" && end !== null)
-      return {
-        ...base,
-        name: `${name}, return`,
-        time: end,
-        min: call,
-        max: high,
-        moveTo: (time) => ({ [`${line}/return`]: toAbsolute(time) }),
-      };
+      return { path, name: `${name}, return`, time: end, min: call, max: high, moveTo: moveReturn };
     if (part === "call")
-      return {
-        ...base,
-        name: `${name}, call`,
-        time: call,
-        min: low,
-        max: end ?? high,
-        moveTo: (time) => ({ [`${line}/call`]: toAbsolute(time) }),
-      };
-    return {
-      ...base,
-      time: call,
-      min: low,
-      max: high - length,
-      moveTo: (time) => ({
-        [`${line}/call`]: toAbsolute(time),
-        ...(end === null ? {} : { [`${line}/return`]: toAbsolute(time + length) }),
-      }),
-    };
+      return { path, name: `${name}, call`, time: call, min: low, max: end ?? high, moveTo: moveCall };
+    const moveBoth = (time: number): Edits => ({ ...moveCall(time), ...moveReturn(time + length) });
+    return { path, name, time: call, min: low, max: high - length, moveTo: moveBoth };
   }
 
   /**

@@ -37,16 +37,11 @@ export class GridPage {
     const { grid } = report;
     const [warnings = [], ...others] = grid.sections.map(renderSection);
     const cells = renderCells(grid);
+    const form = renderSeedForm(grid, (id) => this.navigate(id));
     const findings = renderFindings(grid);
     // A catalogue has many rows and few problems, so those come first.
     const results = grid.has_seeds
-      ? [
-          cells,
-          renderSeedForm(grid, (id) => this.navigate(id)),
-          ...warnings,
-          ...renderPlot(grid),
-          ...findings,
-        ]
+      ? [cells, form, ...warnings, ...renderPlot(grid), ...findings]
       : [...findings, ...warnings, cells];
     this.element.append(
       htmlEl("h1", {}, grid.headline),

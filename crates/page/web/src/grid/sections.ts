@@ -1,15 +1,19 @@
 // The parts around the grid: the findings by cause, the plot, and the terminal's tables and remarks.
 
 import { htmlEl } from "../dom";
+import { buttonEl, smallPrint } from "../elements";
 import { runLink, swatch } from "./cells";
 import { runId, STATUSES, type Finding, type Grid, type Section } from "./data";
 
 /** The number of table rows or findings above which a list starts collapsed. */
 const MAX_OPEN_ITEMS = 24;
 
+const foldIfLong = (list: HTMLElement, length: number, summary: string): HTMLElement =>
+  length > MAX_OPEN_ITEMS ? htmlEl("details", {}, htmlEl("summary", {}, summary), list) : list;
+
 export function renderCommand(command: string): HTMLElement {
   const code = htmlEl("code", {}, command);
-  const button = htmlEl("button", { type: "button", class: "box" }, "Copy");
+  const button = buttonEl({ class: "box" }, "Copy");
   const copy = async (): Promise<void> => {
     try {
       await navigator.clipboard.writeText(command);
@@ -25,30 +29,14 @@ export function renderCommand(command: string): HTMLElement {
 
 function renderFinding({ label, text, runs, command }: Finding): HTMLElement {
   const links = runs.map((run) => runLink(run, run.seed));
-  const replay =
-    command === null
-      ? []
-      : [
-          htmlEl(
-            "details",
-            {},
-            htmlEl("summary", { class: "dim" }, "Replay command"),
-            renderCommand(command),
-          ),
-        ];
+  const caption = htmlEl("span", { class: "dim" }, links.length === 1 ? "Seed" : "First seeds");
+  const summary = htmlEl("summary", { class: "dim" }, "Replay command");
+  const replay = command !== null && htmlEl("details", {}, summary, renderCommand(command));
   return htmlEl(
     "li",
     { class: "small" },
     htmlEl("p", {}, htmlEl("b", {}, label), ` ${text}`),
-    htmlEl(
-      "div",
-      { class: "grid-links" },
-      ...(links.length === 0
-        ? []
-        : [htmlEl("span", { class: "dim" }, links.length === 1 ? "Seed" : "First seeds")]),
-      ...links,
-      ...replay,
-    ),
+    htmlEl("div", { class: "grid-links" }, links.length > 0 && caption, ...links, replay),
   );
 }
 
@@ -62,16 +50,14 @@ export function renderFindings({ findings, subjects }: Grid): HTMLElement[] {
         "div",
         { class: "grid-row grid-cause" },
         htmlEl("h3", {}, swatch(status), cause),
-        items.length > MAX_OPEN_ITEMS
-          ? htmlEl("details", {}, htmlEl("summary", {}, `In ${items.length} rows`), list)
-          : list,
+        foldIfLong(list, items.length, `In ${items.length} rows`),
       );
     });
   });
   if (groups.length === 0) return [];
   const hints = [...new Set(subjects.map(({ hint }) => hint))]
     .filter(Boolean)
-    .map((hint) => htmlEl("p", { class: "dim small" }, hint));
+    .map((hint) => smallPrint(hint));
   return [htmlEl("section", {}, htmlEl("h2", {}, "Findings"), ...groups, ...hints)];
 }
 
@@ -100,22 +86,15 @@ export function renderSection({ title, table, paragraphs }: Section): HTMLElemen
       ...body.map((cells) => htmlEl("tr", {}, ...cells.map((text) => htmlEl("td", {}, text)))),
     ];
     const element = htmlEl("div", { class: "scroll", tabindex: 0 }, htmlEl("table", {}, ...rows));
-    content.unshift(
-      body.length > MAX_OPEN_ITEMS
-        ? htmlEl("details", {}, htmlEl("summary", {}, `${body.length} rows`), element)
-        : element,
-    );
+    content.unshift(foldIfLong(element, body.length, `${body.length} rows`));
   }
   return content.length === 0 ? [] : [htmlEl("section", {}, htmlEl("h2", {}, title), ...content)];
 }
 
 /** Renders the form that opens any seed, including one that has no cell of its own. */
 export function renderSeedForm({ subjects }: Grid, open: (id: string) => void): HTMLElement {
-  const subject = htmlEl(
-    "select",
-    { "aria-label": "Row" },
-    ...subjects.map(({ label }) => new Option(label)),
-  );
+  const options = subjects.map(({ label }) => new Option(label));
+  const subject = htmlEl("select", { "aria-label": "Row" }, ...options);
   const seed = htmlEl("input", {
     "aria-label": "Seed",
     placeholder: "seed",
@@ -124,13 +103,8 @@ export function renderSeedForm({ subjects }: Grid, open: (id: string) => void): 
     required: "required",
     size: 8,
   });
-  const form = htmlEl(
-    "form",
-    { class: "grid-form small" },
-    subject,
-    seed,
-    htmlEl("button", { class: "box" }, "Open"),
-  );
+  const submit = htmlEl("button", { class: "box" }, "Open");
+  const form = htmlEl("form", { class: "grid-form small" }, subject, seed, submit);
   form.addEventListener("submit", (event) => {
     event.preventDefault();
     open(runId({ subject: subject.selectedIndex, seed: seed.value }));

@@ -10,6 +10,15 @@ const TIMEOUT_MS = 60_000;
 /** A run with up to this many operations is its own example, as in the terminal. */
 const SHORT_RUN_OPERATIONS = 16;
 
+const send = <T>(wasm: WasmChannel, request: object): Promise<T | undefined> =>
+  wasm.request<T>(TAG, request, true, TIMEOUT_MS);
+
+/** Returns the fields of a request that identify the run of a report's first view. */
+function firstRun({ source, views }: Report): object {
+  const { name: variant, seed } = at(views, 0);
+  return { story: source?.text, variant, seed };
+}
+
 /** Returns the report of a run, or `undefined` if it was cancelled. Throws a `WasmError` if it cannot be reproduced. */
 export async function simulate(
   { grid, engine, choices }: GridReport,
@@ -21,23 +30,14 @@ export async function simulate(
   const request = { story: at(grid.scenarios, subject.scenario), variant: subject.variant, seed: run.seed };
   let name = subject.arguments;
   if (subject.chaos !== null) {
-    const drawn = await wasm.request<{ id: string; scenario: string }>(
-      TAG,
-      { do: "draw", ...request, named: subject.chaos, generator: subject.generator },
-      true,
-      TIMEOUT_MS,
-    );
+    const command = { do: "draw", ...request, named: subject.chaos, generator: subject.generator };
+    const drawn = await send<{ id: string; scenario: string }>(wasm, command);
     if (drawn === undefined) return undefined;
     request.story = drawn.scenario;
     // Edits apply to the drawn scenario, which “Save scenario” downloads under this name.
     name = `${drawn.id}.json`;
   }
-  const response = await wasm.request<{ view: View }>(
-    TAG,
-    { do: "run", ...request, assess: true },
-    true,
-    TIMEOUT_MS,
-  );
+  const response = await send<{ view: View }>(wasm, { do: "run", ...request, assess: true });
   if (response === undefined) return undefined;
   const { view } = response;
   if (run.fingerprint !== null && view.fingerprint !== run.fingerprint)
@@ -68,16 +68,12 @@ export function needsExample({ source, views }: Report): boolean {
 
 /** Returns the report of a small run with the same anomaly, `full` if none is found, or `undefined` if cancelled. */
 export async function smallExample(full: Report, wasm: WasmChannel): Promise<Report | undefined> {
-  const send = <T>(command: object, { source, views }: Report): Promise<T | undefined> => {
-    const { name: variant, seed } = at(views, 0);
-    return wasm.request<T>(TAG, { ...command, story: source?.text, variant, seed }, true, TIMEOUT_MS);
-  };
   try {
-    const shrunk = await send<ShrinkResult>({ do: "shrink" }, full);
+    const shrunk = await send<ShrinkResult>(wasm, { do: "shrink", ...firstRun(full) });
     if (shrunk === undefined) return undefined;
 
     // Only this request tests the cause by replay.
-    const rerun = await send<{ view: View }>({ do: "run" }, shrunk.report);
+    const rerun = await send<{ view: View }>(wasm, { do: "run", ...firstRun(shrunk.report) });
     if (rerun === undefined) return undefined;
 
     const { views } = shrunk.report;

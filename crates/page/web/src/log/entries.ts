@@ -1,6 +1,6 @@
 // The entries of the event log: messages, log lines, state changes and faults in order of time.
 
-import { at, type Category, type MessageLog, type View } from "../data";
+import { at, cachedByView, labelOf, type Category, type MessageLog, type View } from "../data";
 import { operationResult } from "../describe";
 
 export interface Entry {
@@ -21,35 +21,28 @@ export interface Entry {
 /** The fields that a role event already shows, unless a node program reports them itself. */
 const ROLE_FIELDS = new Set(["role", "term", "view", "epoch", "ballot", "commit index"]);
 
-const cache = new WeakMap<View, Entry[]>();
-
 /** Returns all entries. At equal times, the order is: calls, arrivals, what the nodes did, sends and returns. */
-export function logEntries(view: View): Entry[] {
-  let entries = cache.get(view);
-  if (entries === undefined) {
-    const [arrivals, sends] = view.log === undefined ? tracedMessages(view) : loggedMessages(view.log);
-    const traced = events(view);
-    const hasOperations = view.events.some(({ kind }) => kind === "operation" || kind === undefined);
-    const all = hasOperations && view.hosts === undefined ? traced : [traced, callsAndReturns(view)].flat();
-    const { call, client } = view.operations;
-    const calls = new Set(call.map((time, index) => `${time} ${endpointName(view, at(client, index))}`));
-    const isOperation = ({ category }: Entry): boolean => category === "operation";
-    const isCall = (entry: Entry): boolean => calls.has(`${entry.at} ${entry.source}`);
-    const operations = all.filter(isOperation);
-    entries = [
-      operations.filter(isCall),
-      arrivals,
-      all.filter((entry) => !isOperation(entry)),
-      stateChanges(view),
-      markers(view),
-      sends,
-      operations.filter((entry) => !isCall(entry)),
-    ].flat();
-    entries.sort((a, b) => a.at - b.at);
-    cache.set(view, entries);
-  }
-  return entries;
-}
+export const logEntries = cachedByView((view): Entry[] => {
+  const [arrivals, sends] = view.log === undefined ? tracedMessages(view) : loggedMessages(view.log);
+  const traced = events(view);
+  const hasOperations = view.events.some(({ kind }) => kind === "operation" || kind === undefined);
+  const all = hasOperations && view.hosts === undefined ? traced : [traced, callsAndReturns(view)].flat();
+  const { call, client } = view.operations;
+  const calls = new Set(call.map((time, index) => `${time} ${endpointName(view, at(client, index))}`));
+  const isOperation = ({ category }: Entry): boolean => category === "operation";
+  const isCall = (entry: Entry): boolean => calls.has(`${entry.at} ${entry.source}`);
+  const operations = all.filter(isOperation);
+  const entries = [
+    operations.filter(isCall),
+    arrivals,
+    all.filter((entry) => !isOperation(entry)),
+    stateChanges(view),
+    markers(view),
+    sends,
+    operations.filter((entry) => !isCall(entry)),
+  ].flat();
+  return entries.sort((a, b) => a.at - b.at);
+});
 
 function endpointName(view: View, endpoint: number | null): string {
   if (endpoint === null) return "";
@@ -152,7 +145,7 @@ function loggedMessages(log: MessageLog): [Entry[], Entry[]] {
 function callsAndReturns(view: View): Entry[] {
   const { operations, hosts } = view;
   return operations.call.flatMap((call, index) => {
-    const label = at(view.labels, at(operations.label, index));
+    const label = labelOf(view, index);
     const source = endpointName(view, at(operations.client, index));
     const end = operations.end[index] ?? hosts?.errors[index]?.at ?? null;
     const key = view.keys.length > 1 ? ` ${view.keys[at(operations.key, index)] ?? ""}` : "";

@@ -2,6 +2,7 @@
 
 import { at, type MessageLog, type View } from "../data";
 import { htmlEl } from "../dom";
+import { buttonEl, eventRow, smallPrint, timeButton } from "../elements";
 import { formatTime } from "../time";
 import { logEntries, type Entry } from "./entries";
 import { compileFilter, messageFields, parseTime } from "./filter";
@@ -35,8 +36,8 @@ export class EventLog {
   private readonly relevantLabel = htmlEl("label", {}, this.onlyRelevant, " Only relevant messages");
   private readonly status = htmlEl("p", { class: "dim small", role: "status" });
   private readonly rows = htmlEl("tbody");
-  private readonly earlier = htmlEl("button", { type: "button", class: "more" }, "Show earlier events");
-  private readonly later = htmlEl("button", { type: "button", class: "more" }, "Show later events");
+  private readonly earlier = buttonEl({ class: "more" }, "Show earlier events");
+  private readonly later = buttonEl({ class: "more" }, "Show later events");
   private readonly scroller: HTMLElement;
 
   private view: View | undefined;
@@ -189,19 +190,12 @@ export function focusTime(view: View): number | null {
 }
 
 function renderRow(view: View, entry: Entry): HTMLElement {
-  const time = formatTime(view, entry.at, 1000);
   const content =
     entry.message === undefined || view.log === undefined
       ? entry.text
       : renderMessage(view, view.log, entry.message, entry.text);
   const classes = [`is-${entry.category}`, entry.isRelevant && "relevant", entry.isLoss && "is-loss"];
-  return htmlEl(
-    "tr",
-    { class: classes.filter(Boolean).join(" ") },
-    htmlEl("td", {}, htmlEl("button", { type: "button", class: "time", "data-time": entry.at }, time)),
-    htmlEl("th", { scope: "row" }, entry.source),
-    htmlEl("td", {}, content),
-  );
+  return eventRow(timeButton(view, entry.at, 1000), entry.source, content, classes.filter(Boolean).join(" "));
 }
 
 /** Renders a message's type and fields. Opening it shows its body, and its causes and effects in the same form. */
@@ -219,12 +213,11 @@ function renderMessage(view: View, log: MessageLog, index: number, prefix: strin
   const expand = (): void => {
     const causes = at(log.causes, index);
     const effects = [...log.causes.keys()].filter((other) => at(log.causes, other).includes(index));
-    const heading = (text: string): HTMLElement => htmlEl("p", { class: "dim small" }, text);
     details.append(
       htmlEl("code", { class: "body" }, body),
-      heading(causes.length === 0 ? "Sent by a client or after a timeout" : "Sent after receiving"),
+      smallPrint(causes.length === 0 ? "Sent by a client or after a timeout" : "Sent after receiving"),
       ...causes.map(related),
-      ...(effects.length === 0 ? [] : [heading("Its receiver then sent")]),
+      ...(effects.length === 0 ? [] : [smallPrint("Its receiver then sent")]),
       ...effects.map(related),
     );
   };

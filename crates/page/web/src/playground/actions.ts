@@ -3,7 +3,7 @@
 // The file comes from the engine's `fork` request, so its operations and faults are scripted and have fixed times.
 // No action changes anything that has happened before its time.
 
-import { formatValue, isObject, parseDuration, type Json } from "../editor/source";
+import { asList, formatValue, isObject, parseDuration, type Json } from "../editor/source";
 import { formatDuration } from "../time";
 
 type JsonObject = Record<string, Json>;
@@ -188,8 +188,7 @@ class ScenarioEditor {
   }
 
   private list(name: string, parent = this.file): JsonObject[] {
-    const list = parent[name];
-    return Array.isArray(list) ? list.filter(isObject) : [];
+    return asList(parent[name]).filter(isObject);
   }
 
   /** Inserts an item into a list that is in chronological order. An item without a time follows its predecessor. */

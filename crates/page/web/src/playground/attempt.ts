@@ -2,6 +2,7 @@
 
 import type { Report, View } from "../data";
 import {
+  asList,
   formatValue,
   getPath,
   isObject,
@@ -178,8 +179,9 @@ export class Simulator {
   ) {}
 
   private get variants(): Record<string, Json>[] {
-    const variants = "scenario" in this.origin ? getPath(this.origin.scenario, "variants") : [];
-    return Array.isArray(variants) ? variants.filter(isObject) : [];
+    return "scenario" in this.origin
+      ? asList(getPath(this.origin.scenario, "variants")).filter(isObject)
+      : [];
   }
 
   /** Whether the cluster depends on the strategy, as opposed to a scenario or a challenge. */
@@ -280,7 +282,7 @@ const parseFile = (text: string): Record<string, Json> => parseJsonLossless(text
 
 /** Lets the clients that keep to one node follow redirects, as a strategy with a leader requires. They start at that node. */
 function followRedirects(file: Record<string, Json>, nodes: string[]): Record<string, Json> {
-  for (const client of Array.isArray(file.clients) ? file.clients.filter(isObject) : []) {
+  for (const client of asList(file.clients).filter(isObject)) {
     const { node, operations } = client;
     if (typeof node !== "string" || !nodes.includes(node) || !Array.isArray(operations)) continue;
     for (const operation of operations.filter(isObject)) operation.node ??= node;

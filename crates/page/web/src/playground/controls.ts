@@ -1,9 +1,10 @@
 // Form controls that the parts of the playground share.
 
-import { htmlEl } from "../dom";
+import { htmlEl, type OptionalContent } from "../dom";
+import { buttonEl } from "../elements";
 
 export function button(label: string, onClick: () => void, className = ""): HTMLButtonElement {
-  const element = htmlEl("button", { type: "button", class: className }, label);
+  const element = buttonEl({ class: className }, label);
   element.addEventListener("click", onClick);
   return element;
 }
@@ -14,6 +15,9 @@ export function closeButton(name: string, onClick: () => void): HTMLButtonElemen
   element.ariaLabel = element.title = name;
   return element;
 }
+
+export const row = (...content: OptionalContent[]): HTMLElement =>
+  htmlEl("div", { class: "row" }, ...content);
 
 export function select(name: string, options: string[], selected: string): HTMLSelectElement {
   const element = htmlEl("select", { "aria-label": name }, ...options.map((option) => new Option(option)));

@@ -1,7 +1,7 @@
 // A run in the playground. It has a step for every instant at which something happens.
 
 import { isDown, isLeader, nodeIndex, Run, type Message, type Operation } from "../animation/run";
-import { at, type NodeState, type Verdict, type Walkthrough, type WalkthroughStep } from "../data";
+import { at, labelOf, type NodeState, type Verdict, type Walkthrough, type WalkthroughStep } from "../data";
 import type { Action } from "./actions";
 import type { Outcome } from "./attempt";
 import { isMissed, listMoments, type Moment } from "./moments";
@@ -242,11 +242,11 @@ export class LiveRun extends Run {
 
   override missingWrites(stepIndex: number): Set<string> {
     const time = this.steps[stepIndex]?.to ?? 0;
-    const { labels, operations } = this.view;
     const latest = new Map<number, string>();
     for (const { index, end, outcome } of this.operations) {
-      const { verb, value } = at(labels, at(operations.label, index));
-      if (verb === "write" && outcome === "o" && end <= time) latest.set(at(operations.key, index), value);
+      const { verb, value } = labelOf(this.view, index);
+      if (verb === "write" && outcome === "o" && end <= time)
+        latest.set(at(this.view.operations.key, index), value);
     }
     const stored = this.nodes.flatMap((node) => this.stateAt(node, time)[4]);
     const missing = [...latest].filter(([key, value]) =>

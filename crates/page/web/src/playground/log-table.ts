@@ -3,6 +3,7 @@
 import type { Run } from "../animation/run";
 import { at, type NodeState } from "../data";
 import { htmlEl } from "../dom";
+import { headingRow, rowHeading } from "../elements";
 
 function renderEntry(
   run: Run,
@@ -17,7 +18,7 @@ function renderEntry(
     "td",
     { class: `entry t${term % 4}${index <= commitIndex ? " committed" : ""}` },
     at(entries, position)[1],
-    ...(term > 0 ? [htmlEl("small", {}, run.view.terms?.[term] ?? `term ${term}`)] : []),
+    term > 0 && htmlEl("small", {}, run.view.terms?.[term] ?? `term ${term}`),
   );
 }
 
@@ -30,16 +31,12 @@ export function renderLogTable(run: Run, time: number): HTMLElement | undefined 
     ...new Set(nodes.flatMap((node) => run.stateAt(node, time)[5].map(([index]) => index))),
   ].sort((a, b) => a - b);
   if (indices.length === 0) return undefined;
-  const header = htmlEl(
-    "tr",
-    {},
-    ...["Index", ...indices].map((text) => htmlEl("th", { scope: "col" }, String(text))),
-  );
+  const header = headingRow(["Index", ...indices.map(String)]);
   const rows = nodes.map((node) =>
     htmlEl(
       "tr",
       {},
-      htmlEl("th", { scope: "row" }, at(run.view.nodes, node).name),
+      rowHeading(at(run.view.nodes, node).name),
       ...indices.map((index) => renderEntry(run, run.stateAt(node, time), index)),
     ),
   );

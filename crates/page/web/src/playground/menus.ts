@@ -2,11 +2,11 @@
 
 import { isDown, isLeader, isPaused } from "../animation/run";
 import { at } from "../data";
-import { htmlEl, type Content } from "../dom";
+import { htmlEl, present } from "../dom";
 import { formatValue, type Json } from "../editor/source";
 import { formatDuration, formatTime } from "../time";
 import type { Command } from "./actions";
-import { button, select } from "./controls";
+import { button, row, select } from "./controls";
 import type { Flight, LiveRun } from "./live-run";
 import { obeysPromotions } from "./moments";
 import { MAX_NODES_WITH_LINK_BUTTONS } from "./targets";
@@ -33,7 +33,7 @@ const WITHOUT_ARGUMENT = ["read", "delete", "acquire", "release", "dequeue"];
 const JUMP_LATENCIES = 10;
 
 const capitalize = (text: string): string => text.charAt(0).toUpperCase() + text.slice(1);
-const row = (...content: Content[]): HTMLElement => htmlEl("div", { class: "row" }, ...content);
+const note = (text: string): HTMLElement => htmlEl("p", { class: "dim" }, text);
 const parseValue = (text: string): Json => (/^-?\d{1,15}$/.test(text) ? Number(text) : text);
 
 /** Parses an operation's argument: `5`, `db1`, `1 2` for a compare-and-set, or `r x, w y 1` for a transaction. */
@@ -107,16 +107,8 @@ function requestForms(node: string, context: MenuContext): HTMLElement[] {
           context.reject(problem);
           return;
         }
-        const argument =
-          input === undefined ? {} : { arg: parseArgument(f, input.value.trim(), formatValue(file.model)) };
-        act({
-          do: "request",
-          client: client.value,
-          node,
-          f,
-          ...(hasKey ? { key: key.value } : {}),
-          ...argument,
-        });
+        const argument = input && { arg: parseArgument(f, input.value.trim(), formatValue(file.model)) };
+        act({ do: "request", client: client.value, node, f, ...(hasKey && { key: key.value }), ...argument });
       };
       input?.addEventListener("keydown", (event) => {
         if (event.key !== "Enter") return;
@@ -125,23 +117,10 @@ function requestForms(node: string, context: MenuContext): HTMLElement[] {
         send();
       });
       const label = f === "txn" ? "Run transaction" : f === "cas" ? "Compare and set" : capitalize(f);
-      return htmlEl(
-        "div",
-        { class: "request" },
-        button(label, send, "primary"),
-        ...(input === undefined ? [] : [input]),
-      );
+      return htmlEl("div", { class: "request" }, button(label, send, "primary"), input);
     });
-  return [
-    htmlEl(
-      "p",
-      { class: "row" },
-      "Send a request from",
-      client,
-      ...(hasKey && keys.length > 1 ? ["for", key] : []),
-    ),
-    row(...forms),
-  ];
+  const keyChoice = hasKey && keys.length > 1 ? ["for", key] : [];
+  return [htmlEl("p", { class: "row" }, "Send a request from", client, ...keyChoice), row(...forms)];
 }
 
 /** Renders the controls that separate a node, and any others that the user ticks, from the rest. */
@@ -160,11 +139,9 @@ function partitionControls(node: string, { run, time, act, reject }: MenuContext
   return [
     row(
       button("Isolate", isolate),
-      ...(boxes.length === 0 ? [] : ["with"]),
+      boxes.length > 0 && "with",
       ...boxes.map((box) => htmlEl("label", { class: "companion" }, box, box.value)),
-      ...(run.linkFaultsAt(time).length === 0
-        ? []
-        : [button("Heal all links", () => act({ do: "heal-all" }))]),
+      run.linkFaultsAt(time).length > 0 && button("Heal all links", () => act({ do: "heal-all" })),
     ),
   ];
 }
@@ -175,14 +152,12 @@ export function nodeMenu(index: number, context: MenuContext): Menu {
   const state = run.stateAt(index, time);
   const command = (label: string, kind: "crash" | "restart" | "pause" | "resume" | "promote"): HTMLElement =>
     button(label, () => act({ do: kind, node }));
-  const canPromote = obeysPromotions(run.outcome) && !isLeader(state);
-  const faults = isDown(state)
-    ? [command("Restart", "restart"), ...(isPaused(state) ? [command("Resume node", "resume")] : [])]
-    : [
-        command("Crash", "crash"),
-        isPaused(state) ? command("Resume node", "resume") : command("Pause node", "pause"),
-        ...(canPromote ? [command("Promote to leader", "promote")] : []),
-      ];
+  const canPromote = obeysPromotions(run.outcome) && !isLeader(state) && !isDown(state);
+  const faults = row(
+    isDown(state) ? command("Restart", "restart") : command("Crash", "crash"),
+    isPaused(state) ? command("Resume node", "resume") : !isDown(state) && command("Pause node", "pause"),
+    canPromote && command("Promote to leader", "promote"),
+  );
   const jump = JUMP_LATENCIES * run.outcome.latency;
   const shifts = [-jump, jump].map((by) =>
     button(`${by < 0 ? "−" : "+"}${formatDuration(jump)}`, () => act({ do: "shift-clock", node, by })),
@@ -190,27 +165,25 @@ export function nodeMenu(index: number, context: MenuContext): Menu {
   const others =
     run.nodes.length > MAX_NODES_WITH_LINK_BUTTONS ? run.nodes.filter((other) => other !== index) : [];
   const links = others.map((other) => {
-    const [kind, to] = [
-      run.isCut(index, other, time) ? "heal" : "cut",
-      at(run.view.nodes, other).name,
-    ] as const;
+    const kind = run.isCut(index, other, time) ? "heal" : "cut";
+    const to = at(run.view.nodes, other).name;
     return button(`${capitalize(kind)} link to ${to}`, () => act({ do: kind, from: node, to }));
   });
   const status = isDown(state) ? "down" : isPaused(state) ? "paused" : state[1];
   const facts = state[7]?.facts ?? [];
   return {
     title: [node, status].filter(Boolean).join(" · "),
-    content: [
-      ...(facts.length === 0 ? [] : [htmlEl("p", { class: "dim" }, facts.join(" · "))]),
+    content: present(
+      facts.length > 0 && note(facts.join(" · ")),
       ...(run.servesClients(index)
         ? requestForms(node, context)
-        : [htmlEl("p", { class: "dim" }, "Clients send requests to the workers.")]),
+        : [note("Clients send requests to the workers.")]),
       htmlEl("hr"),
-      row(...faults),
+      faults,
       ...partitionControls(node, context),
       row("Shift its wall clock", ...shifts),
-      ...(links.length === 0 ? [] : [row(...links)]),
-    ],
+      links.length > 0 && row(...links),
+    ),
   };
 }
 
@@ -226,13 +199,9 @@ export function messageMenu(flight: Flight, { run, time, act }: MenuContext): Me
   };
   const title = `“${message.label}” from ${message.from} to ${message.to}`;
   const arrival = flight.reached ?? flight.ended;
-  const note = (text: string): HTMLElement => htmlEl("p", { class: "dim" }, text);
   const { texts, messages } = run.view;
-  const fields = htmlEl(
-    "code",
-    { class: "fields" },
-    withoutEnvelope(texts[at(messages.label, flight.index)] ?? ""),
-  );
+  const body = withoutEnvelope(texts[at(messages.label, flight.index)] ?? "");
+  const fields = htmlEl("code", { class: "fields" }, body);
   if (arrival <= time)
     return { title, content: [fields, note(`It has arrived, and waits for ${message.to} to handle it.`)] };
   if (arrival === Infinity) return { title, content: [fields, note("It is delayed for a long time.")] };

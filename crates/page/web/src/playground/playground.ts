@@ -6,8 +6,9 @@
 import { renderCaption } from "../animation/caption";
 import { computeLayout, needsNarrowLayout, type Layout } from "../animation/layout";
 import { hatchPatterns, Scene } from "../animation/scene";
-import { at, type Span } from "../data";
+import { at, plainText, type Span } from "../data";
 import { htmlEl } from "../dom";
+import { errorMessage } from "../wasm-client";
 import { downloadBar } from "../site/wasm-loader";
 import { formatDuration } from "../time";
 import type { Action, Command } from "./actions";
@@ -458,7 +459,7 @@ export class Playground {
   }
 
   private setCaption(spans: Span[]): void {
-    if (this.caption.textContent === spans.map(({ text }) => text).join("")) return;
+    if (this.caption.textContent === plainText(spans)) return;
     this.caption.replaceChildren(...renderCaption(spans));
     this.caption.classList.toggle("long", this.caption.textContent.length > LONG_CAPTION);
   }
@@ -567,6 +568,6 @@ export class Playground {
 
 /** Returns an error's message without the path in the scenario file, which the user has not seen. */
 const errorText = (error: unknown): string =>
-  (error instanceof Error ? error.message : String(error))
+  errorMessage(error)
     .replace(/^[\w.[\]/-]+: /, "")
     .replaceAll("\nhint:", ". Hint:");

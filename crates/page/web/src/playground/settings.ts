@@ -1,6 +1,6 @@
 // The part of the side panel that describes a preset, and has the size of its cluster and its main options.
 
-import { htmlEl } from "../dom";
+import { htmlEl, present } from "../dom";
 import { formatValue, type Json } from "../editor/source";
 import { isSameSetup, isUnchanged, type Setup } from "./attempt";
 import { select } from "./controls";
@@ -13,12 +13,8 @@ export function renderGuide({ id }: Preset, setup: Setup, withSuggestion: boolea
   const [rule, suggestion] = GUIDES[id] ?? ["", ""];
   if (!isUnchanged(setup)) return [htmlEl("p", {}, "You have changed this strategy’s options.")];
   const isAsStarted = isSameSetup(setup, { preset: id, options: startOptions(id) });
-  return [
-    htmlEl("p", {}, rule),
-    ...(withSuggestion && isAsStarted
-      ? [htmlEl("p", { class: "suggestion" }, htmlEl("b", {}, "Try this."), ` ${suggestion}`)]
-      : []),
-  ];
+  const experiment = htmlEl("p", { class: "suggestion" }, htmlEl("b", {}, "Try this."), ` ${suggestion}`);
+  return present(htmlEl("p", {}, rule), withSuggestion && isAsStarted && experiment);
 }
 
 function renderChoice(

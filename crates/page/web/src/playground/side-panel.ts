@@ -3,11 +3,11 @@
 import { renderCaption } from "../animation/caption";
 import { at } from "../data";
 import { opLabel } from "../describe";
-import { downloadJson, htmlEl, type Content } from "../dom";
+import { downloadJson, htmlEl, present, type OptionalContent } from "../dom";
 import { formatDuration, formatTime } from "../time";
 import { isSameSetup, type Setup } from "./attempt";
 import type { Challenge } from "./challenge";
-import { button, closeButton } from "./controls";
+import { button, closeButton, row } from "./controls";
 import { operationLabel, type LiveRun } from "./live-run";
 import { renderLogTable } from "./log-table";
 import { findPreset, type Preset } from "./presets";
@@ -45,11 +45,10 @@ const guide = ({ outcome }: LiveRun): string[] => [
   ...(outcome.timers.length > 0 ? ["The bar above a node is its election timer."] : []),
 ];
 
-const section = (title: string, className: string, ...content: Content[]): HTMLElement =>
+const section = (title: string, className: string, ...content: OptionalContent[]): HTMLElement =>
   htmlEl("section", { class: className }, htmlEl("h3", {}, title), ...content);
 const list = (tag: "ul" | "ol", items: string[]): HTMLElement =>
   htmlEl(tag, {}, ...items.map((item) => htmlEl("li", {}, item.replace(/`([^`]*)`/g, "“$1”"))));
-const row = (...content: Content[]): HTMLElement => htmlEl("div", { class: "row" }, ...content);
 
 export class SidePanel {
   readonly element = htmlEl("div", { class: "side", role: "region", "aria-label": "Details", tabindex: 0 });
@@ -97,39 +96,20 @@ export class SidePanel {
     const { attempt } = state.run.outcome;
     const preset = findPreset(attempt.preset);
     const failure = state.run.failureAt(state.time);
-    const isChallenge = this.challenge !== undefined;
-    const sections = [
-      this.challenge && this.renderChallenge(this.challenge, state),
+    const assumption = failure?.at === null ? " This assumes that you do nothing more." : "";
+    const settings = preset && renderSettings(preset, attempt, this.isFree, this.actions.configure);
+    const sections = present(
+      this.challenge &&
+        section(this.challenge.ask, "challenge", ...this.renderChallenge(this.challenge, state)),
       this.renderViolation(state),
-      failure === null
-        ? undefined
-        : section(
-            failure.title,
-            "failure",
-            htmlEl(
-              "p",
-              {},
-              failure.text,
-              failure.at === null ? " This assumes that you do nothing more." : "",
-            ),
-          ),
+      failure !== null && section(failure.title, "failure", htmlEl("p", {}, failure.text, assumption)),
       preset && section(preset.title, "strategy", ...renderGuide(preset, attempt, this.isFree)),
       this.current,
-      isChallenge
-        ? undefined
-        : preset &&
-          section(
-            "Options",
-            "settings",
-            ...renderSettings(preset, attempt, this.isFree, this.actions.configure),
-          ),
+      this.challenge === undefined && settings && section("Options", "settings", ...settings),
       section("How to play", "guide", list("ul", guide(state.run))),
       this.renderSharing(state.run),
-    ];
-    this.element.replaceChildren(
-      closeButton("Close the details", this.actions.dismiss),
-      ...sections.filter((element) => element !== undefined),
     );
+    this.element.replaceChildren(closeButton("Close the details", this.actions.dismiss), ...sections);
     const menu = [...this.element.querySelectorAll("select")].find(
       ({ ariaLabel }) => ariaLabel === focusedName,
     );
@@ -137,57 +117,49 @@ export class SidePanel {
   }
 
   private renderChallenge(
-    { ask, note, goal, hints, done, preset }: Challenge,
+    { note, goal, hints, done, preset }: Challenge,
     state: PanelState,
-  ): HTMLElement {
-    const { progress, isSolution, run } = state;
+  ): OptionalContent[] {
+    const { progress, isSolution, hasSolved, run } = state;
     const milestones = goal.map(({ says }, index) =>
       htmlEl(
         "li",
         { class: index < progress ? "reached" : "" },
         says,
-        ...(index < progress ? [htmlEl("span", { class: "unseen" }, " (done)")] : []),
+        index < progress && htmlEl("span", { class: "unseen" }, " (done)"),
       ),
     );
-    const element = section(ask, "challenge");
     if (progress === goal.length) {
       const heading = isSolution ? "That is one solution. Start over to try it yourself." : "Solved!";
-      element.append(htmlEl("p", { class: "solved", role: "status" }, htmlEl("b", {}, heading), ` ${done}`));
-      return element;
+      return [htmlEl("p", { class: "solved", role: "status" }, htmlEl("b", {}, heading), ` ${done}`)];
     }
     if (!isSameSetup(run.outcome.attempt, { preset })) {
       const title = findPreset(preset)?.title ?? preset;
-      element.append(
-        ...(state.hasSolved
-          ? [htmlEl("p", { class: "solved" }, htmlEl("b", {}, "Solved!"), ` You did it under “${title}”.`)]
-          : []),
-        htmlEl(
-          "p",
-          {},
-          `This is another strategy, for comparison.${state.hasSolved ? "" : ` The challenge uses “${title}”.`}`,
-        ),
+      const reminder = hasSolved ? "" : ` The challenge uses “${title}”.`;
+      return [
+        hasSolved &&
+          htmlEl("p", { class: "solved" }, htmlEl("b", {}, "Solved!"), ` You did it under “${title}”.`),
+        htmlEl("p", {}, `This is another strategy, for comparison.${reminder}`),
         row(
           button("Watch what happens", this.actions.replay, "primary"),
           button("Switch back", () => this.actions.usePreset(preset)),
         ),
-      );
-      return element;
+      ];
     }
-    element.append(htmlEl("p", {}, note ?? ""), htmlEl("ol", { class: "milestones" }, ...milestones));
     const nextHint = (): void => {
       this.hintCount++;
       this.render(this.state ?? state);
     };
-    element.append(
+    const hintButton = button(this.hintCount === 0 ? "Hint" : "Another hint", nextHint, "hint");
+    return [
+      htmlEl("p", {}, note ?? ""),
+      htmlEl("ol", { class: "milestones" }, ...milestones),
       ...hints.slice(0, this.hintCount).map((hint) => htmlEl("p", { class: "hint-text" }, hint)),
       row(
-        ...(this.hintCount < hints.length
-          ? [button(this.hintCount === 0 ? "Hint" : "Another hint", nextHint, "hint")]
-          : []),
+        this.hintCount < hints.length && hintButton,
         button("Watch a solution", this.actions.watchSolution),
       ),
-    );
-    return element;
+    ];
   }
 
   private renderViolation({ run, time, alternative }: PanelState): HTMLElement | undefined {
@@ -200,24 +172,20 @@ export class SidePanel {
       const operation = run.operations.find((other) => other.index === index);
       return `${opLabel(rank)} = ${operation === undefined ? "" : operationLabel(operation, violation.at)}`;
     });
-    const retry = alternative
-      ? [
-          row(
-            button(
-              `Same actions under ${alternative.title}`,
-              () => this.actions.usePreset(alternative.id),
-              "primary",
-            ),
-          ),
-        ]
-      : [];
+    const retry =
+      alternative &&
+      button(
+        `Same actions under ${alternative.title}`,
+        () => this.actions.usePreset(alternative.id),
+        "primary",
+      );
     return section(
       violation.anomaly === null
         ? "Not linearizable"
         : `Not linearizable: ${violation.anomaly.charAt(0).toLowerCase()}${violation.anomaly.slice(1)}`,
       "why",
       htmlEl("p", {}, htmlEl("b", {}, ...renderCaption(violation.headline), ".")),
-      ...retry,
+      retry && row(retry),
       htmlEl("p", { class: "dim" }, operations.join(" · ")),
       list("ol", violation.proof),
       ...(causes.length === 0 ? [] : [htmlEl("h4", {}, "What the nodes did"), list("ul", causes)]),
@@ -252,13 +220,13 @@ export class SidePanel {
       command.hidden = false;
       command.scrollIntoView({ block: "nearest" });
     });
-    const buttons = [
+    const buttons = row(
       button("Replay", replay),
       button("Start over", restart),
-      ...(link === undefined ? [] : [copy]),
+      link && copy,
       save,
       button("Timeline", this.actions.showTimeline),
-    ];
-    return section("This attempt", "sharing", row(...buttons), command);
+    );
+    return section("This attempt", "sharing", buttons, command);
   }
 }

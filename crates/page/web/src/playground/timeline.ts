@@ -10,15 +10,8 @@ export function openTimeline(report: Report, parent: Element): void {
   const root = htmlEl("div", { class: "run" });
   const note = htmlEl("p", {}, "This is the whole run, including what happens if you do nothing more.");
   const dialog = htmlEl("dialog", { class: "attempt-timeline", "aria-label": "Timeline" });
-  dialog.append(
-    htmlEl(
-      "div",
-      { class: "bar" },
-      button("◂ Back to the playground", () => dialog.close()),
-      note,
-    ),
-    root,
-  );
+  const back = button("◂ Back to the playground", () => dialog.close());
+  dialog.append(htmlEl("div", { class: "bar" }, back, note), root);
   // The playground's shortcuts do not apply here.
   dialog.addEventListener("keydown", (event) => event.stopPropagation());
   parent.append(dialog);

@@ -1,31 +1,27 @@
 // Pointer and wheel gestures on the timeline.
 
-import type { Editor } from "../editor/editor";
-import type { Timeline, Viewport } from "../timeline/types";
+import type { Editor, EditorHost } from "../editor/editor";
+import type { Timeline } from "../timeline/types";
 import type { Navigation } from "./navigation";
 
-export interface GestureHost {
-  figure: HTMLElement;
+export interface GestureHost extends Pick<EditorHost, "figure" | "timeline" | "viewport" | "redraw"> {
   navigation: Navigation;
   editor: Editor | undefined;
-  timeline: () => Timeline | undefined;
-  viewport: () => Viewport;
-  redraw: () => void;
 }
 
-function timeAt(timeline: Timeline | undefined, event: MouseEvent): number | undefined {
-  if (timeline === undefined) return undefined;
-  const box = timeline.svg.getBoundingClientRect();
-  return timeline.axis.time(timeline.vertical ? event.clientY - box.top : event.clientX - box.left);
+/** Returns the time under the pointer. */
+export function timeAt({ svg, axis, vertical }: Timeline, event: MouseEvent): number {
+  const box = svg.getBoundingClientRect();
+  return axis.time(vertical ? event.clientY - box.top : event.clientX - box.left);
 }
 
 /** Lets the user set the cursor by pressing or dragging on the timeline's background. */
 export function enableScrubbing(host: GestureHost): void {
   let scrubbing = false;
   const move = (event: PointerEvent): void => {
-    const time = timeAt(host.timeline(), event);
-    if (time === undefined) return;
-    host.viewport().cursor = time;
+    const timeline = host.timeline();
+    if (timeline === undefined) return;
+    host.viewport().cursor = timeAt(timeline, event);
     host.redraw();
   };
   host.figure.addEventListener("pointerdown", (event) => {
@@ -60,7 +56,9 @@ export function enableWheel(host: GestureHost): void {
       if (!event.ctrlKey && Math.abs(event.deltaX) <= Math.abs(event.deltaY)) return;
       event.preventDefault();
       const viewport = host.viewport();
-      if (event.ctrlKey) host.navigation.zoom(Math.exp(event.deltaY / 200), timeAt(host.timeline(), event));
+      const timeline = host.timeline();
+      if (event.ctrlKey)
+        host.navigation.zoom(Math.exp(event.deltaY / 200), timeline && timeAt(timeline, event));
       else
         host.navigation.panTo(
           viewport.from + (event.deltaX / host.figure.clientWidth) * (viewport.to - viewport.from),

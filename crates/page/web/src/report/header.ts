@@ -3,6 +3,7 @@
 import { type DerivedRun, type PendingVariant, type Report, type View } from "../data";
 import { verdictIcon } from "../panel";
 import { htmlEl } from "../dom";
+import { actionButton, buttonEl } from "../elements";
 
 /** Renders the banner that describes a derived run or shows a warning, such as for a mismatched link. */
 export function renderBanner(derived: DerivedRun | undefined, warning: string): HTMLElement[] {
@@ -11,17 +12,8 @@ export function renderBanner(derived: DerivedRun | undefined, warning: string): 
       ? []
       : [htmlEl("div", { class: "banner", role: "alert" }, htmlEl("p", {}, warning))];
   const { description, backLabel } = derived;
-  const button = (name: string, action: string): HTMLElement =>
-    htmlEl("button", { type: "button", class: "box", "data-do": action }, name);
-  return [
-    htmlEl(
-      "div",
-      { class: "banner", role: "status" },
-      htmlEl("p", {}, description),
-      button("Save scenario", "save"),
-      button(backLabel, "close-derived"),
-    ),
-  ];
+  const buttons = [actionButton("Save scenario", "save"), actionButton(backLabel, "close-derived")];
+  return [htmlEl("div", { class: "banner", role: "status" }, htmlEl("p", {}, description), ...buttons)];
 }
 
 /** Renders a tab for each variant. `edited` returns the view of a variant with the edits applied. */
@@ -34,20 +26,12 @@ export function renderTabs(
   const tabs = views.map((original, index) => {
     const view = edited(index) ?? original;
     const selected = index === current;
-    const icon = verdictIcon(view);
-    return htmlEl(
-      "button",
-      {
-        type: "button",
-        role: "tab",
-        "aria-selected": String(selected),
-        tabindex: selected ? 0 : -1,
-        "data-view": index,
-        title: view.title,
-      },
-      icon,
+    const state = { "aria-selected": String(selected), tabindex: selected ? 0 : -1 };
+    return buttonEl(
+      { role: "tab", ...state, "data-view": index, title: view.title },
+      verdictIcon(view),
       view.name,
-      ...(view === original ? [] : [htmlEl("span", { class: "dim small" }, "edited")]),
+      view !== original && htmlEl("span", { class: "dim small" }, "edited"),
     );
   });
   return [htmlEl("div", { class: "tabs", role: "tablist", "aria-label": "Variants" }, ...tabs)];
@@ -60,8 +44,7 @@ export function renderPendingVariants(
 ): HTMLElement[] {
   const buttons = pending.map((variant) => {
     const isRunning = running.has(variant);
-    const button = htmlEl("button", { type: "button" }, `${isRunning ? "Running" : "Run"} ${variant.name}`);
-    button.disabled = isRunning;
+    const button = buttonEl({ disabled: isRunning }, `${isRunning ? "Running" : "Run"} ${variant.name}`);
     button.addEventListener("click", () => run(variant));
     return button;
   });
@@ -73,7 +56,7 @@ export function renderPendingVariants(
 export function renderPlayerButtons({ stage: walkthrough }: View, playable: boolean): HTMLElement[] {
   if (walkthrough === undefined || walkthrough === null) return [];
   const button = (name: string, action: string): HTMLElement =>
-    htmlEl("button", { type: "button", class: `box ${action}`, "data-do": action }, name);
+    buttonEl({ class: `box ${action}`, "data-do": action }, name);
   return [
     button(`▸ Walkthrough (${walkthrough.moments.length} steps)`, "open-walkthrough"),
     ...(playable ? [button("Playground", "open-playground")] : []),

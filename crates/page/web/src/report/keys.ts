@@ -2,6 +2,7 @@
 
 import { at, type ObjectResult, type View } from "../data";
 import { htmlEl } from "../dom";
+import { buttonEl } from "../elements";
 
 /** With more keys than this, the rest are found by searching. */
 const MAX_LISTED = 30;
@@ -41,10 +42,8 @@ export class KeyList {
     const button = ({ key, verdict, operations, anomalies }: ObjectResult): HTMLElement => {
       const atLeast = view.anomalies?.complete === true ? "" : "at least ";
       const anomalous = anomalies === 0 ? "" : `, ${atLeast}${anomalies} anomalous`;
-      return htmlEl(
-        "button",
+      return buttonEl(
         {
-          type: "button",
           class: verdict === "not-linearizable" ? "got" : "",
           "data-key": key,
           "aria-pressed": String(key === selected),

@@ -1,6 +1,6 @@
 // Moves a report's cursor, selection and visible range.
 
-import { at, type WalkthroughStep, type View } from "../data";
+import { at, cachedByView, plainText, type View, type WalkthroughStep } from "../data";
 import { logEntries } from "../log/entries";
 import { htmlEl } from "../dom";
 import { describeOperation } from "../describe";
@@ -17,7 +17,6 @@ export interface NavigationHost {
 export class Navigation {
   /** Tells screen readers what happens at the cursor. */
   readonly liveRegion = htmlEl("p", { class: "unseen", "aria-live": "polite" });
-  private readonly eventTimesCache = new WeakMap<View, number[]>();
 
   constructor(private readonly host: NavigationHost) {}
 
@@ -36,31 +35,6 @@ export class Navigation {
   }
 
   /**
-   * Returns the sorted times of all calls, returns, fault injections, node state changes and arrivals of
-   * relevant messages.
-   */
-  private eventTimes(): number[] {
-    let sorted = this.eventTimesCache.get(this.view);
-    if (sorted === undefined) {
-      const { operations, bars, faults, messages, changes } = this.view;
-      const times = new Set<number>([
-        ...operations.call,
-        ...operations.end.filter((end) => end !== null),
-        ...bars.map((bar) => bar.from),
-        ...faults.map((fault) => fault.from),
-        ...changes.map((change) => change.at),
-      ]);
-      messages.matters.forEach((relevance, index) => {
-        const arrived = messages.arrived[index] ?? null;
-        if (relevance === 1 && arrived !== null) times.add(arrived);
-      });
-      sorted = [...times].sort((a, b) => a - b);
-      this.eventTimesCache.set(this.view, sorted);
-    }
-    return sorted;
-  }
-
-  /**
    * Returns the time range for switching to another variant. It keeps the current range for comparison and,
    * unless the user has zoomed in, extends it to cover that variant's initial range.
    */
@@ -73,17 +47,12 @@ export class Navigation {
     return zoomedIn ? viewport : { from: Math.min(viewport.from, from), to: Math.max(viewport.to, to) };
   }
 
-  toggleOperation(operation: number | null): void {
+  toggleOperation(operation: number): void {
     this.viewport.operation = this.viewport.operation === operation ? null : operation;
-    if (operation !== null) {
-      const [call, end] = [
-        at(this.view.operations.call, operation),
-        this.view.operations.end[operation] ?? null,
-      ];
-      this.viewport.cursor = end ?? call;
-      if (!passesFilter(this.view, this.viewport, operation)) this.viewport.key = undefined;
-      this.reveal(call);
-    }
+    const call = at(this.view.operations.call, operation);
+    this.viewport.cursor = this.view.operations.end[operation] ?? call;
+    if (!passesFilter(this.view, this.viewport, operation)) this.viewport.key = undefined;
+    this.reveal(call);
     this.host.redraw();
   }
 
@@ -151,17 +120,12 @@ export class Navigation {
   stepCursor(direction: number, byEvent = false): void {
     const { viewport } = this;
     const stepTimes = byEvent ? undefined : this.view.stage?.moments.map(({ to }) => to);
-    const times = stepTimes ?? this.eventTimes();
+    const times = stepTimes ?? eventTimes(this.view);
     const now = viewport.cursor ?? this.view.failure?.at ?? viewport.from;
-    const next =
-      direction > 0 ? times.findIndex((time) => time > now) : times.findLastIndex((time) => time < now);
-    const index =
-      next < 0
-        ? direction > 0
-          ? times.length - 1
-          : 0
-        : next + (direction > 0 ? direction - 1 : direction + 1);
-    const cursor = times[Math.min(Math.max(index, 0), times.length - 1)];
+    const cursor =
+      direction > 0
+        ? (times.find((time) => time > now) ?? times.at(-1))
+        : (times.findLast((time) => time < now) ?? times[0]);
     if (cursor === undefined) return;
     viewport.cursor = cursor;
     this.reveal(cursor);
@@ -175,9 +139,7 @@ export class Navigation {
       .filter((event) => event.at === cursor)
       .slice(0, 3);
     this.liveRegion.textContent =
-      step?.to === cursor
-        ? step.say.map(({ text }) => text).join("")
-        : events.map((event) => event.text).join(". ");
+      step?.to === cursor ? plainText(step.say) : events.map((event) => event.text).join(". ");
   }
 
   /**
@@ -205,3 +167,19 @@ export class Navigation {
     this.host.redraw();
   }
 }
+
+/**
+ * Returns the sorted times of all calls, returns, fault injections, node state changes and arrivals of
+ * relevant messages.
+ */
+const eventTimes = cachedByView(({ operations, bars, faults, messages, changes }): number[] => {
+  const times = new Set<number | null>([
+    ...operations.call,
+    ...operations.end,
+    ...bars.map((bar) => bar.from),
+    ...faults.map((fault) => fault.from),
+    ...changes.map((change) => change.at),
+    ...messages.arrived.filter((_, index) => messages.matters[index] === 1),
+  ]);
+  return [...times].filter((time) => time !== null).sort((a, b) => a - b);
+});

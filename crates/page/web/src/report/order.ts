@@ -3,6 +3,7 @@
 import { at, type ObjectResult, type OrderStep, type View } from "../data";
 import { describeOperation, opLabel, summarizeOperation } from "../describe";
 import { htmlEl } from "../dom";
+import { buttonEl, headingRow, smallPrint, tableEl } from "../elements";
 import type { Viewport } from "../timeline/types";
 
 /** The number of steps that the panel lists at a time. */
@@ -29,13 +30,9 @@ export function renderSelection(view: View, { operation }: Viewport): HTMLElemen
   if (operation === null || operation >= view.operations.call.length) return [];
   const object = objectOf(view, operation);
   const place = object === undefined ? [] : describePlace(view, object, operation);
+  const description = htmlEl("span", {}, describeOperation(view, operation));
   return [
-    htmlEl(
-      "p",
-      { class: "selection small" },
-      htmlEl("span", {}, describeOperation(view, operation)),
-      ...place.map((text) => htmlEl("b", {}, text)),
-    ),
+    htmlEl("p", { class: "selection small" }, description, ...place.map((text) => htmlEl("b", {}, text))),
   ];
 }
 
@@ -73,7 +70,7 @@ export function renderOrder(view: View, viewport: Viewport): HTMLElement[] {
       "tr",
       { class: tone, "aria-current": operation === viewport.operation ? "true" : undefined },
       htmlEl("td", {}, mark),
-      htmlEl("td", {}, htmlEl("button", { type: "button", "data-select": operation }, text)),
+      htmlEl("td", {}, buttonEl({ "data-select": operation }, text)),
       htmlEl("td", {}, state),
     );
   };
@@ -88,15 +85,10 @@ export function renderOrder(view: View, viewport: Viewport): HTMLElement[] {
   const title = object.verdict === "linearizable" ? "Linearization" : partial;
   const scope = view.keys.length > 1 ? ` on key ${at(view.keys, object.key)}` : "";
   const advice = length > steps.length ? " Select one to see its neighbours." : "";
-  const headings = ["#", "Operation", "State"].map((name) => htmlEl("th", { scope: "col" }, name));
   return [
     // The explanation of a linearizable history is the heading of its order.
     ...(view.verdict === "linearizable" ? [] : [htmlEl("h2", {}, title)]),
-    htmlEl("table", {}, htmlEl("thead", {}, htmlEl("tr", {}, ...headings)), htmlEl("tbody", {}, ...rows)),
-    htmlEl(
-      "p",
-      { class: "dim small" },
-      `${length.toLocaleString("en")} step${length === 1 ? "" : "s"}${scope}.${advice}`,
-    ),
+    tableEl(headingRow(["#", "Operation", "State"]), rows),
+    smallPrint(`${length.toLocaleString("en")} step${length === 1 ? "" : "s"}${scope}.${advice}`),
   ];
 }

@@ -77,13 +77,8 @@ function compose(caption: string, drawings: SVGSVGElement[], notes: string[]): s
   let y = MARGIN / 2;
   for (const line of wrap(caption, width)) {
     y += 1.4 * CAPTION_SIZE;
-    parts.push(
-      svgEl(
-        "text",
-        { x: MARGIN, y, fill: color, "font-size": portableSize(line, CAPTION_SIZE), "font-weight": 500 },
-        line,
-      ),
-    );
+    const font = { "font-size": portableSize(line, CAPTION_SIZE), "font-weight": 500 };
+    parts.push(svgEl("text", { x: MARGIN, y, fill: color, ...font }, line));
   }
   y += MARGIN / 2;
   for (const drawing of drawings) {

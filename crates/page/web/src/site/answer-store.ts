@@ -44,11 +44,3 @@ export function saveAnswer(id: string, answer: string | undefined): void {
     // Storage is unavailable. The exercise still appears as solved while the page is open.
   }
 }
-
-export function clearAnswers(): void {
-  try {
-    localStorage.removeItem(STORAGE_KEY);
-  } catch {
-    // Storage is unavailable, so there is nothing to remove.
-  }
-}

@@ -1,7 +1,8 @@
 // The answers page, which regrades the user's saved answers, the answers in one link, or those of an entire class.
 
-import { WasmError, type WasmClient } from "../wasm-client";
+import { errorMessage, WasmError, type WasmClient } from "../wasm-client";
 import { htmlEl } from "../dom";
+import { buttonEl, headingRow, rowHeading, scrollRegion, tableEl, tableRow } from "../elements";
 import type { Challenge } from "../playground/challenge";
 import { gradeAnswer, type Exercise as ShortExercise } from "./exercise";
 import { loadAnswers, parseAnswers, formatAnswers, type Answers } from "./answer-store";
@@ -47,12 +48,7 @@ class Grader {
       const { solved, message } = await gradeAnswer(exercise, answer, send);
       return { exercise, answer, solved, message };
     } catch (error) {
-      return {
-        exercise,
-        answer,
-        solved: false,
-        message: error instanceof Error ? error.message : String(error),
-      };
+      return { exercise, answer, solved: false, message: errorMessage(error) };
     }
   }
 }
@@ -64,7 +60,7 @@ function renderAnswerTable(rows: GradedAnswer[]): HTMLElement {
     htmlEl(
       "tr",
       {},
-      htmlEl("th", { scope: "row" }, exercise.id),
+      rowHeading(exercise.id),
       htmlEl("td", {}, exercise.ask),
       htmlEl(
         "td",
@@ -78,19 +74,8 @@ function renderAnswerTable(rows: GradedAnswer[]): HTMLElement {
         solved ? "" : message,
       ),
     );
-  const head = ["Exercise", "Question", "Answer", "Result"].map((name) =>
-    htmlEl("th", { scope: "col" }, name),
-  );
-  return htmlEl(
-    "div",
-    { class: "scroll", tabindex: 0, role: "region", "aria-label": "Answers" },
-    htmlEl(
-      "table",
-      {},
-      htmlEl("thead", {}, htmlEl("tr", {}, ...head)),
-      htmlEl("tbody", {}, ...rows.map(renderRow)),
-    ),
-  );
+  const headings = headingRow(["Exercise", "Question", "Answer", "Result"]);
+  return scrollRegion("Answers", tableEl(headings, rows.map(renderRow)));
 }
 
 /** One line of a class list: a name followed by a link. */
@@ -125,7 +110,7 @@ function renderClassGrader(grader: Grader, exercises: Exercise[]): HTMLElement {
     placeholder: "Ann  https://…/answers.html#1.1=3@33-37\nBob  https://…",
   });
   const result = htmlEl("div", { role: "status" });
-  const button = htmlEl("button", { type: "button", class: "box" }, "Grade all");
+  const button = buttonEl({ class: "box" }, "Grade all");
   button.addEventListener("click", () => {
     void (async () => {
       const rows: string[][] = [];
@@ -136,36 +121,15 @@ function renderClassGrader(grader: Grader, exercises: Exercise[]): HTMLElement {
         const solvedIds = new Set(graded.filter(({ solved }) => solved).map(({ exercise }) => exercise.id));
         const missing = exercises.filter(({ id }) => !solvedIds.has(id)).map(({ id }) => id);
         rows.push([name, String(solvedIds.size), missing.join(" ")]);
-        tableRows.push(
-          htmlEl(
-            "tr",
-            {},
-            htmlEl("th", { scope: "row" }, name),
-            htmlEl("td", {}, `${solvedIds.size} of ${exercises.length}`),
-            htmlEl("td", {}, missing.join(" ")),
-          ),
-        );
+        tableRows.push(tableRow(name, `${solvedIds.size} of ${exercises.length}`, missing.join(" ")));
       }
       const csv = [["name", "solved", "missing"], ...rows]
         .map((row) => row.map(csvCell).join(","))
         .join("\r\n");
-      const downloadLink = htmlEl(
-        "a",
-        {
-          class: "box",
-          download: "answers.csv",
-          href: URL.createObjectURL(new Blob([csv], { type: "text/csv" })),
-        },
-        "Download CSV",
-      );
-      const head = htmlEl(
-        "tr",
-        {},
-        ...["Name", "Solved", "Missing"].map((heading) => htmlEl("th", { scope: "col" }, heading)),
-      );
+      const href = URL.createObjectURL(new Blob([csv], { type: "text/csv" }));
       result.replaceChildren(
-        htmlEl("table", {}, htmlEl("thead", {}, head), htmlEl("tbody", {}, ...tableRows)),
-        downloadLink,
+        tableEl(headingRow(["Name", "Solved", "Missing"]), tableRows),
+        htmlEl("a", { class: "box", download: "answers.csv", href }, "Download CSV"),
       );
     })();
   });

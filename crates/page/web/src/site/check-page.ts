@@ -8,10 +8,10 @@ import { button } from "../playground/controls";
 import { openPlayground } from "../playground/open";
 import { ReportPage } from "../report-page";
 import { replaceUrl } from "../url";
-import type { WasmClient } from "../wasm-client";
+import { errorMessage, type WasmClient } from "../wasm-client";
 import { formField, isFormLink, linkToForm, restoreForm } from "./check-link";
 import { copyToClipboard } from "./share";
-import { downloadBar, preloadModule } from "./wasm-loader";
+import { downloadBar, preloadModule, toBase64 } from "./wasm-loader";
 
 /**
  * The size of the largest file. Checking one takes about ten times as much memory. `wasm/src/check.rs` applies the
@@ -32,15 +32,6 @@ interface Checked {
   notes: string[];
   /** The report as HTML, unless the history has no verdict. */
   figure: string | null;
-}
-
-function toBase64(file: File): Promise<string> {
-  return new Promise((resolve, reject) => {
-    const reader = new FileReader();
-    reader.onload = () => resolve((reader.result as string).split(",")[1] ?? "");
-    reader.onerror = () => reject(new Error("the file cannot be read"));
-    reader.readAsDataURL(file);
-  });
 }
 
 /** Returns whether a file is small, and was neither compressed nor in another encoding than UTF-8. */
@@ -173,7 +164,7 @@ export class CheckPage {
       replaceUrl(link ?? location.pathname + location.search);
       await (scenario === undefined ? this.check(file.name, contents) : this.play(file.name, scenario));
     } catch (error) {
-      const message = error instanceof Error ? error.message : String(error);
+      const message = errorMessage(error);
       if (isCurrent())
         this.show("error", htmlEl("pre", { role: "alert" }, `error: ${file.name}: ${message}`));
     }
@@ -216,15 +207,8 @@ export class CheckPage {
     const scenario = "variants" in file ? file : parseJsonLossless(fork.scenario);
     const origin = { scenario, variant: fork.variant, seed: fork.seed };
     const open = (): void => openPlayground(this.wasm, { origin, start: { actions: [], reached: 0 } });
-    this.show(
-      "scenario",
-      htmlEl(
-        "p",
-        { class: "actions" },
-        `${name} is a scenario.`,
-        button("Open it in the playground", open, "button"),
-      ),
-    );
+    const reopen = button("Open it in the playground", open, "button");
+    this.show("scenario", htmlEl("p", { class: "actions" }, `${name} is a scenario.`, reopen));
     open();
   }
 }

@@ -5,18 +5,21 @@ import { WasmError, type WasmClient } from "../wasm-client";
 import { renderFaultList } from "../timeline/faults";
 import { linkOperations } from "../panel";
 import { renderTimeline } from "../timeline/renderer";
-import type { Timeline } from "../timeline/types";
-import { htmlEl } from "../dom";
+import { READ_ONLY, type Timeline } from "../timeline/types";
+import { htmlEl, present } from "../dom";
+import { formatValue } from "../editor/source";
+import { buttonEl } from "../elements";
 import {
   describeRecordedOperation,
   gradeAnswer,
-  parseMove,
+  gradeHistory,
   initialAnswer,
+  parseMove,
   type Exercise,
-  type SettingsField,
   type Grade,
   type MoveExercise,
   type OrderExercise,
+  type SettingsField,
 } from "./exercise";
 import { saveAnswer, loadAnswers } from "./answer-store";
 
@@ -28,6 +31,8 @@ class SupersededError extends Error {}
  * passed over it, so it is deleted from storage.
  */
 const MIN_DWELL_MS = 600;
+
+const labelText = ({ says }: { says: string }): string => says;
 
 /** Returns the end of an exercise's timeline in milliseconds. */
 function timelineEnd(exercise: Exclude<Exercise, { kind: "settings" }>): number {
@@ -106,22 +111,8 @@ export class ExerciseWidget {
         this.grade.view === undefined &&
         (this.exercise.kind === "which" || this.exercise.kind === "order")
       ) {
-        const { operations, model, initial } = this.exercise;
         // This request is only for a view of the operations, so its verdict is ignored.
-        const preview = await gradeAnswer(
-          {
-            kind: "answer",
-            id: "",
-            ask: "",
-            done: "",
-            choices: [],
-            operations,
-            ...(model === undefined ? {} : { model }),
-            ...(initial === undefined ? {} : { initial }),
-          },
-          "0",
-          send,
-        );
+        const preview = await gradeHistory(this.exercise, this.exercise.operations, send);
         if (preview.view !== undefined) this.grade.view = withoutVerdict(preview.view);
       }
     } catch (error) {
@@ -150,18 +141,9 @@ export class ExerciseWidget {
     const [from, to] = exercise.kind === "settings" ? view.window : [0, timelineEnd(exercise) * 1e6];
     const width = Math.floor(this.figure.clientWidth) || 680;
     const suggestedOperation = exercise.kind === "move" && this.selected > 0 ? this.selected - 1 : undefined;
-    this.timeline = renderTimeline(
-      view,
-      { from, to, cursor: null, showAllMessages: false, operation: null },
-      width,
-      {
-        oldValues: new Map(),
-        requiredFaults: new Map(),
-        editable: false,
-        suggestedOperation,
-        ...(exercise.kind === "settings" ? {} : { maxClientColumns: 8 }),
-      },
-    );
+    const viewport = { from, to, cursor: null, showAllMessages: false, operation: null };
+    const columns = exercise.kind !== "settings" && { maxClientColumns: 8 };
+    this.timeline = renderTimeline(view, viewport, width, { ...READ_ONLY, suggestedOperation, ...columns });
     this.figure.replaceChildren(this.timeline.svg, ...renderFaultList(view, this.timeline, new Map(), false));
   }
 
@@ -172,31 +154,20 @@ export class ExerciseWidget {
     const untouched = this.answer === initialAnswer(exercise);
     // Unless the goal is a linearizable history, show no ✗ before the user has changed a setting.
     const hideSign = untouched && exercise.kind === "settings" && exercise.goal !== "fits";
-    const sign = hideSign
-      ? []
-      : [htmlEl("span", { class: solved ? "want" : "got", "aria-hidden": "true" }, solved ? "✓ " : "✗ ")];
-    const parts: Element[] =
-      message === ""
-        ? []
-        : [
-            htmlEl(
-              "p",
-              { class: "verdict" },
-              ...sign,
-              solved || untouched ? message : `${isSuboptimal ? "Almost." : "Not yet."} ${message}`,
-            ),
-          ];
-    if (explanation.length > 0)
-      parts.push(
-        htmlEl(
-          "ol",
-          { class: "explanation" },
-          ...explanation.map((text) =>
-            htmlEl("li", {}, ...(view === undefined ? [text] : linkOperations(view, text))),
-          ),
-        ),
-      );
-    if (solved) parts.push(htmlEl("p", {}, exercise.done));
+    const sign = htmlEl(
+      "span",
+      { class: solved ? "want" : "got", "aria-hidden": "true" },
+      solved ? "✓ " : "✗ ",
+    );
+    const verdict = solved || untouched ? message : `${isSuboptimal ? "Almost." : "Not yet."} ${message}`;
+    const steps = explanation.map((text) =>
+      htmlEl("li", {}, ...(view === undefined ? [text] : linkOperations(view, text))),
+    );
+    const parts = present(
+      message !== "" && htmlEl("p", { class: "verdict" }, !hideSign && sign, verdict),
+      steps.length > 0 && htmlEl("ol", { class: "explanation" }, ...steps),
+      solved && htmlEl("p", {}, exercise.done),
+    );
     this.feedback.replaceChildren(...parts);
     const isSaved = loadAnswers().has(exercise.id);
     this.badge.textContent = solved ? "✓ solved" : isSaved ? "✓ solved earlier" : "";
@@ -295,27 +266,15 @@ export class ExerciseWidget {
           const isRepeat = all.some(
             (other, position) => position < index && describeRecordedOperation(other) === text,
           );
-          return htmlEl(
-            "button",
-            { type: "button", class: "chip", "data-hold": index + 1 },
-            isRepeat ? `${text} again` : text,
-          );
+          return buttonEl({ class: "chip", "data-hold": index + 1 }, isRepeat ? `${text} again` : text);
         });
-        const slider = htmlEl(
-          "label",
-          { class: "slider" },
-          htmlEl("span"),
-          htmlEl("input", { type: "range", min: 0, step: 1 }),
-        );
-        controls.append(
-          ...(exercise.only === undefined
-            ? [
-                htmlEl("p", { class: "dim" }, "Drag an operation along the timeline, or select it here:"),
-                htmlEl("div", { class: "chips" }, ...operationButtons),
-              ]
-            : []),
-          slider,
-        );
+        if (exercise.only === undefined)
+          controls.append(
+            htmlEl("p", { class: "dim" }, "Drag an operation along the timeline, or select it here:"),
+            htmlEl("div", { class: "chips" }, ...operationButtons),
+          );
+        const slider = htmlEl("input", { type: "range", min: 0, step: 1 });
+        controls.append(htmlEl("label", { class: "slider" }, htmlEl("span"), slider));
         break;
       }
       case "order":
@@ -325,23 +284,10 @@ export class ExerciseWidget {
         );
         break;
       case "which":
-        controls.append(
-          ...exercise.values.map((value, index) =>
-            this.renderChoice(
-              "checkbox",
-              String(index + 1),
-              typeof value === "string" ? value : JSON.stringify(value),
-              this.answer.split("-"),
-            ),
-          ),
-        );
+        controls.append(...this.renderChoices("checkbox", exercise.values.map(formatValue), this.answer));
         break;
       case "answer":
-        controls.append(
-          ...exercise.choices.map(({ says: label }, index) =>
-            this.renderChoice("radio", String(index + 1), label, [this.answer]),
-          ),
-        );
+        controls.append(...this.renderChoices("radio", exercise.choices.map(labelText), this.answer));
         break;
       case "settings":
         exercise.fields.forEach((field, index) =>
@@ -350,56 +296,35 @@ export class ExerciseWidget {
     }
   }
 
-  private renderChoice(
+  private renderChoices(
     type: "checkbox" | "radio",
-    value: string,
-    label: string,
-    chosen: string[],
-    name = "0",
-  ): HTMLElement {
-    const input = htmlEl("input", { type, name: `${this.exercise.id}-${name}`, value });
-    input.checked = chosen.includes(value);
-    return htmlEl("label", { class: "choice" }, input, label);
+    labels: string[],
+    answer: string,
+    group = 0,
+  ): HTMLElement[] {
+    const chosen = type === "radio" ? [answer] : answer.split("-");
+    return labels.map((label, index) => {
+      const input = htmlEl("input", { type, name: `${this.exercise.id}-${group}`, value: index + 1 });
+      input.checked = chosen.includes(input.value);
+      return htmlEl("label", { class: "choice" }, input, label);
+    });
   }
 
   private renderField(field: SettingsField, index: number, value: string): HTMLElement {
-    const group = htmlEl("fieldset", { "data-field": index });
-    if ("options" in field) {
-      group.append(
-        htmlEl("legend", {}, field.says),
-        ...field.options.map(({ says: label }, position) =>
-          this.renderChoice("radio", String(position + 1), label, [value], String(index)),
-        ),
-      );
-    } else if ("set" in field) {
-      group.append(
-        htmlEl("legend", {}, field.says),
-        ...field.set.map((name, position) =>
-          this.renderChoice("checkbox", String(position + 1), name, value.split("-"), String(index)),
-        ),
-      );
-    } else {
-      const unit = field.unit === undefined ? "" : ` ${field.unit}`;
-      const slider = htmlEl("input", {
-        type: "range",
-        min: field.from,
-        max: field.to,
-        step: field.step ?? 1,
-        "data-unit": unit,
-      });
-      slider.value = value;
-      const stepNote =
-        (field.step ?? 1) > 1 ? [htmlEl("small", { class: "dim" }, ` (in steps of ${field.step ?? 1})`)] : [];
-      group.append(
-        htmlEl(
-          "label",
-          { class: "slider" },
-          htmlEl("span", {}, `${field.says} `, htmlEl("b", {}, `${value}${unit}`), ...stepNote),
-          slider,
-        ),
-      );
-    }
-    return group;
+    const group = (...content: HTMLElement[]): HTMLElement =>
+      htmlEl("fieldset", { "data-field": index }, ...content);
+    const legend = htmlEl("legend", {}, field.says);
+    if ("options" in field)
+      return group(legend, ...this.renderChoices("radio", field.options.map(labelText), value, index));
+    if ("set" in field) return group(legend, ...this.renderChoices("checkbox", field.set, value, index));
+
+    const { from, to, step = 1 } = field;
+    const unit = field.unit === undefined ? "" : ` ${field.unit}`;
+    const slider = htmlEl("input", { type: "range", min: from, max: to, step, "data-unit": unit });
+    slider.value = value;
+    const stepNote = step > 1 && htmlEl("small", { class: "dim" }, ` (in steps of ${step})`);
+    const text = htmlEl("span", {}, `${field.says} `, htmlEl("b", {}, `${value}${unit}`), stepNote);
+    return group(htmlEl("label", { class: "slider" }, text, slider));
   }
 
   /** Returns the answer that is entered in the controls. */
@@ -490,34 +415,20 @@ export class ExerciseWidget {
       const operation = at(exercise.operations, Number(number) - 1);
       const text = describeRecordedOperation(operation);
       const arrow = (sign: string, offset: number, direction: string): HTMLButtonElement => {
-        const button = htmlEl(
-          "button",
-          {
-            type: "button",
-            "data-card": number,
-            "data-by": offset,
-            "aria-label": `${text}: move ${direction}`,
-          },
-          sign,
-        );
-        button.disabled = position + offset < 0 || position + offset >= order.length;
-        return button;
+        const disabled = order[position + offset] === undefined;
+        const name = `${text}: move ${direction}`;
+        return buttonEl({ "data-card": number, "data-by": offset, "aria-label": name, disabled }, sign);
       };
       const tone = solved || position < validCount ? "" : position === validCount ? "bad" : "later";
       const value =
         position < states.length && (solved || position < validCount)
           ? `${operation.key ?? "x"} = ${at(states, position)}`
           : " ";
+      const tile = [arrow("‹", -1, "earlier"), htmlEl("b", {}, text), arrow("›", 1, "later")];
       return htmlEl(
         "li",
         { class: `${operation.f === "read" ? "read" : "write"} ${tone}`, "data-place": position },
-        htmlEl(
-          "div",
-          { class: "tile" },
-          arrow("‹", -1, "earlier"),
-          htmlEl("b", {}, text),
-          arrow("›", 1, "later"),
-        ),
+        htmlEl("div", { class: "tile" }, ...tile),
         htmlEl("span", { class: "value" }, value),
       );
     });
@@ -542,15 +453,10 @@ export class ExerciseWidget {
   private enableCardDrag(): void {
     const { controls } = this;
     let card: number | undefined;
-    const positionAtPointer = (event: PointerEvent): number | undefined => {
+    const positionAtPointer = ({ clientX, clientY }: PointerEvent): number | undefined => {
       const position = [...controls.querySelectorAll<HTMLElement>(".cards li")].findIndex((item) => {
         const box = item.getBoundingClientRect();
-        return (
-          event.clientX >= box.left &&
-          event.clientX <= box.right &&
-          event.clientY >= box.top &&
-          event.clientY <= box.bottom
-        );
+        return clientX >= box.left && clientX <= box.right && clientY >= box.top && clientY <= box.bottom;
       });
       return position < 0 ? undefined : position;
     };

@@ -5,8 +5,16 @@
 // order) or `62` (a setting). Operations and choices are numbered from 1. The answer to a challenge is an
 // encoded attempt.
 
-import { at, type View } from "../data";
-import { isObject, ScenarioSource, type Edits, type Json } from "../editor/source";
+import { at, plainText, type View } from "../data";
+import {
+  asList,
+  formatValue,
+  getPath,
+  isObject,
+  ScenarioSource,
+  type Edits,
+  type Json,
+} from "../editor/source";
 import { decodeAttempt, Simulator } from "../playground/attempt";
 import { milestoneTimes, type Challenge } from "../playground/challenge";
 import { LiveRun } from "../playground/live-run";
@@ -128,10 +136,9 @@ const LINEARIZABLE_MESSAGE = "The history is linearizable.";
 /** Returns the answer that represents an exercise's initial state. */
 export function initialAnswer(exercise: Exercise): string {
   switch (exercise.kind) {
-    case "move":
-      return "0";
     case "order":
       return exercise.operations.map((_, index) => index + 1).join("-");
+    case "move":
     case "which":
     case "answer":
       return "0";
@@ -206,7 +213,7 @@ function historyRequest(exercise: HistoryExercise, operations: RecordedOperation
   };
 }
 
-async function gradeHistory(
+export async function gradeHistory(
   exercise: HistoryExercise,
   operations: RecordedOperation[],
   send: SendRequest,
@@ -217,7 +224,7 @@ async function gradeHistory(
 
 /** Builds a grade from a view's headline and explanation. */
 function gradeFromView(view: View, solved: boolean): Grade {
-  const headline = view.headline.map((span) => span.text).join("");
+  const headline = plainText(view.headline);
   return {
     solved,
     message: view.verdict === "linearizable" ? LINEARIZABLE_MESSAGE : `${headline}.`,
@@ -299,7 +306,7 @@ const VERBS: Record<string, string> = {
 /** Returns a description such as `A writes 1`. */
 export function describeRecordedOperation({ client, f, arg, ret }: RecordedOperation): string {
   const value = arg ?? ret;
-  return `${client} ${VERBS[f] ?? f}${value === undefined ? "" : ` ${typeof value === "string" ? value : JSON.stringify(value)}`}`;
+  return `${client} ${VERBS[f] ?? f}${value === undefined ? "" : ` ${formatValue(value)}`}`;
 }
 
 async function gradeOrder(exercise: OrderExercise, answer: string, send: SendRequest): Promise<Grade> {
@@ -453,7 +460,7 @@ async function runSettings(
   if (values.length !== changes.length || changes.includes(undefined)) return undefined;
   const scenario = new ScenarioSource(exercise.story);
   const file = scenario.toFile(Object.assign({}, exercise.edits, ...changes) as Edits);
-  const variants = isObject(file) && Array.isArray(file.variants) ? file.variants.filter(isObject) : [];
+  const variants = asList(getPath(file, "variants")).filter(isObject);
   const variant = variants.find((candidate) => candidate.name === exercise.variant) ?? variants[0];
   const request = { story: JSON.stringify(file), variant: variant?.name };
   const seed = JSON.stringify(variant?.seed ?? 1);

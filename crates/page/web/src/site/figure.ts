@@ -1,10 +1,10 @@
 // Adapts the report's interactive view to a figure on a page of the site.
 
-import { htmlEl } from "../dom";
+import { buttonEl } from "../elements";
 
 /** Hides a chapter figure's controls, except for the walkthrough button, until the user asks for them. */
 export function collapseFigure(figure: HTMLElement): void {
-  const button = htmlEl("button", { type: "button", class: "explore" });
+  const button = buttonEl({ class: "explore" });
   const setExpanded = (isExpanded: boolean): void => {
     figure.classList.toggle("collapsed", !isExpanded);
     button.setAttribute("aria-expanded", String(isExpanded));

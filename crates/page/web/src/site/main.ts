@@ -1,7 +1,7 @@
 // Entry point of the site's pages.
 
 import "../main";
-import { htmlEl } from "../dom";
+import { htmlEl, whenVisible } from "../dom";
 import { CheckPage } from "./check-page";
 import { ExerciseWidget } from "./exercise-widget";
 import { sharedWasmClient } from "./wasm-loader";
@@ -27,22 +27,11 @@ function embeddedJson(element: HTMLElement): unknown {
 function initExercises(): void {
   const wasm = sharedWasmClient();
   if (wasm === undefined) return;
-  const observer = new IntersectionObserver(
-    (entries) => {
-      for (const { isIntersecting, target } of entries) {
-        if (!isIntersecting || !(target instanceof HTMLElement)) continue;
-        observer.unobserve(target);
-        const exercise = embeddedJson(target) as Exercise;
-        if (exercise.kind !== "challenge") new ExerciseWidget(target, exercise, wasm);
-      }
-    },
-    { rootMargin: "300px" },
-  );
   for (const element of queryAll(".exercise")) {
     const exercise = embeddedJson(element) as Exercise;
     // A challenge loads the module only when it is opened.
     if (exercise.kind === "challenge") initChallenge(element, exercise, wasm);
-    else observer.observe(element);
+    else whenVisible(element, "300px", () => new ExerciseWidget(element, exercise, wasm));
   }
 }
 

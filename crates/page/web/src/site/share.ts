@@ -1,6 +1,7 @@
 // Buttons below a run that copy a link to the run, or the HTML code for embedding it.
 
 import { htmlEl } from "../dom";
+import { buttonEl } from "../elements";
 
 export async function copyToClipboard(button: HTMLElement, text: string): Promise<void> {
   const label = button.textContent;
@@ -33,10 +34,8 @@ const escapeAttribute = (text: string): string =>
 
 export function addShareButtons(run: HTMLElement): void {
   const { title = "" } = run.parentElement?.dataset ?? {};
-  const [linkButton, embedButton] = [
-    htmlEl("button", { type: "button" }, "Copy link"),
-    htmlEl("button", { type: "button" }, "Copy embed code"),
-  ];
+  const linkButton = buttonEl({}, "Copy link");
+  const embedButton = buttonEl({}, "Copy embed code");
   linkButton.addEventListener("click", () => void copyToClipboard(linkButton, shareUrl(run, "stories")));
   embedButton.addEventListener("click", () => {
     const source = escapeAttribute(shareUrl(run, "frames"));

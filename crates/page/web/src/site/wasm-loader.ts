@@ -49,10 +49,16 @@ async function downloadBinary(url: string): Promise<string> {
   const response = await fetch(url);
   if (!response.ok) throw new Error(`failed to load ${url}`);
 
-  const reader = new FileReader();
-  reader.readAsDataURL(await response.blob());
-  await new Promise((resolve) => reader.addEventListener("loadend", resolve));
-  return (reader.result as string).split(",")[1] ?? "";
+  return toBase64(await response.blob());
+}
+
+export function toBase64(blob: Blob): Promise<string> {
+  return new Promise((resolve, reject) => {
+    const reader = new FileReader();
+    reader.onload = () => resolve((reader.result as string).split(",")[1] ?? "");
+    reader.onerror = () => reject(new Error("the file cannot be read"));
+    reader.readAsDataURL(blob);
+  });
 }
 
 /** Returns a progress bar, which has a value while the module is being downloaded. */

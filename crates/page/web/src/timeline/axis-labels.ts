@@ -1,34 +1,24 @@
 // The ticks, time labels and break marks of the timeline's axis.
 
-import type { View } from "../data";
-import { svgEl, LabelPlacer, textWidth } from "../dom";
-import {
-  fileTime,
-  timedEvent,
-  formatDuration,
-  formatTime,
-  roundToUnit,
-  SECONDS_THRESHOLD,
-  type Axis,
-} from "../time";
+import type { TimelineCanvas } from "./canvas";
+import { centredText, LabelPlacer, svgEl, textWidth } from "../dom";
+import { fileTime, timedEvent, formatDuration, formatTime, roundToUnit, SECONDS_THRESHOLD } from "../time";
 
 /** The right edge of the time labels in a vertical timeline. */
 const VERTICAL_LABEL_X = 24;
 /** A wider label would leave the screen, so it is rotated. */
 const MAX_SIDE_LABEL_WIDTH = 39;
 
-/** Draws the ticks, labels and break marks of an axis. `edge` is the y coordinate of a horizontal axis. */
-export function drawAxisLabels(
-  view: View,
-  axis: Axis,
-  vertical: boolean,
-  width: number,
-  edge: number,
-): SVGElement[] {
+/** Draws the ticks, labels and break marks of an axis. */
+export function drawAxisLabels({ view, axis, vertical, width, lanes }: TimelineCanvas): SVGElement[] {
+  // The y coordinate of a horizontal axis.
+  const edge = vertical ? 0 : lanes.end + 4;
   const elements: SVGElement[] = [];
   const addSideLabel = (y: number, text: string): number =>
     elements.push(svgEl("text", { x: VERTICAL_LABEL_X, y, "text-anchor": "end", class: "dim s" }, text));
   const placer = new LabelPlacer({ x: 0, y: 0, width: width + 60, height: edge + 60 });
+  const place = (text: string, x: number, y: number): boolean =>
+    placer.place([{ x, y, width: textWidth(text), height: 16 }]) !== undefined;
   for (const gap of axis.breaks) {
     const along = (axis.position(gap.from) + axis.position(gap.to)) / 2;
     if (vertical) {
@@ -39,14 +29,10 @@ export function drawAxisLabels(
     elements.push(svgEl("path", { d: `M${along - 5} ${edge + 8}l4 -12m2 12l4 -12`, class: "tick" }));
     const omitted = formatDuration(gap.to - gap.from, 2);
     if (view.unit !== "ns") continue;
-    const text = [`${omitted} omitted`, omitted].find(
-      (candidate) =>
-        placer.place([
-          { x: along - textWidth(candidate) / 2, y: edge + 27, width: textWidth(candidate), height: 16 },
-        ]) !== undefined,
+    const text = [`${omitted} omitted`, omitted].find((candidate) =>
+      place(candidate, along - textWidth(candidate) / 2, edge + 27),
     );
-    if (text !== undefined)
-      elements.push(svgEl("text", { x: along, y: edge + 40, "text-anchor": "middle", class: "dim" }, text));
+    if (text !== undefined) elements.push(centredText(along, edge + 40, "dim", text));
   }
   const ticks = axis.ticks(vertical ? 56 : 90, view.unit !== "ns");
   const step = Math.min(
@@ -100,14 +86,10 @@ export function drawAxisLabels(
     const labelWidth = textWidth(text);
     const x = Math.min(along, width - labelWidth / 2);
     elements.push(svgEl("line", { x1: along, y1: edge, x2: along, y2: edge + 5, class: "tick" }));
-    if (placer.place([{ x: x - labelWidth / 2, y: edge + 9, width: labelWidth, height: 16 }]) !== undefined)
-      elements.push(svgEl("text", { x, y: edge + 22, "text-anchor": "middle", class: "dim" }, text));
+    if (place(text, x - labelWidth / 2, edge + 9)) elements.push(centredText(x, edge + 22, "dim", text));
     const own = ownTime(tick);
     const left = Math.min(along - textWidth(own) / 2, width - textWidth(own));
-    if (
-      own !== "" &&
-      placer.place([{ x: left, y: edge + 27, width: textWidth(own), height: 16 }]) !== undefined
-    )
+    if (own !== "" && place(own, left, edge + 27))
       elements.push(svgEl("text", { x: left, y: edge + 40, class: "file-time" }, own));
   });
   if (view.unit === "events" && placer.isFree({ x: 0, y: edge + 9, width: textWidth("event"), height: 16 }))

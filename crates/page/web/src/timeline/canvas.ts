@@ -4,7 +4,7 @@ import { type Dependency } from "./cycle";
 import { at, type Fault, type View } from "../data";
 import { opLabel } from "../describe";
 import { layOutFaultMarkers, uncitedFaults, type FaultMarker } from "./faults";
-import { layOutLanes, type Lane, type Lanes } from "./lanes";
+import { layOutLanes, orient, type Lane, type Lanes } from "./lanes";
 import { placeLinearizationPoints } from "./linearization-points";
 import { barEnd, isSmallRun, nextCall, visibleOperations } from "./rows";
 import { intersects, svgEl, truncate, LabelPlacer, textWidth, type Box } from "../dom";
@@ -80,28 +80,12 @@ export class TimelineCanvas {
     this.isFar = this.visible.length > MAX_DETAILED;
     const shown = { visible: this.visible, selected: viewport.operation, hiddenFaults: this.hiddenFaults };
     const hasCycle = this.cycleEdges.length > 0;
-    const sizes = vertical
-      ? hasCycle
-        ? VERTICAL_WITH_CYCLE
-        : VERTICAL
-      : hasCycle
-        ? HORIZONTAL_WITH_CYCLE
-        : HORIZONTAL;
-    const maxColumns = Math.max(
-      3,
-      Math.floor(
-        (width - VERTICAL_GUTTER - view.nodes.length * NODE_COLUMN_WIDTH) /
-          (view.threads ? THREAD_COLUMN_WIDTH : CLIENT_COLUMN_WIDTH),
-      ),
-    );
-    const defaultLanes = layOutLanes(
-      view,
-      this.allFaults,
-      axis,
-      sizes,
-      shown,
-      vertical ? (options.maxClientColumns ?? maxColumns) : undefined,
-    );
+    const plainSizes = vertical ? VERTICAL : HORIZONTAL;
+    const sizes = hasCycle ? (vertical ? VERTICAL_WITH_CYCLE : HORIZONTAL_WITH_CYCLE) : plainSizes;
+    const clientsWidth = width - VERTICAL_GUTTER - view.nodes.length * NODE_COLUMN_WIDTH;
+    const columns = Math.floor(clientsWidth / (view.threads ? THREAD_COLUMN_WIDTH : CLIENT_COLUMN_WIDTH));
+    const maxLanes = vertical ? (options.maxClientColumns ?? Math.max(3, columns)) : undefined;
+    const defaultLanes = layOutLanes(view, this.allFaults, axis, sizes, shown, maxLanes);
     this.lanes =
       vertical || defaultLanes.rows.size <= (hasCycle ? 8 : 5)
         ? defaultLanes
@@ -112,9 +96,7 @@ export class TimelineCanvas {
     // Keep labels off the axis.
     if (vertical) this.placer.reserve({ x: 0, y: 0, width: VERTICAL_GUTTER - 4, height: this.height });
     else this.placer.reserve({ x: 0, y: this.lanes.end + 12, width, height: 42 });
-    this.faultMarkers = layOutFaultMarkers(this.allFaults, this.lanes, axis, options.requiredFaults).filter(
-      ({ index }) => !this.hiddenFaults.has(index),
-    );
+    this.faultMarkers = layOutFaultMarkers(this).filter(({ index }) => !this.hiddenFaults.has(index));
     this.messageLines = this.layOutMessages();
     const ordered = view.numbered.slice(0, view.points.length);
     const visible = ordered.map((index) => this.span(this.operationBox(index, true)));
@@ -166,8 +148,7 @@ export class TimelineCanvas {
   }
 
   point(time: number, across: number): [number, number] {
-    const along = this.axis.position(time);
-    return this.vertical ? [across, along] : [along, across];
+    return orient(this.vertical, this.axis.position(time), across);
   }
 
   /**
@@ -178,12 +159,10 @@ export class TimelineCanvas {
     return this.view.bars.some((bar) => {
       const lane = this.lanes.nodes.get(bar.node);
       if (lane === undefined || bar.kind === "down" || (bar.to ?? Infinity) <= after) return false;
-      const { x, y, width, height } = this.intervalBox(bar.from, bar.to ?? this.axis.to, lane);
-      const textEnd = x + 22 + textWidth(`${bar.value} ${bar.role} ${bar.note}`, 14, 500);
-      const isFree = !bar.leads && bar.tone === "" && box.x > textEnd && box.x + box.width < x + width;
-      return (
-        !isFree && box.x < x + width && x < box.x + box.width && box.y < y + height && y < box.y + box.height
-      );
+      const bounds = this.intervalBox(bar.from, bar.to ?? this.axis.to, lane);
+      const textEnd = bounds.x + 22 + textWidth(`${bar.value} ${bar.role} ${bar.note}`, 14, 500);
+      const isAfterText = box.x > textEnd && box.x + box.width < bounds.x + bounds.width;
+      return (bar.leads || bar.tone !== "" || !isAfterText) && intersects(box, bounds);
     });
   }
 

@@ -1,7 +1,7 @@
 // Labels for the narrow node columns of a vertical timeline.
 
 import type { StateBar } from "../data";
-import { svgEl, truncate, textWidth, type Box } from "../dom";
+import { centredText, svgEl, textWidth, truncate, type Box } from "../dom";
 
 /**
  * Draws a node's value and role, rotated if the column is too narrow. `claim` reserves the bounds of a label,
@@ -22,39 +22,21 @@ export function drawColumnLabels(
     const candidates = [13, 12].flatMap((size) =>
       alternatives.map((text) => ({ text, size, width: textWidth(text, size, weight) })),
     );
-    const attributes = (size: number): { class: string } => ({
-      class: `${weight === 500 ? "m " : ""}${size === 13 ? "s" : "xs"} on ${classes}`,
-    });
+    const className = (size: number): string =>
+      `${weight === 500 ? "m " : ""}${size === 13 ? "s" : "xs"} on ${classes}`;
     const horizontal = nextY + 13 <= end + 5 ? candidates.find(({ width }) => width <= maxWidth) : undefined;
     const rotated = candidates.find(({ width }) => width <= end - nextY);
     if (horizontal !== undefined) {
-      if (
-        !claim({
-          x: middle - horizontal.width / 2 - 1,
-          y: nextY - 3,
-          width: horizontal.width + 2,
-          height: 16,
-        })
-      )
-        return false;
-      texts.push(
-        svgEl(
-          "text",
-          { x: middle, y: nextY + 9, "text-anchor": "middle", ...attributes(horizontal.size) },
-          horizontal.text,
-        ),
-      );
+      const { text, size, width } = horizontal;
+      if (!claim({ x: middle - width / 2 - 1, y: nextY - 3, width: width + 2, height: 16 })) return false;
+      texts.push(centredText(middle, nextY + 9, className(size), text));
       nextY += 17;
     } else if (rotated !== undefined) {
-      if (!claim({ x: middle - 9, y: nextY - 3, width: 17, height: rotated.width + 5 })) return false;
-      texts.push(
-        svgEl(
-          "text",
-          { transform: `translate(${middle - 4.5} ${nextY}) rotate(90)`, ...attributes(rotated.size) },
-          rotated.text,
-        ),
-      );
-      nextY += rotated.width + 6;
+      const { text, size, width } = rotated;
+      if (!claim({ x: middle - 9, y: nextY - 3, width: 17, height: width + 5 })) return false;
+      const transform = `translate(${middle - 4.5} ${nextY}) rotate(90)`;
+      texts.push(svgEl("text", { transform, class: className(size) }, text));
+      nextY += width + 6;
     } else return false;
     return true;
   };

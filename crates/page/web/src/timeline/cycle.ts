@@ -1,7 +1,9 @@
 // Draws the dependency cycle of a transactional counterexample. Clicking an arrow shows its explanation.
 
 import { at, type View } from "../data";
-import { svgEl, truncate, htmlEl, textWidth, type Box, type LabelPlacer } from "../dom";
+import type { TimelineCanvas } from "./canvas";
+import { centredText, htmlEl, svgEl, textWidth, truncate, type Box } from "../dom";
+import { orient } from "./lanes";
 
 /** An edge of the cycle: transaction `earlier` must precede transaction `later`. */
 export interface Dependency {
@@ -11,18 +13,6 @@ export interface Dependency {
   label: string;
   /** The index of this edge's explanation in `View.proof`. */
   said: number;
-}
-
-/** The parts of the timeline layout that the cycle depends on. */
-export interface CycleContext {
-  view: View;
-  /** Whether time runs downwards. */
-  vertical: boolean;
-  width: number;
-  placer: LabelPlacer;
-  /** Called with the bounds of each label, so that lines can be masked out behind it. */
-  onLabelPlaced: (box: Box) => void;
-  operationBox: (operation: number) => Box;
 }
 
 /** The distance from the ends of a box to the endpoints of an arrow, in pixels. */
@@ -111,29 +101,20 @@ function boxesAlong(points: [number, number][]): Box[] {
 }
 
 /** Returns the points of each arrow, and reserves their space so that no label covers an arrow. */
-export function layOutCycleArrows(
-  edges: Dependency[],
-  { vertical, placer, operationBox }: CycleContext,
-): [number, number][][] {
-  const lines = edges.map((edge, index) => {
-    const [a, b] = [
-      toAxisCoordinates(operationBox(edge.earlier), vertical),
-      toAxisCoordinates(operationBox(edge.later), vertical),
-    ];
-    return routeArrow(a, b, parallelOffset(edges, index)).map(([along, across]): [number, number] =>
-      vertical ? [across, along] : [along, across],
-    );
+export function layOutCycleArrows(canvas: TimelineCanvas): [number, number][][] {
+  const { cycleEdges: edges, vertical, placer } = canvas;
+  const boxOf = (operation: number): Box => toAxisCoordinates(canvas.operationBox(operation, true), vertical);
+  const lines = edges.map(({ earlier, later }, index) => {
+    const points = routeArrow(boxOf(earlier), boxOf(later), parallelOffset(edges, index));
+    return points.map(([along, across]) => orient(vertical, along, across));
   });
   for (const points of lines) for (const box of boxesAlong(points)) placer.reserve(box);
   return lines;
 }
 
 /** Draws the arrows and the tooltip of the selected one. */
-export function drawCycle(
-  edges: Dependency[],
-  lines: [number, number][][],
-  { view, vertical, width, placer, onLabelPlaced }: CycleContext,
-): SVGGElement {
+export function drawCycle(canvas: TimelineCanvas, lines: [number, number][][]): SVGGElement {
+  const { cycleEdges: edges, view, vertical, width, placer } = canvas;
   const layer = svgEl("g", { class: "cycle" });
   edges.forEach((edge, index) => {
     const points = at(lines, index);
@@ -187,22 +168,11 @@ export function drawCycle(
     const labelBox = placer.place(
       candidates.map((position) => ({ ...position, width: labelWidth, height: labelHeight })),
     );
-    if (labelBox !== undefined) onLabelPlaced(labelBox);
-    if (labelBox !== undefined)
-      group.append(
-        ...label.map((part, row) =>
-          svgEl(
-            "text",
-            {
-              x: labelBox.x + labelWidth / 2,
-              y: labelBox.y + 13 + 16 * row,
-              "text-anchor": "middle",
-              class: "m s got",
-            },
-            part,
-          ),
-        ),
-      );
+    if (labelBox !== undefined) {
+      canvas.textBounds.push(labelBox);
+      const x = labelBox.x + labelWidth / 2;
+      group.append(...label.map((part, row) => centredText(x, labelBox.y + 13 + 16 * row, "m s got", part)));
+    }
     const toggle = (event: Event): void => {
       event.preventDefault();
       event.stopPropagation();
@@ -237,16 +207,6 @@ function updateTooltip(layer: SVGGElement, view: View, width: number): void {
   if (edge === undefined || x === undefined || y === undefined) return;
   const tooltipWidth = Math.min(TOOLTIP_WIDTH, width - 8);
   const tooltip = htmlEl("p", { class: "card", role: "status" }, view.proof[edge.said] ?? edge.label);
-  layer.append(
-    svgEl(
-      "foreignObject",
-      {
-        x: Math.max(0, Math.min(x, width - tooltipWidth)),
-        y: y + TOOLTIP_OFFSET,
-        width: tooltipWidth,
-        height: 10,
-      },
-      tooltip,
-    ),
-  );
+  const position = { x: Math.max(0, Math.min(x, width - tooltipWidth)), y: y + TOOLTIP_OFFSET };
+  layer.append(svgEl("foreignObject", { ...position, width: tooltipWidth, height: 10 }, tooltip));
 }

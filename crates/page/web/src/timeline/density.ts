@@ -1,18 +1,13 @@
 // Aggregated shapes for operations that are too numerous to draw individually.
 
-import { at, type View } from "../data";
+import { at } from "../data";
 import type { Lane } from "./lanes";
 import { barEnd } from "./rows";
-import type { Axis } from "../time";
+import type { TimelineCanvas } from "./canvas";
 
 /** Returns the SVG path of a histogram of the call times of `operations`. */
-export function densityHistogram(
-  view: View,
-  axis: Axis,
-  lane: Lane,
-  operations: number[],
-  vertical: boolean,
-): string {
+export function densityHistogram(canvas: TimelineCanvas, lane: Lane, operations: number[]): string {
+  const { view, axis, vertical } = canvas;
   const bins = new Array<number>(Math.max(8, Math.round(axis.length / 6))).fill(0);
   for (const index of operations) {
     const call = at(view.operations.call, index);
@@ -36,17 +31,14 @@ export function densityHistogram(
  * `operations` was in progress.
  */
 export function busyIntervalPaths(
-  view: View,
-  axis: Axis,
-  lanes: Map<number, Lane>,
+  { view, axis, lanes, vertical }: TimelineCanvas,
   operations: number[],
-  vertical: boolean,
 ): string[] {
   const busy = new Map<Lane, Uint8Array>();
   const { call, client } = view.operations;
   const { start, length } = axis;
   for (const index of operations) {
-    const lane = lanes.get(at(client, index));
+    const lane = lanes.clients.get(at(client, index));
     if (lane === undefined) continue;
     const pixels = busy.get(lane) ?? new Uint8Array(Math.ceil(length) + 1);
     busy.set(lane, pixels);

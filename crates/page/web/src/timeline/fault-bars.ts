@@ -1,7 +1,7 @@
 // Draws the timeline's faults: their durations, markers and labels.
 
 import { at } from "../data";
-import { faultLabel, drawFaultMarker } from "./faults";
+import { faultLabel, drawFaultMarker, type FaultMarker } from "./faults";
 import { svgEl, textWidth, type Box } from "../dom";
 import { formatTime } from "../time";
 import { GUTTER, MAX_AVOIDED_ARROWS } from "./constants";
@@ -12,30 +12,23 @@ export function reserveMarkerSpace(canvas: TimelineCanvas): void {
   if (canvas.vertical) return;
   const reserve = (x: number, y: number, size: number): void =>
     canvas.placer.reserve({ x: x - size, y: y - size, width: 2 * size, height: 2 * size });
-  for (const { index, from, across, lane } of canvas.faultMarkers) {
-    reserve(canvas.axis.position(from), across, 5);
-    if (lane === undefined)
-      canvas.placer.reserve(
-        canvas.intervalBox(from, at(canvas.allFaults, index).to ?? canvas.axis.to, {
-          start: across - 3,
-          size: 6,
-        }),
-      );
+  for (const marker of canvas.faultMarkers) {
+    reserve(canvas.axis.position(marker.from), marker.across, 5);
+    if (marker.lane === undefined) canvas.placer.reserve(barrierBox(canvas, marker));
   }
   if (canvas.messageLines.length <= MAX_AVOIDED_ARROWS)
     for (const { status, line } of canvas.messageLines) if (status !== "delivered") reserve(...line[1], 5);
 }
 
 export function drawFaults(canvas: TimelineCanvas): void {
-  for (const { index, from, across, lane } of canvas.faultMarkers) {
+  for (const marker of canvas.faultMarkers) {
+    const { index, from, across, lane } = marker;
     const fault = at(canvas.allFaults, index);
     const [cx, cy] = canvas.point(from, across);
     const isDisabled = index >= canvas.view.faults.length;
-    const barrier = canvas.intervalBox(from, fault.to ?? canvas.axis.to, { start: across - 3, size: 6 });
+    const barrier = barrierBox(canvas, marker);
     if (lane === undefined && !isDisabled) drawBarrier(canvas, index, barrier, across);
-    canvas.foreground.append(
-      drawFaultMarker(canvas.view, canvas.axis, canvas.options, canvas.vertical, index, [cx, cy]),
-    );
+    canvas.foreground.append(drawFaultMarker(canvas, index, cx, cy));
     if (canvas.vertical) continue;
     const name = isDisabled
       ? `${fault.label}: disabled`
@@ -85,15 +78,10 @@ export function drawFaults(canvas: TimelineCanvas): void {
 }
 
 /** Draws a fault's duration as a hatched line, with a stroke at its end. */
-function drawBarrier(
-  canvas: TimelineCanvas,
-  index: number,
-  { x, y, width, height }: Box,
-  across: number,
-): void {
+function drawBarrier(canvas: TimelineCanvas, index: number, box: Box, across: number): void {
   const { to, label } = at(canvas.view.faults, index);
-  if (width > 0 && height > 0)
-    canvas.lineLayer.append(svgEl("rect", { x, y, width, height, fill: "url(#hatch)" }));
+  if (box.width > 0 && box.height > 0)
+    canvas.lineLayer.append(svgEl("rect", { ...box, fill: "url(#hatch)" }));
   if (to === null || !canvas.axis.overlaps(to, to) || to <= canvas.axis.from) return;
   const [cx, cy] = canvas.point(to, across);
   const stroke = svgEl("path", {
@@ -125,4 +113,9 @@ function toggleAttributes(canvas: TimelineCanvas, index: number): Record<string,
   const disabled = canvas.options.disabledFaults?.[index - canvas.view.faults.length];
   if (disabled !== undefined) return { "data-back": disabled.path, class: "switch dim" };
   return canvas.options.editable ? { "data-fault": index, class: "switch" } : {};
+}
+
+function barrierBox(canvas: TimelineCanvas, { index, from, across }: FaultMarker): Box {
+  const to = at(canvas.allFaults, index).to ?? canvas.axis.to;
+  return canvas.intervalBox(from, to, { start: across - 3, size: 6 });
 }

@@ -1,10 +1,12 @@
 // Markers and labels for faults on the timeline.
 
-import { at, type Fault, type View } from "../data";
-import type { Lane, Lanes } from "./lanes";
-import type { TimelineOptions, Timeline } from "./types";
+import { at, type View } from "../data";
+import type { TimelineCanvas } from "./canvas";
+import type { Lane } from "./lanes";
+import type { Timeline } from "./types";
 import { svgEl, htmlEl } from "../dom";
-import { formatTime, type Axis } from "../time";
+import { buttonEl } from "../elements";
+import { formatTime } from "../time";
 
 /** A run with up to this many faults always draws them all. */
 const FEW_FAULTS = 6;
@@ -26,12 +28,8 @@ export interface FaultMarker {
 }
 
 /** Returns the markers of the visible faults. */
-export function layOutFaultMarkers(
-  faults: Fault[],
-  lanes: Lanes,
-  axis: Axis,
-  required: Map<number, boolean>,
-): FaultMarker[] {
+export function layOutFaultMarkers(canvas: TimelineCanvas): FaultMarker[] {
+  const { allFaults: faults, lanes, axis, options } = canvas;
   const barriers = lanes.barriers.map(({ fault: index, at: across }) => ({
     index,
     from: Math.max(at(faults, index).from, axis.from),
@@ -43,7 +41,7 @@ export function layOutFaultMarkers(
       fault.nodes.length === 1 && fault.side.length === 0 ? lanes.nodes.get(at(fault.nodes, 0)) : undefined;
     // If the violation requires a fault that started before the visible range, pin its marker to the start of
     // the axis, because its effect, such as clock skew, may persist.
-    const from = required.get(index) === true ? Math.max(fault.from, axis.from) : fault.from;
+    const from = options.requiredFaults.get(index) === true ? Math.max(fault.from, axis.from) : fault.from;
     return lane === undefined || !axis.overlaps(from, from)
       ? []
       : [{ index, from, across: lane.start + lane.size / 2, lane }];
@@ -56,14 +54,9 @@ export function layOutFaultMarkers(
  * triangle if the fault started before the visible range. An `index` past the end of `view.faults` refers to a
  * disabled fault, which is drawn as an outline.
  */
-export function drawFaultMarker(
-  view: View,
-  axis: Axis,
-  { requiredFaults: requiredByFault, disabledFaults = [], editable }: TimelineOptions,
-  vertical: boolean,
-  index: number,
-  [cx, cy]: [number, number],
-): SVGElement {
+export function drawFaultMarker(canvas: TimelineCanvas, index: number, cx: number, cy: number): SVGElement {
+  const { view, axis, vertical } = canvas;
+  const { requiredFaults, disabledFaults = [], editable } = canvas.options;
   const hitArea = svgEl("circle", { cx, cy, r: 13, class: "grip" });
   const disabled = disabledFaults[index - view.faults.length];
   if (disabled !== undefined) {
@@ -77,7 +70,7 @@ export function drawFaultMarker(
     );
   }
   const { from, label } = at(view.faults, index);
-  const required = requiredByFault.get(index);
+  const required = requiredFaults.get(index);
   const attributes = { class: required === false ? "dot idle" : "dot" };
   const triangle = vertical ? `M${cx - 6} ${cy + 5}l6 -10l6 10z` : `M${cx + 5} ${cy - 6}l-10 6l10 6z`;
   const shape =
@@ -141,19 +134,10 @@ export function renderFaultList(
   const renderItem = (index: number): HTMLElement => {
     // Use the same symbols as `drawFaultMarker`.
     const { from } = at(view.faults, index);
-    const startTime = htmlEl(
-      "span",
-      {},
-      `${from < axis.from ? "▴" : required.get(index) === false ? "○" : "●"} ${formatTime(view, from)}`,
-    );
-    return htmlEl(
-      "li",
-      {},
-      startTime,
-      editable
-        ? htmlEl("button", { type: "button", "data-fault": index }, faultLabel(view, index, required))
-        : faultLabel(view, index, required),
-    );
+    const symbol = from < axis.from ? "▴" : required.get(index) === false ? "○" : "●";
+    const startTime = htmlEl("span", {}, `${symbol} ${formatTime(view, from)}`);
+    const label = faultLabel(view, index, required);
+    return htmlEl("li", {}, startTime, editable ? buttonEl({ "data-fault": index }, label) : label);
   };
   return [htmlEl("ul", { class: "faults", "aria-label": "Faults" }, ...visible.map(renderItem))];
 }

@@ -3,7 +3,7 @@
 import { at } from "../data";
 import { densityHistogram } from "./density";
 import { type Lane, type Lanes } from "./lanes";
-import { svgEl, truncate, textWidth } from "../dom";
+import { centredText, svgEl, textWidth, truncate } from "../dom";
 import { GUTTER } from "./constants";
 import { type TimelineCanvas } from "./canvas";
 
@@ -26,6 +26,10 @@ export function drawLanes(canvas: TimelineCanvas): void {
             "aria-label": `${text}: crash, pause or isolate this node`,
           }
         : {};
+    const addName = (name: string, x: number, y: number, anchor: string): void =>
+      canvas.background.append(
+        svgEl("text", { x, y, "text-anchor": anchor, class: "m", ...attributes }, name),
+      );
     if (canvas.vertical) {
       const truncated = truncate(text, staggerNames && node < 0 ? 2 * spacing - 8 : lane.size + 20, 14, 500);
       const width = textWidth(truncated, 14, 500);
@@ -39,25 +43,13 @@ export function drawLanes(canvas: TimelineCanvas): void {
       if (box === undefined) return;
       canvas.textBounds.push(box);
       canvas.placer.reserve(box);
-      canvas.background.append(
-        svgEl(
-          "text",
-          { x: middle, y: box.y + 13, "text-anchor": "middle", class: "m", ...attributes },
-          truncated,
-        ),
-      );
+      addName(truncated, middle, box.y + 13, "middle");
       return;
     }
     const available = GUTTER - 18;
     canvas.placer.reserve({ x: 0, y: middle - 8, width: available, height: 16 });
     const fits = textWidth(text, 14, 500) <= available - textWidth(heading) - 8;
-    canvas.background.append(
-      svgEl(
-        "text",
-        { x: available, y: middle + 5, "text-anchor": "end", class: "m", ...attributes },
-        truncate(text, available, 14, 500) || "…",
-      ),
-    );
+    addName(truncate(text, available, 14, 500) || "…", available, middle + 5, "end");
     if (heading !== "" && fits)
       canvas.background.append(svgEl("text", { x: 0, y: middle + 5, class: "dim" }, heading));
   };
@@ -84,18 +76,13 @@ function drawOverflowLane(
   { lane, rows, operations }: NonNullable<Lanes["overflow"]>,
 ): void {
   const count = operations.length;
-  const path = densityHistogram(canvas.view, canvas.axis, lane, operations, canvas.vertical);
+  const path = densityHistogram(canvas, lane, operations);
   canvas.background.append(svgEl("path", { d: path, class: "density" }));
   const text = `${count.toLocaleString("en")} more operation${count === 1 ? "" : "s"} by ${rows} ${canvas.view.threads ? "thread" : "client"}${rows === 1 ? "" : "s"}`;
   if (canvas.vertical) {
     canvas.placer.reserve({ x: lane.start - 6, y: 37, width: lane.size + 12, height: 16 });
     canvas.background.append(
-      svgEl(
-        "text",
-        { x: lane.start + lane.size / 2, y: 49, "text-anchor": "middle", class: "dim s" },
-        `+${rows}`,
-        svgEl("title", {}, text),
-      ),
+      centredText(lane.start + lane.size / 2, 49, "dim s", `+${rows}`, svgEl("title", {}, text)),
     );
     return;
   }

@@ -11,6 +11,10 @@ export interface Lane {
   size: number;
 }
 
+/** Converts a position along the time axis and one across the lanes to `x` and `y`. */
+export const orient = (vertical: boolean, along: number, across: number): [number, number] =>
+  vertical ? [across, along] : [along, across];
+
 /**
  * A fault drawn as a hatched line. A partition or link fault lies between the lanes that it separates, if
  * one line can separate them. Otherwise the line is drawn above all node lanes.

@@ -1,7 +1,7 @@
 // Message arrows on the timeline: one straight line from sender to receiver.
 
 import { at, type Tone, type View } from "../data";
-import type { Lane, Lanes } from "./lanes";
+import { orient, type Lane, type Lanes } from "./lanes";
 import { svgEl, type Box } from "../dom";
 import { formatTime, type Axis } from "../time";
 
@@ -81,12 +81,7 @@ function layOutMessage(context: MessageContext, index: number): MessageLine | un
   ];
   const makeLine = (a: Point, b: Point, status: MessageLine["status"]): MessageLine => ({
     messages: [index],
-    line: vertical
-      ? [
-          [a[1], a[0]],
-          [b[1], b[0]],
-        ]
-      : [a, b],
+    line: [orient(vertical, ...a), orient(vertical, ...b)],
     tone: messages.tone[index] ?? "",
     status,
   });

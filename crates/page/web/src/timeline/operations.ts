@@ -1,11 +1,11 @@
 // Draws the timeline's operations, with their labels and linearization points.
 
-import { at } from "../data";
+import { at, labelOf } from "../data";
 import { busyIntervalPaths } from "./density";
 import { operationName, describeOperation, opLabel } from "../describe";
 import { placeCallout } from "./callouts";
 import { barEnd, passesFilter } from "./rows";
-import { intersects, svgEl, truncate, textWidth, type Box } from "../dom";
+import { centredText, intersects, svgEl, textWidth, truncate, type Box } from "../dom";
 import {
   GUTTER,
   MAX_BOXES,
@@ -20,13 +20,13 @@ import { labelledWidth, type TimelineCanvas } from "./canvas";
 import { drawRealTimeEdge } from "./real-time-edges";
 
 export function drawOperations(canvas: TimelineCanvas): void {
-  const { view, lanes, axis } = canvas;
+  const { view, lanes } = canvas;
   const visible = canvas.visible.filter((index) => lanes.clients.has(at(view.operations.client, index)));
   const anomalous = new Set(view.anomalies?.operations);
   const major = visible.filter((index) => needsLabel(canvas, index));
   let minor = visible.filter((index) => !needsLabel(canvas, index));
   if (minor.length > MAX_BOXES) {
-    for (const d of busyIntervalPaths(view, axis, lanes.clients, minor, canvas.vertical))
+    for (const d of busyIntervalPaths(canvas, minor))
       canvas.unlabelledLayer.append(svgEl("path", { d, class: "density" }));
     const notable = minor.filter((index) => anomalous.has(index) || view.operations.outcome[index] === "u");
     minor = notable.filter((_, position) => position % Math.ceil(notable.length / MAX_BOXES) === 0);
@@ -50,11 +50,11 @@ const needsLabel = ({ view, viewport }: TimelineCanvas, index: number): boolean 
 /** Draws a thin line after each update of unknown outcome, which may take effect at any later time. */
 function drawTails(canvas: TimelineCanvas): void {
   const { view, viewport, axis } = canvas;
-  const { outcome, client, label } = view.operations;
+  const { outcome, client } = view.operations;
   const drawn = new Set<string>();
   for (const index of [...canvas.visible, ...view.numbered]) {
     const lane = canvas.lanes.clients.get(at(client, index));
-    if (outcome[index] !== "u" || lane === undefined || at(view.labels, at(label, index)).read) continue;
+    if (outcome[index] !== "u" || lane === undefined || labelOf(view, index).read) continue;
     const tone = view.tones[view.numbered.indexOf(index)] ?? "";
     // A lane's first tail covers its later ones.
     if (
@@ -88,7 +88,7 @@ function drawOperation(canvas: TimelineCanvas, index: number, box: Box, isAnomal
   const { view } = canvas;
   const rank = view.numbered.includes(index) ? view.numbered.indexOf(index) : undefined;
   const outcome = view.operations.outcome[index];
-  const label = at(view.labels, at(view.operations.label, index));
+  const label = labelOf(view, index);
   const tone = rank === undefined ? "pale" : (view.tones[rank] ?? "");
   const point = canvas.linearizationPoints.get(index);
   const hasRoom = point !== undefined && fitsPoint(canvas, index, box);
@@ -106,15 +106,7 @@ function drawOperation(canvas: TimelineCanvas, index: number, box: Box, isAnomal
     "data-op": index,
     tabindex: rank === undefined ? undefined : 0,
   });
-  group.append(
-    svgEl("rect", {
-      x: box.x,
-      y: box.y,
-      width: box.width,
-      height: box.height,
-      rx: Math.min(4, box.width / 2, box.height / 2),
-    }),
-  );
+  group.append(svgEl("rect", { ...box, rx: Math.min(4, box.width / 2, box.height / 2) }));
   group.append(svgEl("title", {}, describeOperation(view, index)));
   const showsPoint = point !== undefined && hasRoom;
   // If `opN` does not fit in the box, it is prefixed to the operation's description.
@@ -155,7 +147,7 @@ function drawOperation(canvas: TimelineCanvas, index: number, box: Box, isAnomal
     ];
     const half = labelledWidth(rank) / 2 - POINT_RADIUS;
     if (showsPoint) group.append(svgEl("line", { x1: x - half, y1: y, x2: x + half, y2: y, class: "pill" }));
-    group.append(svgEl("text", { x, y: y + 3.5, "text-anchor": "middle", class: "num m xs" }, opLabel(rank)));
+    group.append(centredText(x, y + 3.5, "num m xs", opLabel(rank)));
   }
   if (index === canvas.options.suggestedOperation)
     group.append(svgEl("path", { d: dragHintPath(canvas, index, box), class: "grips" }));
@@ -194,7 +186,7 @@ function drawOperationLabel(
   prefix: string,
   valueOnly: boolean,
 ): boolean {
-  const label = at(canvas.view.labels, at(canvas.view.operations.label, index));
+  const label = labelOf(canvas.view, index);
   const size = canvas.vertical ? 13 : 14;
   const isRequired = needsLabel(canvas, index);
   const verb = valueOnly

@@ -1,7 +1,8 @@
 // Draws the arrows that show the real-time order of a counterexample's operations.
 
 import { at } from "../data";
-import { svgEl, textWidth } from "../dom";
+import { centredText, svgEl, textWidth } from "../dom";
+import { orient } from "./lanes";
 import { formatGap } from "../time";
 import { VERTICAL_GUTTER } from "./constants";
 import { passesFilter, rowOf } from "./rows";
@@ -11,8 +12,9 @@ import { type TimelineCanvas } from "./canvas";
 export function drawRealTimeEdge(canvas: TimelineCanvas, before: number, after: number): void {
   const { operations } = canvas.view;
   const [end, call] = [operations.end[before] ?? null, at(operations.call, after)];
-  const lanes = [before, after].map((index) => canvas.lanes.clients.get(at(operations.client, index)));
-  const [first, second] = [lanes[0], lanes[1]];
+  const [first, second] = [before, after].map((index) =>
+    canvas.lanes.clients.get(at(operations.client, index)),
+  );
   if (
     end === null ||
     first === undefined ||
@@ -51,8 +53,7 @@ export function drawRealTimeEdge(canvas: TimelineCanvas, before: number, after: 
   const bendAt = a === b ? to : to - Math.min(40, (to - from) / 3);
   const labelLength = vertical ? 32 : textWidth(text, 14, 500) + 8;
   if (bendAt - from < labelLength + 12) return;
-  const formatPoint = (along: number, across: number): string =>
-    vertical ? `${across} ${along}` : `${along} ${across}`;
+  const formatPoint = (along: number, across: number): string => orient(vertical, along, across).join(" ");
   const pathStart = isBlocked
     ? `M${formatPoint(from - 8, first.start + first.size)}L${formatPoint(from - 8, a)}`
     : `M${formatPoint(from, a)}`;
@@ -71,20 +72,10 @@ export function drawRealTimeEdge(canvas: TimelineCanvas, before: number, after: 
     : { x: x - labelLength / 2, y: a - 8, width: labelLength, height: 16 };
   if (!canvas.isSmall && !canvas.placer.isFree(box)) return;
   const rows = vertical ? text.split(/ (?=later$)/) : [text];
-  canvas.foreground.append(
-    ...rows.map((row, index) =>
-      svgEl(
-        "text",
-        {
-          x,
-          y: vertical ? center - 3 + index * 15 : a + 5,
-          "text-anchor": "middle",
-          class: vertical ? "m s halo" : "m",
-        },
-        row,
-      ),
-    ),
-  );
+  for (const [index, row] of rows.entries()) {
+    const y = vertical ? center - 3 + index * 15 : a + 5;
+    canvas.foreground.append(centredText(x, y, vertical ? "m s halo" : "m", row));
+  }
   canvas.textBounds.push(box);
   canvas.placer.reserve(box);
 }

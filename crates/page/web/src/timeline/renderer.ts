@@ -1,7 +1,7 @@
 // Renders the timeline: the clients' operations, the nodes' state, messages and faults.
 
-import { layOutCycleArrows, drawCycle, type CycleContext } from "./cycle";
-import { at, type View } from "../data";
+import { layOutCycleArrows, drawCycle } from "./cycle";
+import { at, plainText, type View } from "../data";
 import { drawAxisLabels } from "./axis-labels";
 import { svgEl } from "../dom";
 import { Axis, computeBreaks } from "../time";
@@ -82,34 +82,18 @@ let maskCount = 0;
 function render(canvas: TimelineCanvas): Timeline {
   drawLanes(canvas);
   reserveMarkerSpace(canvas);
-  const context: CycleContext = {
-    view: canvas.view,
-    vertical: canvas.vertical,
-    width: canvas.width,
-    placer: canvas.placer,
-    onLabelPlaced: (box) => canvas.textBounds.push(box),
-    operationBox: (operation) => canvas.operationBox(operation, true),
-  };
-  const arrows = layOutCycleArrows(canvas.cycleEdges, context);
+  const arrows = layOutCycleArrows(canvas);
   drawOperations(canvas);
   drawOrderPoints(canvas);
-  const cycleLayer = drawCycle(canvas.cycleEdges, arrows, context);
+  const cycleLayer = drawCycle(canvas, arrows);
   drawMessages(canvas);
   drawFaults(canvas);
   drawStateBars(canvas);
-  canvas.background.append(
-    ...drawAxisLabels(
-      canvas.view,
-      canvas.axis,
-      canvas.vertical,
-      canvas.width,
-      canvas.vertical ? 0 : canvas.lanes.end + 4,
-    ),
-  );
+  canvas.background.append(...drawAxisLabels(canvas));
   canvas.background.prepend(...drawOmissions(canvas));
   drawMarkers(canvas);
   drawCursor(canvas);
-  const summary = canvas.view.headline.map((span) => span.text).join("");
+  const summary = plainText(canvas.view.headline);
   const svg = svgEl("svg", {
     width: canvas.width,
     height: canvas.height,
@@ -125,14 +109,8 @@ function render(canvas: TimelineCanvas): Timeline {
     canvas.foreground,
     cycleLayer,
   );
-  return {
-    svg,
-    axis: canvas.axis,
-    lanes: canvas.lanes,
-    hiddenFaults: canvas.hiddenFaults,
-    vertical: canvas.vertical,
-    summary,
-  };
+  const { axis, lanes, hiddenFaults, vertical } = canvas;
+  return { svg, axis, lanes, hiddenFaults, vertical, summary };
 }
 
 /** Returns the background and line layers, with a mask that hides lines wherever they cross a label. */

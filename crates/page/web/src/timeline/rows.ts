@@ -1,6 +1,6 @@
 // Assigns operations to the timeline's rows, and says how far each extends in its row.
 
-import { at, type View } from "../data";
+import { at, cachedByView, type View } from "../data";
 import type { Axis } from "../time";
 import { SMALL_RUN_LIMIT } from "./constants";
 import type { Viewport } from "./types";
@@ -14,23 +14,19 @@ export const rowOfClient = (view: View, client: number): number =>
 export const rowOf = (view: View, operation: number): number =>
   rowOfClient(view, at(view.operations.client, operation));
 
-const nextCalls = new WeakMap<View, Float64Array>();
+const nextCalls = cachedByView((view): Float64Array => {
+  const { call } = view.operations;
+  const following = new Map<number, number>();
+  const times = new Float64Array(call.length);
+  for (const index of [...call.keys()].sort((a, b) => at(call, b) - at(call, a) || b - a)) {
+    times[index] = following.get(rowOf(view, index)) ?? Infinity;
+    following.set(rowOf(view, index), at(call, index));
+  }
+  return times;
+});
 
 /** Returns the call time of the next operation in the same row, or `Infinity`. */
-export function nextCall(view: View, operation: number): number {
-  let times = nextCalls.get(view);
-  if (times === undefined) {
-    const { call } = view.operations;
-    const following = new Map<number, number>();
-    times = new Float64Array(call.length);
-    for (const index of [...call.keys()].sort((a, b) => at(call, b) - at(call, a) || b - a)) {
-      times[index] = following.get(rowOf(view, index)) ?? Infinity;
-      following.set(rowOf(view, index), at(call, index));
-    }
-    nextCalls.set(view, times);
-  }
-  return at(times, operation);
-}
+export const nextCall = (view: View, operation: number): number => at(nextCalls(view), operation);
 
 /** Returns the time at which an operation returned or its client stopped waiting, or `Infinity`. */
 export function barEnd(view: View, operation: number): number {

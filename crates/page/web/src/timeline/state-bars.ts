@@ -70,15 +70,9 @@ export function drawStateBars(canvas: TimelineCanvas): void {
     const classes = [bar.leads ? "lead" : "copy", bar.tone, bar.kind === "paused" ? "paused" : ""]
       .filter(Boolean)
       .join(" ");
+    const size = { width: Math.max(box.width, 1), height: Math.max(box.height, 1) };
     canvas.background.append(
-      svgEl("rect", {
-        x: box.x,
-        y: box.y,
-        width: Math.max(box.width, 1),
-        height: Math.max(box.height, 1),
-        class: `held ${classes}`,
-        "data-node": bar.node,
-      }),
+      svgEl("rect", { ...box, ...size, class: `held ${classes}`, "data-node": bar.node }),
     );
     drawLabelWhereFree(canvas, bar, box, classes);
   }

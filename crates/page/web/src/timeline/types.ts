@@ -38,6 +38,13 @@ export interface TimelineOptions {
   disabledFaults?: { fault: Fault; path: string }[];
 }
 
+/** The options of a timeline that cannot be edited. */
+export const READ_ONLY: TimelineOptions = {
+  oldValues: new Map(),
+  requiredFaults: new Map(),
+  editable: false,
+};
+
 export interface Timeline {
   svg: SVGSVGElement;
   axis: Axis;
