@@ -22,8 +22,10 @@ use rand_chacha::ChaCha8Rng;
 use rand_core::Rng as _;
 
 use crate::linux::clock::Clock;
+use crate::linux::functions::u64_at;
 use crate::linux::kernel::{self, FdSlot, Listener, ListenerEvent, Response, Syscall};
 use crate::linux::memory;
+use crate::linux::mutex_loops::jump;
 use crate::linux::proc::{Activity, activity, open_memory};
 use crate::linux::trace::detach;
 
@@ -119,12 +121,8 @@ fn patch_program(pid: Pid, page_fd: i32, random: &mut ChaCha8Rng) -> Result<(), 
     let memory = open_memory(pid.as_raw().cast_unsigned()).map_err(to_errno)?;
     let auxv = fs::read(format!("/proc/{pid}/auxv")).map_err(to_errno)?;
     let aux_value = |wanted: u64| {
-        let (pairs, _) = auxv.as_chunks::<16>();
-        let entries = pairs.iter().map(|pair| {
-            let pair = u128::from_ne_bytes(*pair);
-            (pair as u64, (pair >> 64) as u64)
-        });
-        entries.into_iter().find_map(|(key, value)| (key == wanted).then_some(value))
+        let entry = auxv.chunks(16).find(|entry| entry.starts_with(&wanted.to_ne_bytes()))?;
+        u64_at(entry, 8)
     };
     if let Some(address) = aux_value(libc::AT_RANDOM) {
         let mut bytes = [0; 16];
@@ -156,9 +154,7 @@ fn patch_program(pid: Pid, page_fd: i32, random: &mut ChaCha8Rng) -> Result<(), 
             continue;
         };
         let (from, to) = (vdso + function.offset, base + *code_offset as u64);
-        let distance = to.wrapping_sub(from + 5) as u32;
-        let [a, b, c, d] = distance.to_le_bytes();
-        memory.write_all_at(&[0xe9, a, b, c, d], from).map_err(to_errno)?;
+        memory.write_all_at(&jump(from, to), from).map_err(to_errno)?;
     }
     registers.rip = base + code.start as u64;
     ptrace::setregs(pid, registers)
@@ -176,11 +172,8 @@ struct Function {
 
 /// Parses the functions of a vDSO, an ELF image whose tables are on its first page.
 fn parse_functions(image: &[u8]) -> Option<Vec<Function>> {
-    let read_u64 =
-        |offset: u64| Some(u64::from_le_bytes(*image.get(usize::try_from(offset).ok()?..)?.first_chunk()?));
-    let read_u16 =
-        |offset: u64| Some(u16::from_le_bytes(*image.get(usize::try_from(offset).ok()?..)?.first_chunk()?));
-    let (headers, count) = (read_u64(32)?, u64::from(read_u16(56)?));
+    let read_u64 = |offset: u64| u64_at(image, offset as usize);
+    let (headers, count) = (read_u64(32)?, read_u64(56)? & 0xffff);
     let is_dynamic = |header: &u64| read_u64(*header).is_some_and(|kind| kind & 0xffff_ffff == 2);
     let dynamic = read_u64((0..count).map(|index| headers + 56 * index).find(is_dynamic)? + 8)?;
     let entry = |tag: u64| {

@@ -140,13 +140,10 @@ impl Supervisor {
             for thread in &self.threads.all {
                 let leads = || self.threads.process(thread.id).is_some_and(|process| process.group == id);
                 if if kind == GROUP { leads() } else { thread.virtual_id == id } {
-                    let (process, thread) = (thread.process, (kind == THREAD).then_some(thread.id));
-                    self.guest.signals.push_back(Signal {
-                        process,
-                        thread,
-                        number: libc::SIGIO as u64,
-                        info: SignalInfo::FROM_KERNEL,
-                    });
+                    let mut signal =
+                        Signal::to_process(thread.process, libc::SIGIO as u64, SignalInfo::FROM_KERNEL);
+                    signal.thread = (kind == THREAD).then_some(thread.id);
+                    self.guest.signals.push_back(signal);
                 }
             }
         }

@@ -318,10 +318,7 @@ impl Host {
         let unlocked =
             host.root.as_ref().map(|root| real_files::unlock_directories(&root.changes)).transpose()?;
         host.disk.lose_power(mode, seed)?;
-        unlocked
-            .into_iter()
-            .flatten()
-            .try_for_each(|(directory, permissions)| directory.set_permissions(permissions))
+        unlocked.map_or(Ok(()), real_files::relock_directories)
     }
 
     /// Makes every change to the disk durable. No program may be in the middle of a step.

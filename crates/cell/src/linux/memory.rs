@@ -76,42 +76,28 @@ pub(crate) fn read_u64(thread: u32, address: u64) -> Result<u64, Errno> {
     read(thread, address).map(u64::from_ne_bytes)
 }
 
-/// The unit of the second field of a `timespec` or `timeval`.
+/// The unit of the second field of a `timespec` or `timeval`, in nanoseconds.
 #[derive(Clone, Copy)]
 pub(crate) enum Resolution {
-    Nanoseconds,
-    Microseconds,
-}
-
-impl Resolution {
-    fn nanoseconds(self) -> u64 {
-        match self {
-            Self::Nanoseconds => 1,
-            Self::Microseconds => 1_000,
-        }
-    }
+    Nanoseconds = 1,
+    Microseconds = 1_000,
 }
 
 /// Reads a `timespec` or `timeval` and converts it to nanoseconds.
 pub(crate) fn read_time(thread: u32, address: u64, resolution: Resolution) -> Result<u64, Errno> {
-    let bytes: [u8; 16] = read(thread, address)?;
-    let (seconds, rest) = bytes.split_at(8);
-    let word = |half: &[u8]| u64::from_ne_bytes(half.try_into().expect("eight bytes"));
+    let time = u128::from_ne_bytes(read(thread, address)?);
+    let seconds = time as u64;
+    let rest = (time >> 64) as u64;
     // Linux accepts more than a million microseconds in some calls.
-    if word(seconds).cast_signed() < 0
-        || word(rest).cast_signed() < 0
-        || matches!(resolution, Resolution::Nanoseconds) && word(rest) >= SECOND
-    {
+    let is_too_large = matches!(resolution, Resolution::Nanoseconds) && rest >= SECOND;
+    if seconds.cast_signed() < 0 || rest.cast_signed() < 0 || is_too_large {
         return Err(Errno::EINVAL);
     }
-    Ok(word(seconds)
-        .saturating_mul(SECOND)
-        .saturating_add(word(rest).saturating_mul(resolution.nanoseconds())))
+    Ok(seconds.saturating_mul(SECOND).saturating_add(rest.saturating_mul(resolution as u64)))
 }
 
 pub(crate) fn write_time(thread: u32, address: u64, time: u64, resolution: Resolution) -> Result<(), Errno> {
-    let parts = [time / SECOND, time % SECOND / resolution.nanoseconds()];
-    write(thread, address, parts.map(u64::to_ne_bytes).as_flattened())
+    write_words(thread, address, &[time / SECOND, time % SECOND / resolution as u64])
 }
 
 /// Writes a structure whose fields are 64-bit words.

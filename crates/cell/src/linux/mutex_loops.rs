@@ -17,7 +17,7 @@ use crate::linux::threads::State;
 /// `mov eax, [rdi + 16]; mov edx, eax; and edx, 0x17f`, with which the locking functions find the type of a mutex.
 const PROLOGUE: &[u8] = &[0x8b, 0x47, 0x10, 0x89, 0xc2, 0x81, 0xe2, 0x7f, 0x01, 0, 0];
 
-fn jump(from: u64, to: u64) -> Vec<u8> {
+pub(crate) fn jump(from: u64, to: u64) -> Vec<u8> {
     [&[0xe9][..], &(to.wrapping_sub(from + 5) as u32).to_le_bytes()].concat()
 }
 

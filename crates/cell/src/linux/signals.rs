@@ -38,6 +38,13 @@ pub(crate) struct Signal {
     pub(crate) info: SignalInfo,
 }
 
+impl Signal {
+    /// Creates a signal that any thread of `process` may handle.
+    pub(crate) fn to_process(process: u32, number: u64, info: SignalInfo) -> Self {
+        Self { process, thread: None, number, info }
+    }
+}
+
 impl Caller<'_> {
     /// Handles `tkill`, `tgkill` and a node program's `kill`.
     pub(crate) fn send_signal(&mut self, process: Option<u32>, thread: Option<u32>, number: i32) -> Decision {

@@ -329,20 +329,7 @@ impl Supervisor {
             self.threads.awaits_vfork_child = false;
         }
         self.threads.virtual_ids.insert(id, virtual_id);
-        self.threads.all.push(Thread {
-            id,
-            process,
-            virtual_id,
-            state,
-            short_sleeps: 0,
-            busy_calls: 0,
-            is_idle_monitor: false,
-            transferred: 0,
-            deferred_signals: Vec::new(),
-            has_exited: false,
-            spin_loop: None,
-            spin_time: SpinTime::default(),
-        });
+        self.threads.all.push(Thread { id, process, virtual_id, state, ..Thread::default() });
     }
 
     /// Returns whether a pipe is the program's standard output or standard error.

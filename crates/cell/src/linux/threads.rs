@@ -18,6 +18,7 @@ use crate::linux::spin_loops::{SpinLoop, SpinTime};
 use crate::linux::wait::{Condition, Wait};
 
 /// A supervised thread.
+#[derive(Default)]
 pub(crate) struct Thread {
     /// The kernel's thread ID.
     pub(crate) id: u32,
@@ -52,8 +53,10 @@ impl Thread {
 }
 
 /// The scheduling state of a thread. Virtual time advances only when no thread is [running](State::Running).
+#[derive(Default)]
 pub(crate) enum State {
     /// Resumed, and not yet stopped at its next intercepted call.
+    #[default]
     Running,
     /// Stopped at a system call that has not been handled yet.
     InSyscall(Syscall),

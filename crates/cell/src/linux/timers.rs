@@ -137,7 +137,7 @@ impl Timers {
     fn interval_timer(&mut self, process: u32, which: i32) -> Result<&mut Timer, Errno> {
         let key = TimerKey::Interval { process, which };
         if self.get(key).is_err() {
-            let alarm = Signal { process, thread: None, number: SIGALRM, info: SignalInfo::FROM_KERNEL };
+            let alarm = Signal::to_process(process, SIGALRM, SignalInfo::FROM_KERNEL);
             match which {
                 libc::ITIMER_REAL => self.add(key, 0, Action::Signal(alarm)),
                 libc::ITIMER_VIRTUAL | libc::ITIMER_PROF => self.add(key, CPU_CLOCK, Action::None),
@@ -274,12 +274,8 @@ impl Caller<'_> {
             None => (id.into(), SIGALRM, libc::SIGEV_SIGNAL, 0),
             Some([value, how, thread]) => (value, how & 0xffff_ffff, (how >> 32) as i32, thread as u32),
         };
-        let signal = Signal {
-            process,
-            thread: None,
-            number,
-            info: SignalInfo { code: libc::SI_TIMER, source: id, detail: 0, value },
-        };
+        let info = SignalInfo { code: libc::SI_TIMER, source: id, detail: 0, value };
+        let signal = Signal::to_process(process, number, info);
         let action = match method {
             _ if clock as i32 > libc::CLOCK_TAI => return Err(Errno::EINVAL),
             libc::SIGEV_NONE => Action::None,

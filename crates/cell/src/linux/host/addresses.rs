@@ -18,21 +18,14 @@ pub(super) const IPV6_LOOPBACK: Ipv4Addr = Ipv4Addr::new(127, 255, 255, 255);
 const UNREACHABLE: Ipv4Addr = Ipv4Addr::new(192, 0, 2, 6);
 
 #[derive(Clone, Copy, PartialEq, Eq)]
+#[repr(i32)]
 pub(super) enum Family {
-    Ipv4,
-    Ipv6,
-    Netlink,
+    Ipv4 = libc::AF_INET,
+    Ipv6 = libc::AF_INET6,
+    Netlink = libc::AF_NETLINK,
 }
 
 impl Family {
-    pub(super) fn number(self) -> i32 {
-        match self {
-            Self::Ipv4 => libc::AF_INET,
-            Self::Ipv6 => libc::AF_INET6,
-            Self::Netlink => libc::AF_NETLINK,
-        }
-    }
-
     /// Reads a `sockaddr_in` or `sockaddr_in6`.
     pub(super) fn read(self, address: Pointer, length: u32) -> Result<SocketAddrV4, Errno> {
         let needed = if self == Self::Ipv6 { 24 } else { 16 };
@@ -41,7 +34,7 @@ impl Family {
         }
         let bytes = address.read_bytes(needed as usize)?;
         let ip = match bytes[8..].first_chunk::<16>().map(|octets| Ipv6Addr::from(*octets)) {
-            _ if i32::from(bytes[0]) != self.number() => return Err(Errno::EAFNOSUPPORT),
+            _ if i32::from(bytes[0]) != self as i32 => return Err(Errno::EAFNOSUPPORT),
             None => Ipv4Addr::new(bytes[4], bytes[5], bytes[6], bytes[7]),
             Some(ip) if ip.is_unspecified() => Ipv4Addr::UNSPECIFIED,
             Some(ip) if ip.is_loopback() => IPV6_LOOPBACK,
@@ -52,7 +45,7 @@ impl Family {
 
     /// Returns the `sockaddr` for an address. For netlink, the port is the socket's ID.
     pub(super) fn encode(self, address: SocketAddrV4) -> Vec<u8> {
-        let (family, port) = ([self.number() as u8, 0], address.port().to_be_bytes());
+        let (family, port) = ([self as u8, 0], address.port().to_be_bytes());
         match self {
             Self::Ipv4 => [&family[..], &port, &address.ip().octets(), &[0; 8]].concat(),
             Self::Ipv6 => {

@@ -14,7 +14,7 @@ use rand_chacha::ChaCha8Rng;
 use rand_core::{Rng as _, SeedableRng as _};
 
 use super::disk::Disk;
-use super::real_files::{PAGE, force_open, read, read_data, unlock_directories};
+use super::real_files::{PAGE, force_open, read, read_data, relock_directories, unlock_directories};
 use super::root::{SOURCE_TIME, under};
 use super::unsynced::WHOLE_FILE;
 use super::{Host, HostState};
@@ -52,7 +52,7 @@ fn read_pages(disk: &Disk, root: &Path, top: &str, filter: &str) -> io::Result<P
             }
         }
     }
-    unlocked.into_iter().try_for_each(|(directory, permissions)| directory.set_permissions(permissions))?;
+    relock_directories(unlocked)?;
     Ok(files)
 }
 
@@ -108,9 +108,7 @@ impl Host {
             host.root.as_ref().filter(|_| path.is_absolute()).map_or(host.disk.root(), |root| &root.changes);
         let unlocked = unlock_directories(top)?;
         let file = force_open(&under(top, path), true)?;
-        unlocked
-            .into_iter()
-            .try_for_each(|(directory, permissions)| directory.set_permissions(permissions))?;
+        relock_directories(unlocked)?;
         Ok(Some(match damage {
             Damage::BitFlip => {
                 let bit = below(8);

@@ -20,7 +20,7 @@ use rand_chacha::ChaCha8Rng;
 use rand_core::{Rng as _, SeedableRng as _};
 
 use super::directory_log::{DirectoryLog, EntryChange};
-use super::real_files::{force_open, proc_fd_path, remove_tree, unlock_directories};
+use super::real_files::{force_open, proc_fd_path, relock_directories, remove_tree, unlock_directories};
 use super::unsynced::{Change, Descriptor, UnsyncedFile, WHOLE_FILE};
 use crate::{Clocks, LostChange};
 
@@ -424,7 +424,7 @@ impl Disk {
             self.inodes.remove(&directory.metadata()?.ino());
             unlocked.push((directory, permissions));
         }
-        unlocked.into_iter().try_for_each(|(directory, permissions)| directory.set_permissions(permissions))
+        relock_directories(unlocked)
     }
 
     /// Deletes every file. No program may be running.

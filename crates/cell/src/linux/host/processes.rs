@@ -107,12 +107,7 @@ impl Supervisor {
             child.parent = 0;
             if child.parent_death_signal != 0 {
                 let info = SignalInfo::sent_by(process.virtual_pid, libc::SI_USER);
-                guest.signals.push_back(Signal {
-                    process: child.id,
-                    thread: None,
-                    number: child.parent_death_signal,
-                    info,
-                });
+                guest.signals.push_back(Signal::to_process(child.id, child.parent_death_signal, info));
             }
         }
         let Some(parent) = self.threads.processes.iter_mut().find(|parent| parent.id == process.parent)
@@ -126,12 +121,7 @@ impl Supervisor {
         };
         if signal_sets(process.parent).ignored >> (libc::SIGCHLD - 1) & 1 == 0 {
             guest.child_events.push(event);
-            guest.signals.push_back(Signal {
-                process: process.parent,
-                thread: None,
-                number: libc::SIGCHLD as u64,
-                info: event.info(),
-            });
+            guest.signals.push_back(Signal::to_process(process.parent, libc::SIGCHLD as u64, event.info()));
         }
         // A wait returns before the handler runs.
         self.retry_blocked_calls(|condition| matches!(condition, Condition::Child));

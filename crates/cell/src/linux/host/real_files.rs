@@ -59,6 +59,11 @@ pub(super) fn unlock_directories(root: &Path) -> io::Result<Vec<(File, Permissio
     Ok(unlocked)
 }
 
+/// Restores the permissions that [`unlock_directories`] has changed.
+pub(super) fn relock_directories(unlocked: Vec<(File, Permissions)>) -> io::Result<()> {
+    unlocked.into_iter().try_for_each(|(directory, permissions)| directory.set_permissions(permissions))
+}
+
 /// Removes a directory, whatever the permissions of those below it.
 pub(super) fn remove_tree(root: &Path) -> io::Result<()> {
     unlock_directories(root)?;

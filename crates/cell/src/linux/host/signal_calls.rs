@@ -54,7 +54,7 @@ impl Context<'_> {
                 parents.extend([process.parent, process.id]);
             }
             process.is_stopped &= signal != libc::SIGKILL;
-            let message = Signal { process: process.id, thread: None, number, info };
+            let message = Signal::to_process(process.id, number, info);
             match signal {
                 0 | libc::SIGSTOP => {}
                 _ if process.id == sender => own_signal = Some(message),
@@ -120,7 +120,7 @@ impl Context<'_> {
                 self.execute(libc::SYS_rt_sigtimedwait, [set, details, timeout, 8, 0, 0])?.cast_unsigned();
             let info = SignalInfo::decode(self.pointer(details).read_words()?);
             let info = info.unwrap_or(SignalInfo::sent_by(virtual_pid, libc::SI_USER));
-            self.program.write_signal_pipe(Signal { process, thread: None, number, info });
+            self.program.write_signal_pipe(Signal::to_process(process, number, info));
         }
         Ok(())
     }
@@ -144,7 +144,7 @@ impl Supervisor {
     pub fn request_stop(&mut self) {
         let (number, info) = (libc::SIGTERM as u64, SignalInfo::sent_by(1, libc::SI_USER));
         let processes = self.main_processes().into_iter();
-        self.guest.signals.extend(processes.map(|process| Signal { process, thread: None, number, info }));
+        self.guest.signals.extend(processes.map(|process| Signal::to_process(process, number, info)));
     }
 
     /// Delivers one signal from another process. Returns whether there was one.

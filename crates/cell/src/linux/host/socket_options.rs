@@ -49,7 +49,7 @@ impl Socket {
                     IPPROTO_TCP
                 }
             }
-            (SOL_SOCKET, libc::SO_DOMAIN) => self.family.number(),
+            (SOL_SOCKET, libc::SO_DOMAIN) => self.family as i32,
             (SOL_SOCKET, libc::SO_ACCEPTCONN) => matches!(self.state, SocketState::Listening(_)).into(),
             (SOL_SOCKET, libc::SO_SNDBUF | libc::SO_RCVBUF) => 1 << 17,
             (SOL_SOCKET, libc::SO_RCVLOWAT | libc::SO_SNDLOWAT) | (IPPROTO_TCP, libc::TCP_QUICKACK) => 1,
