@@ -106,6 +106,7 @@ enum Choice {
     Branch(Example, Vec<Episode>),
 }
 
+#[derive(Default)]
 struct Feature {
     weight: f64,
     family: usize,
@@ -244,13 +245,7 @@ impl State {
         }
         self.family_sizes[family] += 1;
         self.feature_indexes.insert(sighting.id, self.features.len());
-        self.features.push(Feature {
-            weight: sighting.weight,
-            family,
-            runs: 0,
-            branches: 0,
-            examples: Vec::new(),
-        });
+        self.features.push(Feature { weight: sighting.weight, family, ..Feature::default() });
         Some(self.features.len() - 1)
     }
 

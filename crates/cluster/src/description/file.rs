@@ -249,14 +249,12 @@ impl ClusterFile {
         let rate = |&rate: &f64| {
             (rate > 0.0 && rate.is_finite()).then_some(rate).ok_or("the rate must be positive".to_owned())
         };
+        let epoch = errors.convert(raw.start_date.as_ref(), parse_date);
+        let settle = errors.duration(raw.settle.as_ref(), VirtualDuration::ZERO);
+        let settle = settle.or(clients.test.as_ref().map(|_| TEST_SETTLE));
         Self {
             seed: raw.seed,
-            times: Times::new(timeouts, errors.convert(raw.start_date.as_ref(), parse_date), is_python)
-                .with_settling(
-                    errors
-                        .duration(raw.settle.as_ref(), VirtualDuration::ZERO)
-                        .or(clients.test.as_ref().map(|_| TEST_SETTLE)),
-                ),
+            times: Times::new(timeouts, epoch, settle, is_python),
             known: known::resolve(&raw.known, errors),
             client_root,
             faults,

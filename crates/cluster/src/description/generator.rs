@@ -193,8 +193,7 @@ fn limit_rate(
         .map(|scheduled| scheduled.at)
         .collect();
     while starts.len() as u64 > limit {
-        let removed =
-            starts[usize::try_from(random.below(starts.len() as u64)).expect("the index is in range")];
+        let removed = aim::pick(&starts, random);
         starts.retain(|at| *at != removed);
     }
     faults.retain(|scheduled| !is_counted(&scheduled.fault) || starts.contains(&scheduled.at));

@@ -102,14 +102,8 @@ impl ClusterFile {
                     variable("ANACHRON_CLASS", &padded(class)),
                 ]);
                 // Python finds the package in the working directory.
-                let mut spec = host(
-                    CLIENT_HOST,
-                    r#"exec "$ANACHRON_PYTHON" -m anachron._lab.simulated "$ANACHRON_CLASS""#,
-                    root,
-                    &client_variables,
-                );
-                spec.files = package;
-                spec
+                let run = r#"exec "$ANACHRON_PYTHON" -m anachron._lab.simulated "$ANACHRON_CLASS""#;
+                HostSpec { files: package, ..host(CLIENT_HOST, run, root, &client_variables) }
             }
         });
         specs

@@ -31,6 +31,7 @@ impl Times {
     pub(super) fn new(
         [boot, recovery]: [Option<VirtualDuration>; 2],
         epoch: Option<u64>,
+        settle: Option<VirtualDuration>,
         is_python: bool,
     ) -> Self {
         let defaults = if is_python { [PYTHON_TIMEOUT; 2] } else { [crate::START_LIMIT, FINISH_LIMIT] };
@@ -41,18 +42,9 @@ impl Times {
         } else {
             (boot_timeout, recovery_timeout)
         };
-        Self {
-            boot_timeout,
-            recovery_timeout,
-            start_limit,
-            finish_limit,
-            epoch: epoch.unwrap_or(crate::EPOCH),
-            settle: None,
-        }
-    }
-
-    pub(super) fn with_settling(self, settle: Option<VirtualDuration>) -> Self {
-        Self { settle, start_limit: self.start_limit + settle.unwrap_or_default(), ..self }
+        let start_limit = start_limit + settle.unwrap_or_default();
+        let epoch = epoch.unwrap_or(crate::EPOCH);
+        Self { boot_timeout, recovery_timeout, start_limit, finish_limit, epoch, settle }
     }
 }
 

@@ -100,6 +100,7 @@ struct HostState {
 }
 
 /// The fault schedule of a run, which of its faults are active, and their pending effects on each host.
+#[derive(Default)]
 pub(super) struct HostFaults {
     schedule: Vec<Entry>,
     hosts: Vec<HostState>,
@@ -125,17 +126,8 @@ impl HostFaults {
             label: scheduled.label.clone(),
             phase: Phase::Inactive,
         });
-        Self {
-            schedule: entries.collect(),
-            hosts: vec![HostState::default(); environment.nodes.into()],
-            leader: None,
-            in_maintenance: None,
-            events: Vec::new(),
-            power_losses: Vec::new(),
-            damages: Vec::new(),
-            watch_until: VirtualTime::ZERO,
-            now: VirtualTime::ZERO,
-        }
+        let hosts = vec![HostState::default(); environment.nodes.into()];
+        Self { schedule: entries.collect(), hosts, ..Self::default() }
     }
 
     /// Returns a copy of `environment` for the simulator. Each fault that a host implements is replaced by operator commands
