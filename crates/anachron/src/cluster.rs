@@ -211,10 +211,6 @@ impl Cluster {
         Sweep::with_rows((&self.name(), digest), &[row], &[&self.path], Some(&programs), options)
     }
 
-    fn for_one_thread(&self, options: &sweeps::Options) -> Self {
-        Self { limits: options.limits.per_thread(), ..self.clone() }
-    }
-
     /// Returns the file's name without its extension or, for `cluster.toml`, the name of its directory.
     fn name(&self) -> String {
         let stem = self.path.file_stem().filter(|stem| *stem != "cluster");

@@ -65,6 +65,11 @@ fn fault_name<'a>(fault: FaultView<'_>, effect: Option<&'a Effect>) -> Option<&'
     }
 }
 
+/// Returns the entries whose names start with `prefix`, without that prefix.
+fn with_prefix<'a>(entries: &'a BTreeMap<String, u64>, prefix: &str) -> BTreeMap<&'a str, u64> {
+    entries.iter().filter_map(|(name, &value)| Some((name.strip_prefix(prefix)?, value))).collect()
+}
+
 impl ClusterRun {
     /// Returns what the run has exercised.
     pub fn coverage(&self) -> Coverage {
@@ -133,11 +138,6 @@ impl Coverage {
         entry.counts = self.counts.into_iter().map(|(name, count)| (intern(name), count)).collect();
     }
 
-    /// Returns the first seed of each name that has a prefix.
-    fn seeds(&self, prefix: &str) -> BTreeMap<&str, u64> {
-        self.first_seeds.iter().filter_map(|(name, &seed)| Some((name.strip_prefix(prefix)?, seed))).collect()
-    }
-
     /// Renders the number of runs and the first seed of each assertion that a sweep has reached, and of each known failure. `files`
     /// has the cluster files of the seeds that need one. Empty if there are neither.
     pub fn seeds_text(&self, files: &BTreeMap<u64, PathBuf>, style: Style) -> String {
@@ -159,7 +159,7 @@ impl Coverage {
         style: Style,
     ) -> String {
         let runs = |name: &str| self.count(&format!("{prefix}{name}"));
-        let mut seeds: Vec<(&str, u64)> = self.seeds(prefix).into_iter().collect();
+        let mut seeds: Vec<(&str, u64)> = with_prefix(&self.first_seeds, prefix).into_iter().collect();
         anachron_sorted::by_key(&mut seeds, |(name, _)| runs(name));
         let mut text = String::from(if seeds.is_empty() { "" } else { heading });
         for &(name, seed) in seeds.iter().take(MAX_LISTED_SEEDS) {
@@ -173,24 +173,19 @@ impl Coverage {
         text
     }
 
-    fn group(&self, prefix: &str) -> BTreeMap<&str, u64> {
-        self.counts.iter().filter_map(|(name, &count)| Some((name.strip_prefix(prefix)?, count))).collect()
-    }
-
     fn count(&self, name: &str) -> u64 {
         self.counts.get(name).copied().unwrap_or(0)
     }
 
     fn unreached(&self) -> Vec<&str> {
-        let reached = self.group(REACHED);
-        self.group(ASSERTION).into_keys().filter(|name| !reached.contains_key(name)).collect()
+        let reached = with_prefix(&self.counts, REACHED);
+        with_prefix(&self.counts, ASSERTION).into_keys().filter(|name| !reached.contains_key(name)).collect()
     }
 
     /// Renders a heading, and a line each for the faults, the power losses, the operations and the assertions.
     pub fn text(&self, style: Style) -> String {
         let list = |prefix| {
-            let items: Vec<_> = self
-                .group(prefix)
+            let items: Vec<_> = with_prefix(&self.counts, prefix)
                 .iter()
                 .map(|(name, &count)| format!("{} {name}", thousands(count)))
                 .collect();
@@ -215,10 +210,10 @@ impl Coverage {
             lines.push(format!("Corruptions that damaged a file: {damages} of {corruptions}"));
         }
         // A `test` client records no operations, and a workload without a successful one is reported as empty.
-        if !self.group(OPERATION).is_empty() {
+        if !with_prefix(&self.counts, OPERATION).is_empty() {
             lines.push(format!("Successful operations: {}", list(OPERATION)));
         }
-        if let total @ 1.. = self.group(ASSERTION).len() {
+        if let total @ 1.. = with_prefix(&self.counts, ASSERTION).len() {
             let unreached = self.unreached();
             lines.push(format!("Assertions reached: {} of {total}", total - unreached.len()));
             lines.extend(
@@ -238,12 +233,12 @@ impl Coverage {
 
     pub(super) fn to_json(&self) -> Json {
         json!({
-            "faults": self.group(FAULT),
+            "faults": with_prefix(&self.counts, FAULT),
             "crashes_with_unsynced_data": self.count(UNSYNCED),
-            "operations": self.group(OPERATION),
-            "assertions_reached": self.group(REACHED),
+            "operations": with_prefix(&self.counts, OPERATION),
+            "assertions_reached": with_prefix(&self.counts, REACHED),
             "assertions_never_reached": self.unreached(),
-            "known_failures": self.group(KNOWN),
+            "known_failures": with_prefix(&self.counts, KNOWN),
             "faults_after_test": self.count(MISSED),
             "malformed_assertion_records": self.count(MALFORMED),
         })
@@ -252,7 +247,7 @@ impl Coverage {
     /// Returns a JSON Lines record of kind `coverage`.
     pub fn json_line(&self) -> String {
         let mut fields = self.to_json();
-        fields["assertion_seeds"] = json!(self.seeds(REACHED));
+        fields["assertion_seeds"] = json!(with_prefix(&self.first_seeds, REACHED));
         jsonl::line("coverage", fields)
     }
 }

@@ -132,7 +132,7 @@ impl ClusterRun {
     }
 
     /// Returns the lines that one host or all of them have logged since a time.
-    fn lines(&self, host: Option<NodeId>, since: VirtualTime) -> Vec<&str> {
+    pub(super) fn lines(&self, host: Option<NodeId>, since: VirtualTime) -> Vec<&str> {
         let lines = log_lines(&self.outcome)
             .filter(|(time, node, _)| *time >= since && host.is_none_or(|host| host == *node));
         lines.map(|(.., line)| line).collect()

@@ -19,7 +19,7 @@ use serde_json::json;
 
 use super::assertions::FailedAssertion;
 use super::diagnostics::{EXCERPT_COLUMNS, EXCERPT_LINES, SanitizerReport, log_excerpt, printable};
-use super::run::{Finding, StartedFault, log_lines};
+use super::run::{Finding, StartedFault};
 use super::{ClusterRun, history};
 use crate::check::{Model, Verdict};
 use crate::output::display_path;
@@ -415,10 +415,7 @@ impl ClusterRun {
 
     /// Returns the name of each host, and the lines that it has logged.
     pub fn logs(&self) -> impl Iterator<Item = (&str, Vec<&str>)> {
-        self.scenario.node_ids().map(|host| {
-            let lines = log_lines(&self.outcome).filter(|(_, node, _)| *node == host);
-            (self.host(host), lines.map(|(.., line)| line).collect())
-        })
+        self.scenario.node_ids().map(|host| (self.host(host), self.lines(Some(host), VirtualTime::ZERO)))
     }
 
     /// Describes the first difference in the logs, or else in the histories, of two runs of one seed.

@@ -50,7 +50,8 @@ impl Cluster {
         } else {
             (self.empty_sweep(&self.name(), &self.digest(), options)?, None)
         };
-        let (cluster, is_saved) = (self.for_one_thread(options), options.storage.path().is_some());
+        let cluster = Self { limits: options.limits.per_thread(), ..self.clone() };
+        let is_saved = options.storage.path().is_some();
         let (directory, first_seeds) = (directory.map(Path::to_owned), Mutex::new(SortedMap::new()));
         let run = move |number, repeat: Repeat, interrupted: &AtomicBool| {
             let case = guide.as_ref().map(|guide| guide.case(number));

@@ -2,7 +2,7 @@
 
 use anachron_report::notice::Notice;
 use anachron_scenario::{AfterTimeout, Scenario, ScriptedOperation};
-use anachron_sim::{Fault, FaultView, Workload as ClientWorkload};
+use anachron_sim::{Fault, FaultView};
 use anachron_vocabulary::{Endpoint, Operation};
 
 use super::strategy::{CLOCK_SPEED, WARM_UP};
@@ -115,10 +115,7 @@ impl Program {
 }
 
 pub(super) fn scripted(scenario: &Scenario) -> impl Iterator<Item = &ScriptedOperation> {
-    scenario.clients.iter().flat_map(|client| match &client.workload {
-        ClientWorkload::Script(script) => &script[..],
-        ClientWorkload::Generated(_) => &[],
-    })
+    scenario.clients.iter().flat_map(super::shrink::script)
 }
 
 fn leaves_no_majority(fault: &Fault, nodes: usize) -> bool {

@@ -18,9 +18,9 @@
 use std::fmt;
 
 use anachron_checker::CheckOptions;
-use anachron_checker::explain::Explanation;
 use anachron_checker::levels::State;
 
+use super::run::{Verdict, ViolatedModel};
 use crate::check::analysis::Deadline;
 use crate::check::{Guarantee, History, IsolationLevel, Model};
 
@@ -29,16 +29,6 @@ use crate::check::{Guarantee, History, IsolationLevel, Model};
 /// A session guarantee holds if the history is causally consistent, and is otherwise undecided.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub struct ConsistencyModel(Guarantee);
-
-/// The result of checking one model.
-pub(super) enum Decision {
-    Holds,
-    Violated(Option<Box<Explanation>>),
-    /// The model has no check of its own, and the history violates the stronger level that would imply it. The
-    /// string explains this to the user.
-    Inconclusive(String),
-    OutOfBudget,
-}
 
 impl ConsistencyModel {
     /// Looks up a model by any name of a [`Guarantee`] that applies to transactions. These include all of Elle's names.
@@ -79,16 +69,20 @@ impl ConsistencyModel {
         history: &History,
         options: &CheckOptions,
         deadline: &Deadline<'_>,
-    ) -> Option<Decision> {
+    ) -> Option<Verdict> {
         if options.model != Model::Transactions {
             return None;
         }
         let result = deadline.with_remaining(|budget| self.0.check(history, options, None, budget)).ok()?;
         match result.state {
-            State::Holds => Some(Decision::Holds),
-            State::Violated => Some(Decision::Violated(result.explanation.map(Box::new))),
-            State::Undecided if result.limit.is_some() => Some(Decision::OutOfBudget),
-            State::Undecided => Some(Decision::Inconclusive(result.evidence.join(" "))),
+            State::Holds => Some(Verdict::Pass),
+            State::Violated => {
+                let violated = ViolatedModel { model: self, explanation: result.explanation.map(Box::new) };
+                Some(Verdict::ConsistencyViolation(Some(violated)))
+            }
+            State::Undecided if result.limit.is_some() => Some(Verdict::Undecided),
+            // The model has no check of its own, and the history violates the stronger level that would imply it.
+            State::Undecided => Some(Verdict::Inconclusive(result.evidence.join(" "))),
             State::NotDefined => None,
         }
     }

@@ -25,7 +25,6 @@ use anachron_sim::{Environment, Run, SimulationSettings};
 use anachron_vocabulary::{ClientId, VirtualTime};
 
 use super::assessment::Generated;
-use super::consistency::Decision;
 use super::invariants::Evidence;
 use super::recording::{Detail, Recording, Simulation, simulate};
 use super::shrink::script;
@@ -316,12 +315,9 @@ impl<'a> TestRun<'a> {
         let mut verdict = Verdict::Pass;
         for &model in &self.test.models {
             match model.decide(self.history(), options, &deadline)? {
-                Decision::Holds => {}
-                Decision::Violated(explanation) => {
-                    return Some(Verdict::ConsistencyViolation(Some(ViolatedModel { model, explanation })));
-                }
-                Decision::Inconclusive(reason) => verdict = Verdict::Inconclusive(reason),
-                Decision::OutOfBudget => verdict = Verdict::Undecided,
+                Verdict::Pass => {}
+                violation @ Verdict::ConsistencyViolation(_) => return Some(violation),
+                undecided => verdict = undecided,
             }
         }
         // Every isolation level forbids dirty writes, so they are a violation even if a model is undecided.

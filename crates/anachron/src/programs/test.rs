@@ -37,6 +37,12 @@ pub enum Latency {
     Exponential,
 }
 
+impl Latency {
+    /// Each distribution with its name on the command line.
+    pub const ALL: [(&'static str, Self); 3] =
+        [("constant", Self::Constant), ("uniform", Self::Uniform), ("exponential", Self::Exponential)];
+}
+
 /// A test of a node program. The defaults are Maelstrom's.
 #[derive(Clone, Debug)]
 #[must_use]

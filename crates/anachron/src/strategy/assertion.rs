@@ -2,8 +2,8 @@
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::mpsc;
-use std::time::Duration;
+use std::sync::mpsc::{self, RecvTimeoutError};
+use std::time::{Duration, Instant};
 use std::{env, fs, thread};
 
 use anachron_check::assertion::{report_path, save_report};
@@ -27,6 +27,9 @@ const GENERATOR_VARIABLE: &str = "ANACHRON_GENERATOR";
 // The limits on shrinking. Tests are usually unoptimized, and a timely result matters more than a minimal one.
 const MAX_SHRINK_RUNS: u64 = 8_000;
 const MAX_SHRINK_TIME: Duration = Duration::from_secs(30);
+
+/// The interval at which a running case checks for an interrupt and for its timeout.
+const POLL_INTERVAL: Duration = Duration::from_millis(20);
 
 impl Campaign {
     /// Runs the seeds in order, using all cores, and fails the test at the first run that does not pass.
@@ -219,15 +222,11 @@ impl Campaign {
         let settings = Settings { limits: self.limits, most_runs: MAX_SHRINK_RUNS, ..Settings::default() };
         let prepare = &|scenario: &_, variant: &_| self.prepare(scenario, variant);
         let variant = &scenario.variants[0];
-        let shrunk = with_timeout(MAX_SHRINK_TIME, |interrupted| {
-            Shrinker { prepare, is_slow: false, settings, interrupted, observe: &|_, _| {} }.shrink_case(
-                scenario,
-                variant,
-                seed,
-                Some(*requirements),
-            )
-        })
-        .ok()?;
+        let timed_out = &AtomicBool::new(false);
+        let shrinker =
+            Shrinker { prepare, is_slow: false, settings, interrupted: timed_out, observe: &|_, _| {} };
+        let shrink = || shrinker.shrink_case(scenario, variant, seed, Some(*requirements));
+        let shrunk = with_watchdog(timed_out, &AtomicBool::new(false), MAX_SHRINK_TIME, shrink).ok()?;
         Some((self.prepare(&shrunk.scenario, &shrunk.scenario.variants[0]).ok()?, shrunk))
     }
 }
@@ -262,17 +261,28 @@ pub(crate) fn replay_command(generator: Generator, seed: u64) -> String {
     format!("{GENERATOR_VARIABLE}={} {SEED_VARIABLE}={seed} cargo test{filter}", generator.name())
 }
 
-/// Calls `f` with a flag that is set once `timeout` has passed.
-fn with_timeout<T>(timeout: Duration, f: impl FnOnce(&AtomicBool) -> T) -> T {
-    let timed_out = &AtomicBool::new(false);
+/// Calls `work`, and sets `stop` if `interrupt` is set or `timeout` expires before it returns.
+pub(crate) fn with_watchdog<T>(
+    stop: &AtomicBool,
+    interrupt: &AtomicBool,
+    timeout: Duration,
+    work: impl FnOnce() -> T,
+) -> T {
+    let start = Instant::now();
     thread::scope(|scope| {
-        // Dropping the sender at the end of this closure wakes the timer.
-        let (_sender, receiver) = mpsc::channel::<()>();
+        // Dropping the sender ends the thread, even if `work` panics.
+        let (_running, finished) = mpsc::channel::<()>();
         scope.spawn(move || {
-            let _ = receiver.recv_timeout(timeout);
-            timed_out.store(true, Ordering::Relaxed);
+            loop {
+                if interrupt.load(Ordering::Relaxed) || start.elapsed() >= timeout {
+                    return stop.store(true, Ordering::Relaxed);
+                }
+                if finished.recv_timeout(POLL_INTERVAL) != Err(RecvTimeoutError::Timeout) {
+                    return;
+                }
+            }
         });
-        f(timed_out)
+        work()
     })
 }
 

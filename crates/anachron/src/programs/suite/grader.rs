@@ -12,9 +12,7 @@
 
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::mpsc::{self, RecvTimeoutError};
-use std::thread;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use anachron_program::{IDLE_INVARIANT, NO_VIRTUAL_TIME_HINT};
 use anachron_report::number::format_elapsed;
@@ -29,9 +27,7 @@ use crate::output::display_path;
 use crate::programs::run::Verdict;
 use crate::programs::{Error, Program, TestRun};
 use crate::runs::Status;
-
-/// The interval at which a running case checks for an interrupt and for its timeout.
-const POLL_INTERVAL: Duration = Duration::from_millis(20);
+use crate::strategy::assertion::with_watchdog;
 
 /// The settings for grading programs with a [`Suite`].
 #[derive(Clone)]
@@ -314,29 +310,4 @@ fn report_link(directory: &Path, store: &Path, url: Option<&str>) -> String {
         (Some(url), Ok(relative)) => format!("{}/{}", url.trim_end_matches('/'), relative.display()),
         _ => report.display().to_string(),
     }
-}
-
-/// Calls `work`, and sets `stop` if `interrupt` is set or `timeout` expires before it returns.
-fn with_watchdog<T>(
-    stop: &AtomicBool,
-    interrupt: &AtomicBool,
-    timeout: Duration,
-    work: impl FnOnce() -> T,
-) -> T {
-    let start = Instant::now();
-    thread::scope(|scope| {
-        // Dropping the sender ends the thread, even if `work` panics.
-        let (_running, finished) = mpsc::channel::<()>();
-        scope.spawn(move || {
-            loop {
-                if interrupt.load(Ordering::Relaxed) || start.elapsed() >= timeout {
-                    return stop.store(true, Ordering::Relaxed);
-                }
-                if finished.recv_timeout(POLL_INTERVAL) != Err(RecvTimeoutError::Timeout) {
-                    return;
-                }
-            }
-        });
-        work()
-    })
 }

@@ -43,8 +43,6 @@ const TEST_FIELDS: [&str; 12] = [
     "nemesis_interval",
 ];
 
-const LATENCIES: [(&str, Latency); 3] =
-    [("constant", Latency::Constant), ("uniform", Latency::Uniform), ("exponential", Latency::Exponential)];
 const VISIBILITIES: [&str; 4] = ["visible", "after_due_date", "after_published", "hidden"];
 
 const MAX_NAME_LENGTH: usize = 40;
@@ -241,7 +239,7 @@ fn parse_models(value: &Json) -> Option<(Vec<&str>, Vec<ConsistencyModel>)> {
 
 /// Parses the fields of a generated test that describe its network and its faults.
 fn parse_network_and_faults(fields: &Fields<'_>, mut settings: Settings) -> Settings {
-    let (name, distribution) = fields.choice("latency_dist", &LATENCIES).unwrap_or(LATENCIES[0]);
+    let (name, distribution) = fields.choice("latency_dist", &Latency::ALL).unwrap_or(Latency::ALL[0]);
     if let Some(millis) = fields.number("latency", 0.0..=1e6) {
         let value = format!("{millis} --latency-dist {name}");
         settings = settings.with("latency", value, |test| test.latency(duration(millis / 1e3), distribution));

@@ -249,18 +249,13 @@ impl Evaluator<'_> {
                 let failure =
                     search.failure.map_or_else(|| "violation".to_owned(), |failure| failure.to_string());
                 let (Source { executable, name, options, .. }, timeouts) = (source, search.timeouts);
-                return Finding {
-                    status: Status::Violation,
-                    evidence: format!(
-                        "{failure} after {} of model checking",
-                        count(steps.len() as u64, "step")
-                    ),
-                    command: Some(format!(
-                        "{executable} explore {name} --variant {}{options} --timeouts {timeouts} --crashes {crashes}",
-                        variant.name
-                    )),
-                    is_untested: false,
-                };
+                let evidence =
+                    format!("{failure} after {} of model checking", count(steps.len() as u64, "step"));
+                let command = format!(
+                    "{executable} explore {name} --variant {}{options} --timeouts {timeouts} --crashes {crashes}",
+                    variant.name
+                );
+                return Finding { command: Some(command), ..Finding::new(Status::Violation, evidence) };
             }
             states += search.report.progress.states as u64;
         }

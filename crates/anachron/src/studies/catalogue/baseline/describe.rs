@@ -49,11 +49,11 @@ pub(super) fn entry(results: &[VariantResult<'_>], baseline: &Path) -> Entry {
         add_statements(&mut lines, result);
         add_implied_checks(&mut lines, result);
         add_results(&mut lines, result);
-        variants.push(VariantEntry { name: result.variant.name.clone(), lines: lines.into() });
+        variants.push(VariantEntry { name: result.variant.name.clone(), lines: lines.0 });
     }
     variants.sort_by(|first, second| first.name.cmp(&second.name));
 
-    let mut lines = scenario_lines(source, file).into();
+    let mut lines = scenario_lines(source, file).0;
     respell_steps(&mut lines, source);
     Entry { origin, lines, variants }
 }
@@ -143,7 +143,7 @@ pub(super) fn respell_steps(lines: &mut Vec<String>, source: &Source) {
     let Some(script) = source.scenario.canonical_script(&steps, receivers(source)) else { return };
     let mut canonical = Lines::default();
     add_script(&mut canonical, &script);
-    lines.splice(setup_length.., Vec::from(canonical));
+    lines.splice(setup_length.., canonical.0);
 }
 
 /// Returns, for each recorded step of a script, the node that gets its request under every variant.

@@ -13,7 +13,7 @@ const MAX_VALUE_LENGTH: usize = 240;
 
 /// The lines of a scenario or a variant. They do not depend on the order of an object's fields.
 #[derive(Default)]
-pub(super) struct Lines(Vec<String>);
+pub(super) struct Lines(pub(super) Vec<String>);
 
 impl Lines {
     /// Adds each field of an object under its documented name.
@@ -50,12 +50,6 @@ impl Lines {
         };
         // A line must read back as it was written, whatever the names in it.
         self.0.push(line.replace(char::is_control, "?").trim_end().to_owned());
-    }
-}
-
-impl From<Lines> for Vec<String> {
-    fn from(lines: Lines) -> Self {
-        lines.0
     }
 }
 
