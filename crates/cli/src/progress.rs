@@ -43,6 +43,12 @@ impl Progress {
         Self::new(task, None, style)
     }
 
+    /// Shows `task` for as long as `work` runs.
+    pub(crate) fn during<T>(task: &str, style: Style, work: impl FnOnce() -> T) -> T {
+        let _progress = Self::start(task, style);
+        work()
+    }
+
     /// Shows how many of `total` seeds are done.
     pub(crate) fn for_seeds(task: &str, total: u64, style: Style) -> Self {
         Self::new(task, Some((total, "seed")), style)

@@ -12,7 +12,7 @@ use super::Budget;
 use super::search::{SearchArgs, SeedArgs};
 use super::sweep::PlotArgs;
 use super::values::{
-    VariedParameter, parse_change, parse_generator, parse_seed_count, parse_threads, parse_vary,
+    VariedParameter, named_value_parser, parse_change, parse_seed_count, parse_threads, parse_vary,
 };
 
 pub(super) const CAMPAIGN_HELP: &str = "\
@@ -78,7 +78,7 @@ pub(crate) struct CampaignArgs {
     /// `swarm` picks a small random subset of the fault types for each seed, and mixes short and long runs. `classic` injects
     /// most fault types in every run, at fixed rates. `full` adds to `swarm` every operation that the strategy supports,
     /// several keys, process kills followed by a power loss, and disk loss where the strategy tolerates it.
-    #[arg(long, value_name = "NAME", value_parser = parse_generator(), conflicts_with = "chaos")]
+    #[arg(long, value_name = "NAME", value_parser = named_value_parser(Generator::NAMED), conflicts_with = "chaos")]
     pub generator: Option<Generator>,
     /// Whether the seed draws the scenario.
     #[command(flatten)]

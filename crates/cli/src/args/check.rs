@@ -6,7 +6,7 @@ use anachron::check::{CERTIFICATE_FORMAT, FailedCas, Format, Keys, Model, Naming
 use clap::builder::{PathBufValueParser, PossibleValuesParser, TypedValueParser};
 use clap::{Args, ValueEnum};
 
-use super::values::{parse_expected_or_level, parse_initial, parse_keys};
+use super::values::{named_value_parser, parse_expected_or_level, parse_initial};
 use super::{Budget, Expected, Initial, parse_expected};
 use crate::exit::describe_io_error;
 
@@ -261,7 +261,7 @@ pub(crate) struct InputArgs {
         long,
         value_name = "MODE",
         default_value = "auto",
-        value_parser = parse_keys(),
+        value_parser = named_value_parser(Keys::ALL.map(|keys| (keys.name(), keys))),
         hide_possible_values = true,
         help_heading = "Input"
     )]
@@ -274,7 +274,7 @@ pub(crate) struct InputArgs {
         long,
         value_name = "MODE",
         default_value = FailedCas::default().name(),
-        value_parser = parse_failed_cas(),
+        value_parser = named_value_parser(FailedCas::ALL.map(|choice| (choice.name(), choice))),
         hide_possible_values = true,
         help_heading = "Input"
     )]
@@ -287,12 +287,6 @@ pub(crate) struct InputArgs {
 fn read_mapping(path: PathBuf) -> Result<(PathBuf, Naming), String> {
     let bytes = std::fs::read(&path).map_err(|error| describe_io_error(&path, &error))?;
     Ok((path, Naming::from_file_contents(&bytes).map_err(|error| error.to_string())?))
-}
-
-fn parse_failed_cas() -> impl TypedValueParser<Value = FailedCas> {
-    PossibleValuesParser::new(FailedCas::ALL.map(FailedCas::name)).map(|name| {
-        FailedCas::ALL.into_iter().find(|choice| choice.name() == name).expect("one of the possible values")
-    })
 }
 
 impl InputArgs {

@@ -4,15 +4,14 @@ use std::ffi::OsString;
 use std::path::PathBuf;
 
 use anachron::check::{Guarantee, Model};
-use anachron::programs::{ConsistencyModel, Generator, Nemesis, Ratio, Topology, Workload};
-use clap::builder::{PossibleValuesParser, TypedValueParser};
+use anachron::programs::{ConsistencyModel, Generator, Latency, Nemesis, Ratio, Topology, Workload};
 use clap::error::{ContextKind, ContextValue, ErrorKind};
 use clap::{ArgAction, Args};
 
 use super::Budget;
 use super::search::{ReplayArgs, SEARCH_IDS, SearchArgs};
 use super::values::{
-    Seeds, parse_count, parse_generator, parse_integer, parse_seeds, parse_time, unknown_guarantee,
+    Seeds, named_value_parser, parse_count, parse_integer, parse_seeds, parse_time, unknown_guarantee,
 };
 
 pub(super) const HELP: &str = "\
@@ -153,8 +152,8 @@ pub(crate) struct TestArgs {
     #[arg(long, value_name = "MS", default_value = "0", value_parser = parse_milliseconds, help_heading = "Network and faults")]
     pub latency: f64,
     /// Latency distribution
-    #[arg(long, value_name = "NAME", default_value = "constant", value_parser = ["constant", "uniform", "exponential"], help_heading = "Network and faults")]
-    pub latency_dist: String,
+    #[arg(long, value_name = "NAME", default_value = "constant", value_parser = named_value_parser(Latency::ALL), help_heading = "Network and faults")]
+    pub latency_dist: Latency,
     /// Fraction of inter-node messages to drop, e.g. 1/100
     #[arg(long, value_name = "N/M", default_value = "0", help_heading = "Network and faults")]
     pub loss: Ratio,
@@ -171,7 +170,7 @@ pub(crate) struct TestArgs {
     /// `swarm` randomizes fault rates and durations for each seed, and makes faults overlap. `classic` injects each fault type
     /// independently, at a fixed rate. If `partition` is the only fault in `--nemesis`, both generators alternate between
     /// partitioned and healthy periods, as Maelstrom does.
-    #[arg(long, value_name = "NAME", value_parser = parse_generator(), help_heading = "Network and faults")]
+    #[arg(long, value_name = "NAME", value_parser = named_value_parser(Generator::NAMED), help_heading = "Network and faults")]
     pub generator: Option<Generator>,
     /// Topology that the broadcast workload suggests to the nodes
     #[arg(long, value_name = "NAME", default_value = "grid", value_parser = named_value_parser(Topology::ALL), help_heading = "Network and faults")]
@@ -287,17 +286,6 @@ pub(crate) enum Concurrency {
     Clients(u16),
     /// For each node.
     PerNode(u16),
-}
-
-/// Returns a parser for the names in a table.
-fn named_value_parser<T: Clone + Send + Sync + 'static, const N: usize>(
-    table: [(&'static str, T); N],
-) -> impl TypedValueParser<Value = T> {
-    let names = PossibleValuesParser::new(table.iter().map(|(name, _)| *name).collect::<Vec<_>>());
-    names.map(move |name| {
-        let found = table.iter().find(|(known, _)| *known == name);
-        found.expect("clap accepts only names in the table").1.clone()
-    })
 }
 
 /// Parses a seed range, or a count `N` as `0..N`.

@@ -5,9 +5,9 @@
 use std::num::NonZeroUsize;
 use std::time::Duration;
 
-use anachron::check::{AnomalyKind, Guarantee, Keys, Value, VerdictKind};
+use anachron::check::{AnomalyKind, Guarantee, Value, VerdictKind};
 use anachron::scenarios::{Change, did_you_mean, parse_duration};
-use anachron::studies::{Generator, find_anomaly};
+use anachron::studies::find_anomaly;
 use anachron::sweeps::Shard;
 use anachron_report::plot::Axis;
 use clap::builder::{PossibleValuesParser, TypedValueParser};
@@ -56,15 +56,15 @@ pub(super) fn parse_initial(text: &str) -> Result<Initial, String> {
     if text == "any" { Ok(Initial::Any) } else { parse_value(text).map(Initial::Value) }
 }
 
-/// Returns a parser for the names of generators.
-pub(super) fn parse_generator() -> impl TypedValueParser<Value = Generator> {
-    PossibleValuesParser::new(Generator::NAMED.map(|(name, _)| name))
-        .map(|name| Generator::from_name(&name).unwrap_or_default())
-}
-
-/// Returns a parser for the names of [`Keys`].
-pub(super) fn parse_keys() -> impl TypedValueParser<Value = Keys> {
-    PossibleValuesParser::new(Keys::ALL.map(Keys::name)).try_map(|name| name.parse::<Keys>())
+/// Returns a parser for the names in a table.
+pub(super) fn named_value_parser<T: Clone + Send + Sync + 'static, const N: usize>(
+    table: [(&'static str, T); N],
+) -> impl TypedValueParser<Value = T> {
+    let names = PossibleValuesParser::new(table.iter().map(|(name, _)| *name).collect::<Vec<_>>());
+    names.map(move |name| {
+        let found = table.iter().find(|(known, _)| *known == name);
+        found.expect("clap accepts only names in the table").1.clone()
+    })
 }
 
 pub(crate) fn parse_expected(text: &str) -> Result<Expected, String> {
@@ -312,16 +312,14 @@ pub(super) fn parse_seed_count(text: &str) -> Result<u64, String> {
 pub(super) fn parse_seeds(text: &str) -> Result<Seeds, String> {
     let invalid = || "expected a seed or a range, such as `42`, `0..1000` or `0..=999`".to_owned();
     let number = |text: &str| parse_integer(text).map_err(|_| invalid());
-    if let Some((first, last)) = text.split_once("..=") {
-        let (first, last) = (number(first)?, number(last)?);
-        let end = last.checked_add(1).ok_or_else(|| format!("seeds must not exceed {}", u64::MAX - 1))?;
-        return Ok(Seeds { first, end });
-    }
-    if let Some((first, end)) = text.split_once("..") {
-        return Ok(Seeds { first: number(first)?, end: number(end)? });
-    }
-    let first = number(text)?;
-    let end = first.checked_add(1).ok_or_else(|| format!("seeds must not exceed {}", u64::MAX - 1))?;
+    let (first, last) = match (text.split_once("..="), text.split_once("..")) {
+        (Some(inclusive), _) => inclusive,
+        (None, Some((first, end))) => return Ok(Seeds { first: number(first)?, end: number(end)? }),
+        (None, None) => (text, text),
+    };
+    let first = number(first)?;
+    let end =
+        number(last)?.checked_add(1).ok_or_else(|| format!("seeds must not exceed {}", u64::MAX - 1))?;
     Ok(Seeds { first, end })
 }
 

@@ -244,9 +244,8 @@ impl<'a> Command<'a> {
         // This flushes the verdict, so that it neither waits for the levels nor is lost if a file cannot be written.
         output.print_notices()?;
         if args.levels {
-            let progress = Progress::start("checking the weaker levels", style);
-            let levels = report.finish_levels(style);
-            drop(progress);
+            let levels =
+                Progress::during("checking the weaker levels", style, || report.finish_levels(style));
             output.text(&levels)?;
         }
         Ok(())

@@ -123,10 +123,8 @@ pub(crate) fn cluster(args: &ClusterArgs, output: &mut Output) -> Result<Exit, C
     }
     let options = run_options(args);
     let (start, style) = (Instant::now(), output.style);
-    let progress = Progress::start(&format!("running seed {seed}"), style);
-    let result = cluster.run(seed, &options, &INTERRUPTED);
-    drop(progress);
-    let mut run = result?;
+    let task = format!("running seed {seed}");
+    let mut run = Progress::during(&task, style, || cluster.run(seed, &options, &INTERRUPTED))?;
     if let Some(error) = run.boot_error() {
         let account = Account::of("", Subject::new("", "", run.notices()));
         files.write(

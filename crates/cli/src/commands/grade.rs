@@ -49,9 +49,8 @@ pub(crate) fn grade(args: &GradeArgs, output: &mut Output) -> Result<Exit, CliEr
     output.notify_all(program.iter().filter_map(Program::lockstep_notice));
     let mut grading = grader.start(program, &INTERRUPTED);
     while let Some(name) = grading.next_name() {
-        let progress = Progress::start(&format!("running {name}"), style);
-        let grade = grading.run_next().map_err(|error| abort(args, error.into()))?;
-        drop(progress);
+        let grade = Progress::during(&format!("running {name}"), style, || grading.run_next());
+        let grade = grade.map_err(|error| abort(args, error.into()))?;
         printed = printed
             .and_then(|()| output.text(&grade.line(style)))
             .and_then(|()| output.json_line(|| grade.json()))

@@ -129,9 +129,8 @@ fn simulate_and_check<'a>(
     output: &mut Output,
 ) -> Result<Option<(Report<'a>, Duration)>, CliError> {
     let start = Instant::now();
-    let progress = Progress::start(&format!("running {}", loaded.source.scenario.id), output.style);
-    let result = runner.run(&INTERRUPTED);
-    drop(progress);
+    let task = format!("running {}", loaded.source.scenario.id);
+    let result = Progress::during(&task, output.style, || runner.run(&INTERRUPTED));
     let Err(Error::Interrupted { operations }) = result else {
         let report = result?;
         if let Some(program) = &loaded.program {

@@ -32,9 +32,7 @@ pub(crate) fn site(args: &SiteArgs, output: &mut Output) -> Result<Exit, CliErro
         site.add_scenario(source)?;
     }
     output.notify_all(loading.account().notices.clone());
-    let progress = Progress::start("building the site", output.style);
-    let files = site.build(&INTERRUPTED)?;
-    drop(progress);
+    let files = Progress::during("building the site", output.style, || site.build(&INTERRUPTED))?;
     write(&args.dir, &files)?;
     let (count, dir) = (files.len(), quote_path(&args.dir, output.style));
     output.text(&format!(

@@ -8,9 +8,7 @@ use std::sync::{Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
 use anachron::check::IsolationLevel;
-use anachron::programs::{
-    Error, Generator, Latency, Program, SearchError, Test, TestRun, Topology, Workload,
-};
+use anachron::programs::{Error, Generator, Program, SearchError, Test, TestRun, Topology, Workload};
 use anachron::runs::Status;
 use anachron::scenarios::quote;
 use anachron::sweeps::{Options, Results, RunIdentity};
@@ -227,15 +225,10 @@ fn search<'a>(
 fn configure(program: Program, args: &TestArgs, output: &Output) -> Result<Test, CliError> {
     #[allow(clippy::cast_possible_truncation, clippy::cast_sign_loss)] // the parsers bound every value
     let seconds = |seconds: f64| Duration::from_nanos((seconds * 1e9) as u64);
-    let distribution = match &*args.latency_dist {
-        "uniform" => Latency::Uniform,
-        "exponential" => Latency::Exponential,
-        _ => Latency::Constant,
-    };
     let mut test = Test::new(program, args.workload)
         .rate(args.rate)
         .duration(seconds(args.time_limit))
-        .latency(seconds(args.latency / 1e3), distribution)
+        .latency(seconds(args.latency / 1e3), args.latency_dist)
         .loss(args.loss)
         .max_transaction_length(args.max_txn_length.into())
         .max_writes_per_key(args.max_writes_per_key as usize)
