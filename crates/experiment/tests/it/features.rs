@@ -158,12 +158,28 @@ fn a_vote_is_harmless_unless_the_leader_can_rely_on_its_lease() {
     assert!(!is_accused("240ms", delay("235ms", "700ms", "140ms")));
 }
 
+/// Asserts that a campaign's run violates no invariant. `prefix` names the generator and the mode.
+#[track_caller]
+fn assert_not_accused(prefix: &str, seed: u64) {
+    let scenario = Scenario::parse(&builtin_scenario_text(&format!("{prefix}-{seed}")).unwrap()).unwrap();
+    let experiment = Experiment::new(&scenario, &scenario.variants[0]).unwrap();
+    let run = Assessor::new(&experiment, Limits::default(), &AtomicBool::new(false)).run(&experiment, seed);
+    assert_eq!(run.assessment.find(Kind::Invariant), None);
+}
+
 #[test]
 fn a_heartbeat_that_a_crash_has_undone_supports_no_lease() {
-    let scenario = Scenario::parse(&builtin_scenario_text("full-raft-lease-2097").unwrap()).unwrap();
-    let experiment = Experiment::new(&scenario, &scenario.variants[0]).unwrap();
-    let run = Assessor::new(&experiment, Limits::default(), &AtomicBool::new(false)).run(&experiment, 2097);
-    assert_eq!(run.assessment.find(Kind::Invariant), None);
+    assert_not_accused("full-raft-lease", 2097);
+}
+
+#[test]
+fn a_takeover_that_a_crash_has_undone_commits_nothing() {
+    assert_not_accused("chaos3-in-sync-leader-reads", 8_002_594);
+}
+
+#[test]
+fn two_deletes_with_one_timestamp_violate_no_delivery_order() {
+    assert_not_accused("chaos3-multi-leader-wall-clock", 8_019_084);
 }
 
 #[test]

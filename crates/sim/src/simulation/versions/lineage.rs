@@ -28,7 +28,7 @@ pub(super) struct Origin {
 struct Entry {
     version: AuditedVersion,
     origin: Origin,
-    /// The number of versions when this one was last written. A retry, or a write after a crash, may repeat a version.
+    /// The number of versions when this one was last written. A retry, or a write after a crash or under a frozen clock, may repeat a version.
     written_at: VersionIndex,
     /// For each writer, the highest [`Origin::sequence`] of this version and its past.
     latest: SortedMap<u32, u64>,
@@ -77,10 +77,17 @@ impl Lineage {
         }
 
         let written_at = self.entries.len();
-        let entry = Entry { version: version.clone(), origin, written_at, latest };
+        let mut entry = Entry { version: version.clone(), origin, written_at, latest };
         let index = *self.by_id.entry(version.id).or_insert(written_at);
         match self.entries.get_mut(index) {
-            Some(earlier) => *earlier = entry,
+            Some(earlier) => {
+                // A node that stores this version may have applied either write, so only their common dependencies bind it.
+                entry
+                    .origin
+                    .dependencies
+                    .retain(|dependency| earlier.origin.dependencies.contains(dependency));
+                *earlier = entry;
+            }
             None => self.entries.push(entry),
         }
         index
