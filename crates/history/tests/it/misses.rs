@@ -183,6 +183,11 @@ fn a_code_or_a_message_may_be_the_only_mark_of_a_timeout() {
         ("code", "null", "'ECONNRESET'", true, "unknown if code is ECONNRESET"),
         ("error_msg", "''", "'EOF'", true, "unknown if error_msg is EOF"),
         ("message", "'fine'", "'timeout'", false, "unknown if message is timeout"),
+        ("errors", "[]", "['timeout']", true, "unknown if errors is [timeout]"),
+        ("errors", "null", "[ 'EOF','retry' ]", true, "unknown if errors is \"[EOF, retry]\""),
+        ("errors", "[]", "[{'message':'timeout','code':'X'}]", true, "unknown if errors is"),
+        ("e", "''", "'connection reset'", false, "unknown if e is \"connection reset\""),
+        ("e", "[]", "['permission denied']", false, "unknown if e is"),
     ] {
         let operations = format!("put k 'value':'a','{field}':{success}; get k 'value':null,'{field}':MARK");
         let read_with =
@@ -241,4 +246,34 @@ fn a_value_of_another_key_does_not_explain_an_error() {
     );
     assert!(doubts_error(&start, "E1042"));
     assert!(!doubts_error(&format!("{start}; get b 'value':'y','err':''"), "E1042"));
+}
+
+#[test]
+fn the_other_reading_of_an_unfamiliar_error_covers_only_the_marked_write() {
+    for (success, error) in [("''", "'i/o timeout'"), ("'<nil>'", "'EOF'"), ("[]", "['timeout']")] {
+        let text = flat(&format!(
+            "put k 'value':'a','e':{success}; put k 'value':'b','e':{error}; get k 'value':'a','e':{success}"
+        ));
+        let options = ReadOptions::default();
+        let reading = read(text.as_bytes(), &options).unwrap();
+        assert!(reading.history().records.iter().all(|record| record.outcome != Outcome::Unknown), "{error}");
+
+        let other = parse_with(text.as_bytes(), &reading.ambiguities.options(&options, &[0])).unwrap();
+        let unknown: Vec<bool> =
+            other.history.records.iter().map(|record| record.outcome == Outcome::Unknown).collect();
+        assert_eq!(unknown, [false, true, false], "{error}");
+    }
+}
+
+#[test]
+fn metadata_with_words_of_trouble_marks_no_timeout() {
+    for operations in [
+        "put k 'value':'a','x':'leader'; put k 'value':'b','x':'leader'; get k 'value':'a'",
+        "put k 'value':'a'; put k 'value':'b','x':'leader'; get k 'value':'a','x':'leader'",
+        "put k 'value':'a'; put k 'value':'b','role':'leader'; get k 'value':'a'",
+        "put k 'value':'a'; put k 'value':'b','x':'c-498'; put k 'value':'c','x':'c-499'; put k 'value':'d','x':'c-500'",
+    ] {
+        let reading = read(flat(operations).as_bytes(), &ReadOptions::default()).unwrap();
+        assert!(reading.ambiguities.open.is_empty(), "{operations}");
+    }
 }

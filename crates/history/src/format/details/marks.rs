@@ -10,13 +10,15 @@
 //! file's successes look like, and the outcome is an [`Ambiguity`].
 
 use anachron_sorted::SortedMap;
-use anachron_vocabulary::{Outcome, Reply};
+use anachron_vocabulary::{Outcome, Reply, Value};
 
 use super::is_zero_value;
 use super::resemblance::{Occurrence, is_observer};
+use super::role::{is_failure_word, names_code};
 use crate::format::aliases::parse_outcome_word;
 use crate::format::ambiguity::{Ambiguity, Effect, Interpretation};
 use crate::format::error::quoted;
+use crate::format::error_texts::describes_error;
 use crate::format::error_words::{suggests_absence, suggests_trouble};
 use crate::format::json_fields::ReportedOutcome;
 use crate::format::keys::key_name;
@@ -27,8 +29,12 @@ use crate::format::results::is_http_success;
 const MAX_VALUES: usize = 64;
 
 /// The distinct values that one field has had on the operations that count as successful.
-#[derive(Debug, Default)]
-pub(super) struct Marks(SortedMap<String, Sightings>);
+#[derive(Debug)]
+pub(super) struct Marks {
+    values: SortedMap<String, Sightings>,
+    /// Whether the field is named like a status or an error. Otherwise, only its texts can show that it holds errors.
+    pub(super) is_named: bool,
+}
 
 /// Where one value has appeared.
 #[derive(Debug, Default)]
@@ -46,11 +52,20 @@ pub(in crate::format) struct TimeoutMark {
 }
 
 impl Marks {
+    /// Returns `None` if the field's name is typical of metadata, and says nothing of errors.
+    pub(super) fn new(path: &str, is_typical: bool) -> Option<Self> {
+        let is_named = names_code(path) || describes_error(path);
+        (is_named || !is_typical).then(|| Self { values: SortedMap::new(), is_named })
+    }
+
     pub(super) fn add(&mut self, occurrence: &Occurrence<'_>) {
         let Outcome::Ok(reply) = occurrence.outcome else { return };
+        if !self.is_named && !matches!(occurrence.value, Value::Text(_) | Value::List(_)) {
+            return;
+        }
         let text = key_name(&occurrence.value);
-        if self.0.len() < MAX_VALUES || self.0.contains_key(&text) {
-            let sightings = self.0.entry(text).or_default();
+        if self.values.len() < MAX_VALUES || self.values.contains_key(&text) {
+            let sightings = self.values.entry(text).or_default();
             sightings.is_beside_result |= matches!(reply, Reply::Value(result) if !is_zero_value(result));
             sightings.updates += usize::from(!is_observer(occurrence.operation));
         }
@@ -60,9 +75,9 @@ impl Marks {
     /// `has_codes`, it holds free text, in which only words of trouble count.
     pub(super) fn find(&self, path: &str, has_codes: bool, updates: usize) -> Option<TimeoutMark> {
         // HTTP clients report 0 if no response came, whereas other protocols use it for success.
-        let is_http = self.0.keys().any(|text| text.parse().is_ok_and(is_http_success));
-        let (marks, others): (Vec<_>, Vec<_>) = self.0.iter().partition(|(text, sightings)| {
-            let is_unset = matches!(text.as_str(), "0" | "false") && !is_http;
+        let is_http = self.values.keys().any(|text| text.parse().is_ok_and(is_http_success));
+        let (marks, others): (Vec<_>, Vec<_>) = self.values.iter().partition(|(text, sightings)| {
+            let is_unset = matches!(text.as_str(), "0" | "false") && !is_http || *text == "[]";
             let is_explained = sightings.is_beside_result || is_success(text) || suggests_absence(text);
             !is_unset && !is_explained && (has_codes || suggests_trouble(text))
         });
@@ -70,7 +85,14 @@ impl Marks {
 
         // A code that every update has may just name the operation.
         let marked_updates: usize = marks.iter().map(|(_, sightings)| sightings.updates).sum();
-        let (first, _) = marks.first().filter(|_| has_trouble || marked_updates < updates)?;
+        let is_suspect = if self.is_named {
+            has_trouble || marked_updates < updates
+        } else {
+            // One of many IDs may contain `500`, and a setting such as `leader` would be on every update.
+            let errors = marks.iter().filter(|(text, _)| suggests_trouble(text) || is_failure_word(text));
+            2 * errors.count() >= marks.len() && marked_updates < updates.max(2)
+        };
+        let (first, _) = marks.first().filter(|_| is_suspect)?;
 
         // Messages that contain an address or an ID are too many to list.
         let test = if marks.len() < MAX_VALUES / 2 {
@@ -93,7 +115,7 @@ impl Marks {
             ),
             effect: Effect::Weaker,
         };
-        Some(TimeoutMark { ambiguity, is_likely: has_codes && has_trouble })
+        Some(TimeoutMark { ambiguity, is_likely: self.is_named && has_codes && has_trouble })
     }
 }
 

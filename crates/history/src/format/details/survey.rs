@@ -20,14 +20,13 @@ use anachron_vocabulary::{Operation, Outcome, Reply, Value};
 
 use super::marks::{Marks, TimeoutMark};
 use super::resemblance::{Occurrence, Resemblance, Suggestion, advice, is_observer};
-use super::role::{is_failure_word, names_code};
+use super::role::is_failure_word;
 use super::{Details, is_zero_value, word};
 use crate::format::aliases::{means_not_found, parse_outcome_word};
 use crate::format::error::{ParseResult, RawError, quoted};
-use crate::format::error_texts::describes_error;
 use crate::format::ignored::{Ledger, Usage};
 use crate::format::json_fields::ReportedOutcome;
-use crate::format::naming::option;
+use crate::format::naming::{is_inside, option};
 use crate::format::verb::Verb;
 
 /// The number of field names that are classified. A history has more only if it uses data as names.
@@ -159,7 +158,7 @@ struct Profile {
     /// The fingerprints of the first distinct values that another operation may have stored.
     candidates: BTreeSet<u64>,
     matches: SortedMap<Resemblance, Matches>,
-    /// Its values, if it is named like a status or an error.
+    /// Its values, if it may be a status or an error.
     marks: Option<Marks>,
 }
 
@@ -237,7 +236,7 @@ impl Survey {
                         self.ledger.record(path, Usage::Unread);
                     }
                     let suggestion = Suggestion::from_path(path);
-                    let marks = (names_code(path) || describes_error(path)).then(Marks::default);
+                    let marks = Marks::new(path, is_typical);
                     Profile { suggestion, is_typical, marks, ..Profile::default() }
                 });
                 profile.add(&Occurrence { key, verb, operation, arguments, outcome, value, at });
@@ -258,9 +257,13 @@ impl Survey {
     pub(in crate::format) fn timeout_mark(&self) -> Option<TimeoutMark> {
         let marks = self.profiles.iter().filter_map(|(path, profile)| {
             let has_codes = matches!(profile.suggestion, Suggestion::Error | Suggestion::Status);
-            profile.marks.as_ref()?.find(path, has_codes || !profile.is_typical, self.updates)
+            let marks = profile.marks.as_ref()?;
+            let mark = marks.find(path, has_codes || !profile.is_typical, self.updates)?;
+            // A rule cannot test the members of a list's elements, so the list stands for them.
+            let is_in_list = self.profiles.keys().any(|outer| is_inside(path, outer));
+            (!is_in_list).then_some((mark, marks.is_named))
         });
-        marks.max_by_key(|mark| mark.is_likely)
+        marks.max_by_key(|(mark, is_named)| (mark.is_likely, *is_named)).map(|(mark, _)| mark)
     }
 
     /// Requires every unfamiliar field so far to look like metadata.

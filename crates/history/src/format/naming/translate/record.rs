@@ -172,8 +172,11 @@ impl<'a> Record<'a> {
             return Ok(test.values.iter().any(|value| value == "null") != test.is_negated);
         };
         let (word, is_zero) = (self.tree.word(node), self.tree.is_zero(node));
-        let matches =
-            if test.values.is_empty() { !is_zero } else { test.values.iter().any(|value| *value == word) };
+        // A list also matches the way in which messages quote it, whatever spaces the file has.
+        let list = if self.tree.is_array(node) { self.tree.value(node).value().ok() } else { None };
+        let is_listed = test.values.iter().any(|value| *value == word)
+            || list.is_some_and(|list| test.values.contains(&list.to_string()));
+        let matches = if test.values.is_empty() { !is_zero } else { is_listed };
         // A value that the test does not account for, such as a third error code, remains for the reader.
         if !is_zero && self.tree.value(node).is_container() {
             if !self.is_inferable(node) {
