@@ -75,6 +75,7 @@ pub use anachron_checker::Specification;
 pub use anachron_vocabulary::{End, Operation, Reply, Value};
 pub use log::Pending;
 pub use nondeterministic::{Nondeterministic, NondeterministicSpecification};
+pub(crate) use operations::is_lock_operation;
 pub use overlap::repeat;
 pub use transaction::Transaction;
 pub use value::{ToReply, ToValue};

@@ -164,10 +164,7 @@ impl History {
     /// Formats a time or a duration without a unit, as the file would write it.
     #[doc(hidden)]
     pub fn format_unitless(&self, time: i64) -> String {
-        let (scale, digits) = (self.time_scale().unsigned_abs(), self.clients.time_decimals as usize);
-        let (sign, magnitude) = (if time < 0 { "-" } else { "" }, time.unsigned_abs());
-        let text = format!("{sign}{}.{:0digits$}", magnitude / scale, magnitude % scale);
-        text.trim_end_matches('0').trim_end_matches('.').to_owned()
+        decimal(time, self.time_scale())
     }
 
     /// Returns whether no operation succeeded, in which case the history is trivially linearizable.
@@ -272,6 +269,15 @@ impl ClientOrder {
         *slot = Some(Latest { sort_key, returned: record.returned(), tag });
         result
     }
+}
+
+/// Formats `number / scale` without trailing zeros. The scale is a power of 10.
+pub(crate) fn decimal(number: i64, scale: i64) -> String {
+    let sign = if number < 0 { "-" } else { "" };
+    let digits = scale.ilog10() as usize;
+    let text =
+        format!("{sign}{}.{:0digits$}", (number / scale).unsigned_abs(), (number % scale).unsigned_abs());
+    text.trim_end_matches('0').trim_end_matches('.').to_owned()
 }
 
 #[cfg(test)]

@@ -29,6 +29,7 @@ use anachron_vocabulary::{Key, Operation, OperationId, Outcome, Reply, Value};
 use super::analysis::OptionalChecks;
 use super::inference::alternatives;
 use super::{Setting, Syntax};
+use crate::record::is_lock_operation;
 
 /// The maximum number of updates that a hint assumes to have taken effect twice.
 const MAX_RETRIES: usize = 20;
@@ -420,18 +421,8 @@ fn is_violation(object: &SubhistoryVerdict) -> bool {
 /// Returns whether an operation is a successful update that reveals nothing about the previous state. Lock operations
 /// do not count.
 pub(super) fn is_blind_update(record: &Record) -> bool {
-    let is_lock_operation = matches!(
-        record.operation,
-        Operation::Acquire
-            | Operation::AcquireAs(_)
-            | Operation::AcquirePermits(_)
-            | Operation::Release
-            | Operation::ReleaseAs(_)
-            | Operation::ReleasePermits(_)
-            | Operation::ReleaseToken(_)
-    );
     record.outcome == Outcome::Ok(Reply::Done)
-        && !is_lock_operation
+        && !is_lock_operation(&record.operation)
         && !Command::is_encoded_in(&record.operation)
 }
 

@@ -93,11 +93,7 @@ impl Input {
         {
             return Ok(Self::with_small_source(reading, path.as_ref(), options));
         }
-        match std::fs::read(&path) {
-            Ok(bytes) => Self::parse(&bytes, options),
-            Err(error) if error.kind() == ErrorKind::OutOfMemory => Err(Error::TooLarge),
-            Err(source) => Err(Error::Read { path: path.as_ref().to_owned(), source }),
-        }
+        Self::parse(&read_file(path.as_ref())?, options)
     }
 
     /// Reads a large file for as long as the process stays within `limit` and half of the free memory, which needs no
@@ -228,4 +224,11 @@ fn estimate_text_length(path: &Path) -> io::Result<u64> {
 /// Returns whether a note is shown as such. A report shows the others with the verdict, or if the verdict depends on them.
 pub(crate) fn is_shown(note: &Note) -> bool {
     !matches!(note, Note::FailedCas(_) | Note::Unchecked(_) | Note::NotRead(_) | Note::DeclaredIgnored(_))
+}
+
+pub(super) fn read_file(path: &Path) -> Result<Vec<u8>, Error> {
+    std::fs::read(path).map_err(|source| match source.kind() {
+        ErrorKind::OutOfMemory => Error::TooLarge,
+        _ => Error::Read { path: path.to_owned(), source },
+    })
 }

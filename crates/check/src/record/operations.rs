@@ -41,7 +41,7 @@ impl Pending {
     }
 }
 
-fn is_lock_operation(operation: &Operation) -> bool {
+pub(crate) fn is_lock_operation(operation: &Operation) -> bool {
     use Operation::{Acquire, AcquireAs, AcquirePermits, Release, ReleaseAs, ReleasePermits, ReleaseToken};
     matches!(
         operation,

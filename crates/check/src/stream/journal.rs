@@ -113,13 +113,9 @@ impl Journal {
         self.countdown = MIN_INTERVAL;
     }
 
-    fn clear(&mut self) {
-        self.checkpoints.clear();
-    }
-
     /// Discards everything and starts again from the current state.
     pub(super) fn restart(&mut self, online: &OnlineChecker) {
-        self.clear();
+        self.checkpoints.clear();
         self.checkpoint(online);
     }
 
@@ -129,7 +125,7 @@ impl Journal {
         let bytes = online.bytes();
         self.countdown = MIN_INTERVAL.max(bytes / COPIED_BYTES_PER_RECORD);
         if bytes > self.max_bytes / 2 {
-            return self.clear();
+            return self.checkpoints.clear();
         }
         if self.checkpoints.len() > 1 {
             self.checkpoints.pop_front();

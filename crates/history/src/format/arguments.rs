@@ -149,24 +149,20 @@ impl Workload {
 
     /// Returns the version in a register's `[version value]`.
     pub(super) fn version(self, verb: Verb, value: Option<&Value>) -> Option<Value> {
+        self.versioned_part(verb, value, 0)
+    }
+
+    /// Returns the element at `index` of `[version value]`, if the workload has such values.
+    #[inline]
+    fn versioned_part(self, verb: Verb, value: Option<&Value>, index: usize) -> Option<Value> {
+        let Some(Value::List(pair)) = value else { return None };
         let is_register = matches!(verb, Verb::Read | Verb::Write | Verb::CompareAndSet);
-        match value {
-            Some(Value::List(pair)) if self.has_versions && is_register && pair.len() == 2 => {
-                Some(pair[0].clone())
-            }
-            _ => None,
-        }
+        (self.has_versions && is_register && pair.len() == 2).then(|| pair[index].clone())
     }
 
     /// Strips the version from a register's `[version value]`. Other values are returned unchanged.
     fn strip_version(self, verb: Verb, value: Option<Value>) -> Option<Value> {
-        let is_register = matches!(verb, Verb::Read | Verb::Write | Verb::CompareAndSet);
-        match &value {
-            Some(Value::List(pair)) if self.has_versions && is_register && pair.len() == 2 => {
-                Some(pair[1].clone())
-            }
-            _ => value,
-        }
+        self.versioned_part(verb, value.as_ref(), 1).or(value)
     }
 }
 

@@ -4,6 +4,7 @@
 //! and sets are therefore sorted. The entries are written directly into one string and reordered there,
 //! without building a tree, so a large literal is copied at most twice per nesting level.
 
+use std::fmt::Write as _;
 use std::ops::Range;
 
 /// The maximum nesting depth. Deeper values are rejected so that no input can overflow the stack.
@@ -68,15 +69,31 @@ pub(super) fn quote(text: &str, out: &mut String) {
             b'\r' => out.push_str("\\r"),
             8 => out.push_str("\\b"),
             12 => out.push_str("\\f"),
-            control => {
-                const DIGITS: &[u8; 16] = b"0123456789abcdef";
-                out.push_str("\\u00");
-                out.push(char::from(DIGITS[usize::from(control >> 4)]));
-                out.push(char::from(DIGITS[usize::from(control & 15)]));
-            }
+            control => write!(out, "\\u{control:04x}").expect("writing to a String cannot fail"),
         }
         rest = &rest[index + 1..];
     }
     out.push_str(rest);
     out.push('"');
+}
+
+/// Appends to a canonical text, unless the value is only being skipped.
+#[inline]
+pub(super) fn emit(out: Option<&mut String>, text: &str) {
+    if let Some(out) = out {
+        out.push_str(text);
+    }
+}
+
+/// Returns the character that a backslash and `kind` stand for in both JSON and EDN.
+pub(super) fn unescape(kind: u8) -> Option<char> {
+    Some(match kind {
+        b'"' | b'\\' => char::from(kind),
+        b'n' => '\n',
+        b't' => '\t',
+        b'r' => '\r',
+        b'b' => '\u{8}',
+        b'f' => '\u{c}',
+        _ => return None,
+    })
 }

@@ -26,8 +26,7 @@ use super::error::{RawError, quoted};
 use super::error_words::{suggests_absence, suggests_trouble};
 use super::ignored::Usage;
 use super::keys::key_name;
-use super::naming::Naming;
-use super::naming::option;
+use super::naming::{Naming, advise};
 use super::verb::Verb;
 pub(super) use marks::TimeoutMark;
 pub(super) use resemblance::is_observer;
@@ -59,42 +58,32 @@ impl Detail {
     #[cold]
     pub(super) fn unchecked(&self, verb: Verb) -> RawError {
         let path = &self.path;
-        let advice = match (self.role, verb) {
+        let previous = |target| advise("is the value that the key had before", target, path);
+        let mut advice = match (self.role, verb) {
             (Role::Result, Verb::Write | Verb::Delete) if matches!(self.value, Value::Integer(200..=599)) => {
-                format!(
-                    "if it is an HTTP status, pass {}; if it is the value that the key had \
-                     before, pass {}; ",
-                    option("status", path),
-                    option("previous", path)
-                )
+                vec![advise("is an HTTP status", "status", path), previous("previous")]
             }
-            (Role::Result, Verb::Write | Verb::Delete) => {
-                format!("if it is the value that the key had before, pass {}; ", option("previous", path))
-            }
+            (Role::Result, Verb::Write | Verb::Delete) => vec![previous("previous")],
             (Role::Result | Role::Size | Role::Other, _) if verb.adds_elements() => {
-                format!("if it is the length after the operation, pass {}; ", option("length", path))
+                vec![advise("is the length after the operation", "length", path)]
             }
             (Role::Result | Role::Size | Role::Previous | Role::Other, _)
                 if verb.sign().is_some() || verb.is_lookup() =>
             {
-                format!("if it is the operation's result, pass {}; ", option(&format!("{verb}.ret"), path))
+                vec![advise("is the operation's result", &format!("{verb}.ret"), path)]
             }
             (Role::Other, Verb::CompareAndSet | Verb::WriteIfVersion | Verb::PutIfAbsent)
                 if as_bool(&self.value).is_some() =>
             {
-                format!("if it says whether the value was written, pass {}; ", option("applied", path))
+                vec![advise("says whether the value was written", "applied", path)]
             }
-            (_, Verb::CompareAndSet) => {
-                format!("if it is the value that the key had before, pass {}; ", option("cas.previous", path))
-            }
-            _ => String::new(),
+            (_, Verb::CompareAndSet) => vec![previous("cas.previous")],
+            _ => Vec::new(),
         };
+        advice.push(advise("depends on neither the stored data nor the outcome", "ignore", path));
         RawError::expected(self.at, format!("a result of `{verb}` that can be checked"))
             .found(format!("{} in the field {}", quoted(&self.value.to_string()), quoted(path)))
-            .note(format!(
-                "{advice}if it depends on neither the stored data nor the outcome, pass {}",
-                option("ignore", path)
-            ))
+            .note(advice.join("; "))
     }
 }
 
@@ -118,7 +107,7 @@ impl Details {
         }
         match Role::classify(path, side, naming) {
             Some(role) if !(role == Role::Other && is_map(&value)) => {
-                self.fields.push(Detail { path: path.to_owned(), role, side, value, at });
+                self.push_on(side, path, role, value, at);
             }
             _ => {
                 self.add_nested(path, side.inside(path), &value, at, naming);
@@ -162,14 +151,19 @@ impl Details {
                     }
                     _ => continue,
                 };
-                self.fields.push(Detail { path: path.to_owned(), role, side, value: boolean(true), at });
+                self.push_on(side, path, role, boolean(true), at);
             }
         }
     }
 
     /// Adds a result whose role the reader has determined.
     pub(super) fn push(&mut self, path: &str, role: Role, value: Value, at: usize) {
-        self.fields.push(Detail { path: path.to_owned(), role, side: Side::Completion, value, at });
+        self.push_on(Side::Completion, path, role, value, at);
+    }
+
+    /// Like [`Self::push`], for a field in any part of the record.
+    pub(super) fn push_on(&mut self, side: Side, path: &str, role: Role, value: Value, at: usize) {
+        self.fields.push(Detail { path: path.to_owned(), role, side, value, at });
     }
 
     /// Adds the standard result of an update.

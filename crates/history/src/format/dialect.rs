@@ -46,8 +46,9 @@ use crate::Names;
 const NODE: &str = "node";
 
 /// The object that contains a field: the line itself, or its nested request or response.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub(super) enum Scope {
+    #[default]
     Line,
     Input,
     Output,
@@ -84,7 +85,7 @@ impl Scope {
 }
 
 /// The cached classification of a non-standard field name.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 #[allow(clippy::struct_excessive_bools)] // the flags are independent
 struct NameInfo {
     /// The scope in which the name first appeared.
@@ -296,13 +297,7 @@ impl Dialect {
                     && (scope == Scope::Output && ranks.is_none() || !is_operation_field(name)),
                 is_typical: !details::names_index(path) && !details::is_unfamiliar(path, scope.side()),
                 is_time: !is_ignored && !self.naming.is_standard_field(path) && is_call_or_return(name),
-                surveyed: 0,
-                has_lost_argument: false,
-                has_held_status: false,
-                first_result: None,
-                has_skipped_key: false,
-                mapped_to: None,
-                was_ignored: false,
+                ..NameInfo::default()
             });
         }
         let info = &mut self.name_info[id as usize];

@@ -274,6 +274,8 @@ pub(super) struct StreamDisambiguator {
     seen_tokens: [bool; 2],
     /// Empty markers that were inserted as ordinary elements.
     inserted_markers: SortedSet<Value>,
+    /// The values that have been read as "empty".
+    empty_markers: SortedSet<Value>,
 }
 
 impl StreamDisambiguator {
@@ -292,6 +294,7 @@ impl StreamDisambiguator {
                 Outcome::Ok(Reply::Value(marker))
                     if is_empty_marker(&marker) && !self.inserted_markers.contains(&marker) =>
                 {
+                    self.empty_markers.insert(marker);
                     Outcome::Ok(Reply::Value(Value::Null))
                 }
                 outcome => outcome,
@@ -299,6 +302,10 @@ impl StreamDisambiguator {
         }
         if !has_ambiguous_result(operation) {
             if let Some(element) = inserted_element(operation).filter(|element| is_empty_marker(element)) {
+                if self.empty_markers.contains(element) {
+                    let expected = "an element that was not already interpreted as \"empty\"";
+                    return Err(RawError::expected(at, expected).found(element.to_string()).needs_file());
+                }
                 self.inserted_markers.insert(element.clone());
             }
             return Ok(outcome);
@@ -346,8 +353,7 @@ impl StreamDisambiguator {
     fn record_explicit_grant(&mut self, at: usize) -> ParseResult<()> {
         self.has_explicit_grants = true;
         if self.has_implicit_grants {
-            return Err(RawError::expected(at, "a result on every granted acquire or on none")
-                .note("this cannot be checked as a stream; save the history to a file and check the file"));
+            return Err(RawError::expected(at, "a result on every granted acquire or on none").needs_file());
         }
         Ok(())
     }

@@ -25,7 +25,7 @@ use std::sync::Arc;
 
 use anachron_vocabulary::Value;
 
-use super::canonical::{self, Entry, NESTING_LIMIT};
+use super::canonical::{self, Entry, NESTING_LIMIT, emit};
 use super::edn_atom;
 use super::error::{ParseResult, RawError};
 use super::json::Json;
@@ -163,10 +163,7 @@ impl<'a> Edn<'a> {
             Some(b'"') => return Ok(Value::Text(self.string()?.into())),
             Some(b'+' | b'-' | b'0'..=b'9') if self.is_number() => {
                 let text = edn_atom::number(self.token(), start)?;
-                return Ok(match text.parse() {
-                    Ok(number) => Value::Integer(number),
-                    Err(_) => Value::Literal(Arc::from(&*text)),
-                });
+                return Ok(text.parse().map_or_else(|_| Value::Literal(Arc::from(&*text)), Value::Integer));
             }
             Some(b'[') if depth < NESTING_LIMIT => {
                 return pool.vector(self, depth, |edn, pool| edn.list(pool, Bracket::Vector, depth + 1));
@@ -265,13 +262,7 @@ impl<'a> Edn<'a> {
             let text = &self.text[run_start..self.at];
             if rest[length] == b'"' {
                 self.at += 1;
-                return Ok(match out {
-                    Some(mut out) => {
-                        out.push_str(text);
-                        Cow::Owned(out)
-                    }
-                    None => Cow::Borrowed(text),
-                });
+                return Ok(out.map_or(Cow::Borrowed(text), |out| Cow::Owned(out + text)));
             }
             let out = out.get_or_insert_default();
             out.push_str(text);
@@ -307,16 +298,13 @@ impl<'a> Edn<'a> {
             }
             Some(b'\\') => {
                 self.at += 1;
-                let (c, length) = edn_atom::character(&self.text[self.at..]).ok_or_else(|| {
-                    RawError::expected(at, "a character such as `\\a`, `\\newline` or `\\u03b1`")
-                })?;
+                let rest = &self.text[self.at..];
+                let (c, length) = edn_atom::character(rest)
+                    .filter(|&(_, length)| !rest[length..].starts_with(is_constituent))
+                    .ok_or_else(|| {
+                        RawError::expected(at, "a character such as `\\a`, `\\newline` or `\\u03b1`")
+                    })?;
                 self.at += length;
-                if self.text[self.at..].starts_with(is_constituent) {
-                    return Err(RawError::expected(
-                        at,
-                        "a character such as `\\a`, `\\newline` or `\\u03b1`",
-                    ));
-                }
                 if let Some(out) = out {
                     edn_atom::write_character(c, out);
                 }
@@ -324,9 +312,7 @@ impl<'a> Edn<'a> {
             }
             Some(b'+' | b'-' | b'0'..=b'9') if self.is_number() => {
                 let number = edn_atom::number(self.token(), at)?;
-                if let Some(out) = out {
-                    out.push_str(&number);
-                }
+                emit(out, &number);
                 Ok(())
             }
             _ => {
@@ -334,9 +320,7 @@ impl<'a> Edn<'a> {
                 if token.is_empty() || token.starts_with('\'') || matches!(token, ":" | "::") {
                     return Err(RawError::expected(at, "a value"));
                 }
-                if let Some(out) = out {
-                    out.push_str(token);
-                }
+                emit(out, token);
                 Ok(())
             }
         }
@@ -349,9 +333,7 @@ impl<'a> Edn<'a> {
         self.at += 1;
         if let Some(b'"' | b'<' | b'\'') = self.peek() {
             self.skip_clojure_form()?;
-            if let Some(out) = out {
-                out.push_str(&self.text[at..self.at]);
-            }
+            emit(out, &self.text[at..self.at]);
             return Ok(());
         }
         let symbolic = self.peek() == Some(b'#');
@@ -360,20 +342,14 @@ impl<'a> Edn<'a> {
             if !matches!(tag, "#NaN" | "#Inf" | "#-Inf") {
                 return Err(RawError::expected(at, "`##NaN`, `##Inf` or `##-Inf`"));
             }
-            if let Some(out) = out {
-                out.push('#');
-                out.push_str(tag);
-            }
+            emit(out, &self.text[at..self.at]);
             return Ok(());
         }
         if !tag.starts_with(|c: char| c.is_alphabetic() || c == ':') {
             return Err(RawError::expected(at, "`#{`, `#_` or a tag such as `#inst`"));
         }
-        if let Some(out) = out.as_deref_mut() {
-            out.push('#');
-            out.push_str(tag);
-            out.push(' ');
-        }
+        emit(out.as_deref_mut(), &self.text[at..self.at]);
+        emit(out.as_deref_mut(), " ");
         self.skip_blank_at_depth(depth)?;
         self.form(out, depth)
     }
@@ -430,9 +406,7 @@ impl<'a> Edn<'a> {
             Bracket::Set => ("#{", " "),
         };
         let closing = bracket.closing();
-        if let Some(out) = out.as_deref_mut() {
-            out.push_str(opening);
-        }
+        emit(out.as_deref_mut(), opening);
         let mut entries: Vec<Entry> = Vec::new();
         let mut first = true;
         while self.has_more(bracket, open, depth)? {
@@ -447,9 +421,7 @@ impl<'a> Edn<'a> {
                 if !self.has_more(bracket, open, depth)? {
                     return Err(RawError::expected(self.at - 1, "a value for the last key of the map"));
                 }
-                if let Some(out) = out.as_deref_mut() {
-                    out.push(' ');
-                }
+                emit(out.as_deref_mut(), " ");
                 self.form(out.as_deref_mut(), depth)?;
             }
             if let (Some(start), Some(key_end), Some(out), Bracket::Map | Bracket::Set) =

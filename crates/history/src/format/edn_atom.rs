@@ -98,27 +98,18 @@ fn reduced(numerator: &str, denominator: &str) -> String {
 /// Parses the string escape at the start of `text`, including its backslash. Returns the character and the
 /// escape's length in bytes.
 pub(super) fn string_escape(text: &str) -> Option<(char, usize)> {
-    let simple = match text.as_bytes().get(1)? {
-        b'"' => '"',
-        b'\\' => '\\',
-        b'n' => '\n',
-        b't' => '\t',
-        b'r' => '\r',
-        b'b' => '\u{8}',
-        b'f' => '\u{c}',
-        b'u' => {
-            let high = parse_hex4(&text[2..])?;
-            if !(0xd800..=0xdbff).contains(&high) {
-                return Some((char::from_u32(high)?, 6));
-            }
-            // Clojure strings are UTF-16, so a character above U+FFFF is written as a surrogate pair.
-            let low = parse_hex4(text.get(6..)?.strip_prefix("\\u")?)?;
-            let low = (0xdc00..=0xdfff).contains(&low).then(|| low - 0xdc00)?;
-            return Some((char::from_u32(0x1_0000 + ((high - 0xd800) << 10) + low)?, 12));
-        }
-        _ => return None,
-    };
-    Some((simple, 2))
+    let kind = *text.as_bytes().get(1)?;
+    if kind != b'u' {
+        return Some((canonical::unescape(kind)?, 2));
+    }
+    let high = parse_hex4(&text[2..])?;
+    if !(0xd800..=0xdbff).contains(&high) {
+        return Some((char::from_u32(high)?, 6));
+    }
+    // Clojure strings are UTF-16, so a character above U+FFFF is written as a surrogate pair.
+    let low = parse_hex4(text.get(6..)?.strip_prefix("\\u")?)?;
+    let low = (0xdc00..=0xdfff).contains(&low).then(|| low - 0xdc00)?;
+    Some((char::from_u32(0x1_0000 + ((high - 0xd800) << 10) + low)?, 12))
 }
 
 /// The names of white space and control characters.

@@ -81,6 +81,11 @@ impl RawError {
         self
     }
 
+    /// Notes that the input can be read only as a whole.
+    pub(super) fn needs_file(self) -> Self {
+        self.note("this cannot be checked as a stream; save the history to a file and check the file")
+    }
+
     /// Adds a note that ends with the line number of offset `at`: "… on line 7".
     pub(super) fn note_line(mut self, note: impl Into<String>, at: usize) -> Self {
         self.0.note = Some((note.into(), Some(at)));
@@ -117,7 +122,7 @@ impl RawError {
     /// Converts the offset to a line and column in `text`, and extracts an excerpt of that line.
     pub(super) fn locate(self, text: &str) -> ParseError {
         let Details { at, expected, found, note } = *self.0;
-        let at = (0..=at.min(text.len())).rev().find(|&at| text.is_char_boundary(at)).unwrap_or(0);
+        let at = text.floor_char_boundary(at);
         let start = text[..at].rfind('\n').map_or(0, |newline| newline + 1);
         let end = text[at..].find('\n').map_or(text.len(), |length| at + length);
         let (excerpt, caret) = excerpt(&text[start..end], at - start);
@@ -197,10 +202,7 @@ fn excerpt(line: &str, at: usize) -> (String, usize) {
     let mut rest = after.chars();
     let shown_after: Vec<char> = rest.by_ref().take(max_after).collect();
 
-    let mut excerpt = String::new();
-    if is_truncated {
-        excerpt.push('…');
-    }
+    let mut excerpt = String::from(if is_truncated { "…" } else { "" });
     let caret = shown_before.len() + usize::from(is_truncated);
     excerpt.extend(shown_before.iter().rev().chain(&shown_after).map(|&c| printable(c)));
     if rest.next().is_some() {
@@ -221,64 +223,35 @@ fn printable(c: char) -> char {
 /// character.
 pub(super) fn describe(text: &str, at: usize) -> String {
     let rest = &text[at..];
-    let mut chars = rest.chars();
-    match chars.next() {
+    match rest.chars().next() {
         None => "the end of the file".to_owned(),
         Some('\n') => "the end of the line".to_owned(),
         Some('\r') if rest.starts_with("\r\n") => "the end of the line".to_owned(),
         Some('"') => {
             let mut escaped = false;
-            quote_token(rest, move |index, c| {
-                let ends = index > 0 && c == '"' && !escaped;
+            let closing = rest[1..].find(|c| {
+                let ends = c == '"' && !escaped;
                 escaped = c == '\\' && !escaped;
-                if ends { TokenPos::Last } else { TokenPos::Inside }
-            })
+                ends
+            });
+            quoted(closing.map_or(rest, |length| &rest[..length + 2]))
         }
         Some(c) if c.is_control() => format!("the control character U+{:04X}", u32::from(c)),
-        Some(c) if is_word_char(c) => {
-            quote_token(rest, |_, c| if is_word_char(c) { TokenPos::Inside } else { TokenPos::Outside })
-        }
+        Some(c) if is_word_char(c) => quoted(&rest[..rest.find(|c| !is_word_char(c)).unwrap_or(rest.len())]),
         Some(c) => format!("`{c}`"),
     }
-}
-
-/// The position of a character relative to a token.
-#[derive(PartialEq, Eq)]
-enum TokenPos {
-    Inside,
-    Last,
-    Outside,
 }
 
 fn is_word_char(c: char) -> bool {
     c.is_alphanumeric() || "_-+.:/?!*<>=$%&#\\".contains(c)
 }
 
-/// Returns the token at the start of `rest` in backticks. It is truncated after [`TOKEN_WIDTH`] characters or
-/// at the end of the line.
-fn quote_token(rest: &str, mut classify: impl FnMut(usize, char) -> TokenPos) -> String {
-    let mut token = String::from("`");
-    for (index, c) in rest.chars().enumerate() {
-        let position = classify(index, c);
-        if position == TokenPos::Outside || c == '\n' || c == '\r' {
-            break;
-        }
-        if index == TOKEN_WIDTH {
-            token.push('…');
-            break;
-        }
-        token.push(printable(c));
-        if position == TokenPos::Last {
-            break;
-        }
-    }
-    token.push('`');
-    token
-}
-
 /// Puts a name or token in backticks for an error message, truncating it to [`TOKEN_WIDTH`] characters.
 pub(super) fn quoted(text: &str) -> String {
-    quote_token(text, |_, _| TokenPos::Inside)
+    let mut line = text.chars().take_while(|c| !matches!(c, '\n' | '\r'));
+    let shown: String = line.by_ref().take(TOKEN_WIDTH).map(printable).collect();
+    let is_cut = shown.chars().count() == TOKEN_WIDTH && line.next().is_some();
+    format!("`{shown}{}`", if is_cut { "…" } else { "" })
 }
 
 #[cfg(test)]

@@ -141,15 +141,8 @@ impl Reader<'_> {
                 .expected("an operation that returns after its call")
                 .found("a `Return` time before its `Call` time"));
         }
-        let raw = RawOperation {
-            model: RawModel::Etcd,
-            f: request.name(),
-            arg: &input.value()?,
-            ret: &ret,
-            client: &Value::Null,
-            key: &Value::Null,
-            fields: &[],
-        };
+        let arg = input.value()?;
+        let raw = raw_operation(request.name(), &arg, &ret);
         self.history.records.push(Record {
             client: ClientId(self.history.clients.intern(&object.integer("ClientId")?.to_string())),
             key: Key(0),
@@ -172,19 +165,10 @@ impl Reader<'_> {
         let (arg, mut records) = (request.value()?, Vec::new());
         for node in object.elements("Responses")? {
             let (response, time) = Object::read(node.clone(), Some(self.names), decode::watch_response)?;
-            let raw = RawOperation {
-                model: RawModel::Etcd,
-                f: WATCH,
-                arg: &arg,
-                ret: &node.value()?,
-                client: &Value::Null,
-                key: &Value::Null,
-                fields: &[],
-            };
             records.push(Record {
                 client: ClientId(0),
                 key: Key(0),
-                operation: raw.pack(&label, true),
+                operation: raw_operation(WATCH, &arg, &node.value()?).pack(&label, true),
                 call: Timestamp(time),
                 end: (time != 0).then_some(Timestamp(time)),
                 outcome: response
@@ -235,4 +219,9 @@ impl EtcdHistory {
         }
         Ok(Self { operations, watches: watches.into_values().collect() })
     }
+}
+
+/// Returns an operation whose client and key are recorded elsewhere.
+fn raw_operation<'a>(f: &'a str, arg: &'a Value, ret: &'a Value) -> RawOperation<'a> {
+    RawOperation { model: RawModel::Etcd, f, arg, ret, client: &Value::Null, key: &Value::Null, fields: &[] }
 }

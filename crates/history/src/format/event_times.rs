@@ -4,6 +4,7 @@ use super::order::Order;
 use super::pairing::ClientEvent;
 use super::timestamp::TimeFormat;
 use crate::Timestamp;
+use crate::record::decimal;
 
 const NANOS_PER_SECOND: i64 = 1_000_000_000;
 /// Jepsen's `:time` counts nanoseconds. If events are closer than this on average, the file has some other unit.
@@ -109,13 +110,4 @@ impl EventIndices {
         let last = indices.len() - 1;
         if usize::try_from(indices[last]) == Ok(last) { Vec::new() } else { indices }
     }
-}
-
-/// Formats a fixed-point number whose `scale` is a power of ten.
-fn decimal(number: i64, scale: i64) -> String {
-    let sign = if number < 0 { "-" } else { "" };
-    let digits = scale.ilog10() as usize;
-    let text =
-        format!("{sign}{}.{:0digits$}", (number / scale).unsigned_abs(), (number % scale).unsigned_abs());
-    text.trim_end_matches('0').trim_end_matches('.').to_owned()
 }

@@ -19,13 +19,9 @@ fn max_output_size(compressed: usize) -> usize {
 }
 
 /// An incremental decompressor.
-#[derive(Default)]
 pub(super) enum Decompressor {
-    /// No input has arrived yet.
-    #[default]
-    Start,
-    /// Only the first byte of the magic number has arrived.
-    FirstByte,
+    /// The input so far, which is shorter than the magic number.
+    Undetected(Vec<u8>),
     Uncompressed,
     Gzip(Box<Gzip>),
 }
@@ -40,31 +36,23 @@ pub(super) struct Gzip {
     bytes_out: usize,
 }
 
+impl Default for Decompressor {
+    fn default() -> Self {
+        Self::Undetected(Vec::new())
+    }
+}
+
 impl Decompressor {
     /// Decompresses the next chunk of input and appends the result to `out`.
     pub(super) fn feed(&mut self, mut chunk: &[u8], out: &mut Vec<u8>) -> ParseResult<()> {
-        if let Self::Start = self {
-            match chunk {
-                [] => return Ok(()),
-                [only] if *only == MAGIC[0] => {
-                    *self = Self::FirstByte;
-                    return Ok(());
-                }
-                _ if chunk.starts_with(&MAGIC) => *self = Self::gzip(),
-                _ => *self = Self::Uncompressed,
+        if let Self::Undetected(start) = self {
+            start.extend_from_slice(chunk);
+            if start.len() < MAGIC.len() {
+                return Ok(());
             }
-        } else if let Self::FirstByte = self {
-            match chunk.first() {
-                None => return Ok(()),
-                Some(&second) if second == MAGIC[1] => {
-                    *self = Self::gzip();
-                    self.feed(&MAGIC[..1], out)?;
-                }
-                Some(_) => {
-                    *self = Self::Uncompressed;
-                    out.push(MAGIC[0]);
-                }
-            }
+            let start = std::mem::take(start);
+            *self = if start.starts_with(&MAGIC) { Self::gzip() } else { Self::Uncompressed };
+            return self.feed(&start, out);
         }
         let Self::Gzip(gzip) = self else {
             out.extend_from_slice(chunk);
@@ -102,9 +90,9 @@ impl Decompressor {
     /// Appends the remaining output to `out`. Returns whether the input was truncated.
     pub(super) fn finish(&mut self, out: &mut Vec<u8>) -> ParseResult<bool> {
         match self {
-            Self::Start | Self::Uncompressed => Ok(false),
-            Self::FirstByte => {
-                out.push(MAGIC[0]);
+            Self::Uncompressed => Ok(false),
+            Self::Undetected(start) => {
+                out.append(start);
                 Ok(false)
             }
             Self::Gzip(gzip) if gzip.between_members => Ok(false),

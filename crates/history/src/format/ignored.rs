@@ -3,9 +3,9 @@
 use std::collections::BTreeMap;
 
 use super::details::MAX_NAMES;
-use super::error::{ParseResult, RawError, quoted};
+use super::error::{ParseResult, RawError};
 use super::naming::{Naming, is_inside, names_option, quote_path};
-use super::note::{Note, format_list};
+use super::note::{Note, quote_list};
 
 /// The start of the path of a field that stands beside the array of operations, rather than in one of them.
 pub(super) const WRAPPER: &str = "$.";
@@ -120,8 +120,7 @@ pub(super) fn require_declared(notes: &[Note], is_strict: bool, text: &str) -> P
     let at = [format!("\"{name}\":"), format!(":{name} "), name.to_owned()]
         .iter()
         .find_map(|spelling| text.find(spelling));
-    let names: Vec<String> = paths.iter().map(|path| quoted(path)).collect();
     Err(RawError::expected(at.unwrap_or(0), "every field to be used or declared as ignored")
-        .found(format_list(&names))
+        .found(quote_list(paths))
         .note(strict_hint(paths)))
 }

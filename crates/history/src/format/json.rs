@@ -21,7 +21,7 @@ use std::borrow::Cow;
 
 use anachron_vocabulary::Value;
 
-use super::canonical::NESTING_LIMIT;
+use super::canonical::{NESTING_LIMIT, unescape};
 use super::error::{ParseResult, RawError};
 use canonicalize::number_text;
 
@@ -147,44 +147,27 @@ impl<'a> Json<'a> {
             return Err(RawError::expected(self.at, "the rest of an escape sequence"));
         };
         self.at += 1;
-        Ok(match kind {
-            b'"' => '"',
-            b'\\' => '\\',
-            b'/' => '/',
-            b'b' => '\u{8}',
-            b'f' => '\u{c}',
-            b'n' => '\n',
-            b'r' => '\r',
-            b't' => '\t',
-            b'u' => self.unicode_escape(at)?,
-            _ => {
-                return Err(RawError::expected(
-                    at,
-                    r#"an escape sequence (\" \\ \/ \b \f \n \r \t or \uXXXX)"#,
-                ));
-            }
-        })
+        match kind {
+            b'/' => Ok('/'),
+            b'u' => self.unicode_escape(at),
+            _ => unescape(kind).ok_or_else(|| {
+                RawError::expected(at, r#"an escape sequence (\" \\ \/ \b \f \n \r \t or \uXXXX)"#)
+            }),
+        }
     }
 
     fn unicode_escape(&mut self, at: usize) -> ParseResult<char> {
+        let pair_error = || RawError::expected(at, "a complete surrogate pair (`\\ud8xx\\udcxx`)");
         let first = self.four_hex_digits()?;
-        let code = match first {
-            0xd800..=0xdbff => {
-                let pair_error = || RawError::expected(at, "a complete surrogate pair (`\\ud8xx\\udcxx`)");
-                if !self.text.as_bytes()[self.at..].starts_with(b"\\u") {
-                    return Err(pair_error());
-                }
-                self.at += 2;
-                let second = self.four_hex_digits()?;
-                if !(0xdc00..=0xdfff).contains(&second) {
-                    return Err(pair_error());
-                }
-                0x1_0000 + ((first - 0xd800) << 10) + (second - 0xdc00)
-            }
-            code => code,
-        };
-        char::from_u32(code)
-            .ok_or_else(|| RawError::expected(at, "a complete surrogate pair (`\\ud8xx\\udcxx`)"))
+        if !(0xd800..=0xdbff).contains(&first) || !self.token("\\u") {
+            // A lone surrogate is not a character.
+            return char::from_u32(first).ok_or_else(pair_error);
+        }
+        let second = self.four_hex_digits()?;
+        if !(0xdc00..=0xdfff).contains(&second) {
+            return Err(pair_error());
+        }
+        char::from_u32(0x1_0000 + ((first - 0xd800) << 10) + (second - 0xdc00)).ok_or_else(pair_error)
     }
 
     fn four_hex_digits(&mut self) -> ParseResult<u32> {

@@ -77,15 +77,12 @@ impl Field {
     /// Returns a description of the field for error messages.
     pub(super) fn description(self) -> &'static str {
         match self {
-            Self::Client => "client",
-            Self::Key => "key",
             Self::F => "operation",
             Self::Arg | Self::Expected | Self::New => "argument",
             Self::Ret => "result",
             Self::Call => "call time",
             Self::Return => "return time",
-            Self::Outcome => "outcome",
-            Self::Event => "event",
+            _ => self.name(),
         }
     }
 }

@@ -16,7 +16,7 @@ use super::guesses::times::{GREATEST_TIMES, may_name_duration};
 use super::json_argument::parse_operation;
 use super::json_fields::{Field, Fields, ReportedOutcome};
 use super::keys::key_name;
-use super::naming::{names_option, option, quote_path, quote_value};
+use super::naming::{advise, names_option, option, quote_path, quote_value};
 use super::nemesis::FaultEvent;
 use super::node::{Node, Row};
 use super::operands;
@@ -366,9 +366,10 @@ impl<'r> Completion<'_, 'r> {
                     return Err(if is_unset && time == 0 {
                         error.note(unset_time_hint(node))
                     } else if may_name_duration(&node.name) {
-                        error.note(format!(
-                            "if it is a duration in the unit of the call time, pass {}",
-                            option("duration", &node.name)
+                        error.note(advise(
+                            "is a duration in the unit of the call time",
+                            "duration",
+                            &node.name,
                         ))
                     } else {
                         error

@@ -146,48 +146,16 @@ fn write_command_fields(command: &Command, outcome: &Outcome, out: &mut String) 
 
 fn write_argument(operation: &Operation, out: &mut String) {
     match operation {
-        Operation::Read
-        | Operation::Delete
-        | Operation::Acquire
-        | Operation::Release
-        | Operation::Dequeue
-        | Operation::Pop
-        | Operation::ExtractMin
-        | Operation::Drain
-        | Operation::Peek
-        | Operation::PopAt(_)
-        | Operation::PeekAt(_) => out.push_str("null"),
-        Operation::Write(value)
-        | Operation::Append(value)
-        | Operation::Claim(value)
-        | Operation::Resign(value)
-        | Operation::Enqueue(value)
-        | Operation::Push(value)
-        | Operation::Add(value)
-        | Operation::Remove(value)
-        | Operation::Contains(value)
-        | Operation::Insert(value)
-        | Operation::AcquireAs(value)
-        | Operation::ReleaseAs(value)
-        | Operation::PushAt(_, value) => write_value(value, out),
-        Operation::Increment(number)
-        | Operation::ReleaseToken(number)
-        | Operation::AcquirePermits(number)
-        | Operation::ReleasePermits(number) => {
-            push_fmt(out, format_args!("{number}"));
-        }
-        Operation::Transaction(_) | Operation::Interactive(_) => {
-            write_list(out, "[]", &operation.arguments(), write_value);
-        }
-        Operation::CompareAndSet { expected, new } => {
-            write_list(out, "[]", [expected, new], write_value);
-        }
-        Operation::MultiRead(names) => write_list(out, "[]", names.iter(), |name, out| quote(name, out)),
+        Operation::Transaction(_)
+        | Operation::Interactive(_)
+        | Operation::CompareAndSet { .. }
+        | Operation::MultiRead(_) => write_list(out, "[]", &operation.arguments(), write_value),
         Operation::MultiWrite(pairs) => write_list(out, "{}", pairs.iter(), |(name, value), out| {
             quote(name, out);
             out.push(':');
             write_value(value, out);
         }),
+        _ => write_value(operation.arguments().first().unwrap_or(&Value::Null), out),
     }
 }
 

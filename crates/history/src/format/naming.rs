@@ -33,8 +33,8 @@ pub(super) use rule::{AS_NUMBER, AS_TEXT, FalseMeans, FlagRule, IF_VERSION, is_i
 use rule::{FIELDS, IGNORE, Rule, Source, Statement, Word};
 pub use suggest::{Alternative, AlternativeKind, alternatives};
 pub(super) use suggest::{suggest_process, unmatched_rule};
+pub(super) use syntax::{advise, advise_or_ignore, quote_path, quote_value, statements};
 pub use syntax::{names_option, option};
-pub(super) use syntax::{quote_path, quote_value, statements};
 
 /// The name of the table of errors with which a lookup reports that it found no value.
 pub(super) const NOT_FOUND: &str = "not-found";
@@ -264,10 +264,10 @@ impl Naming {
     fn add(&mut self, statement: Statement) -> Result<(), String> {
         match statement {
             Statement::Rule(rule) if self.rules.iter().any(|other| other.conflicts_with(&rule)) => {
-                Err(format!(
+                return Err(format!(
                     "field `{}` is mapped more than once\nhint: list the alternatives in one rule, as in `{0} = a or b`",
                     rule.left_side()
-                ))
+                ));
             }
             // Readers can ignore single fields without a translation.
             Statement::Rule(rule) if rule.target == IGNORE && rule.is_general() && rule.sources.len() > 1 => {
@@ -276,25 +276,19 @@ impl Naming {
                     sources: vec![Source::Path(path.to_owned())],
                     ..rule.clone()
                 }));
-                Ok(())
             }
-            Statement::Rule(rule) => {
-                self.rules.push(rule);
-                Ok(())
-            }
+            Statement::Rule(rule) => self.rules.push(rule),
             Statement::Flag(rule) => {
                 if let Some(other) = self.flags.iter().find(|other| other.verb == rule.verb) {
                     return Err(format!("`{rule}` repeats `{other}`\nhint: remove one of the rules"));
                 }
                 self.flags.push(rule);
-                Ok(())
             }
             Statement::Convention(rule) => {
                 if let Some(other) = self.conventions.iter().find(|other| other.name() == rule.name()) {
                     return Err(format!("`{rule}` repeats `{other}`\nhint: remove one of the rules"));
                 }
                 self.conventions.push(rule);
-                Ok(())
             }
             Statement::Table(words) => words.into_iter().try_for_each(|word| {
                 if let Some(other) = self.words.iter().find(|other| other.conflicts_with(&word)) {
@@ -305,8 +299,9 @@ impl Naming {
                 }
                 self.words.push(word);
                 Ok(())
-            }),
+            })?,
         }
+        Ok(())
     }
 
     /// Returns whether only a translation can apply the rules.

@@ -152,6 +152,11 @@ pub enum Note {
 }
 
 impl Note {
+    /// Returns the fields that the note lists as neither read nor declared.
+    pub(super) fn unread_fields(&self) -> &[String] {
+        if let Self::NotRead(paths) = self { paths } else { &[] }
+    }
+
     /// Returns whether the note says that the end of the file is missing.
     #[doc(hidden)]
     pub fn is_truncation(&self) -> bool {

@@ -442,23 +442,20 @@ fn step_accesses(step: &Value, result: Option<&Value>) -> Vec<(String, LogAccess
 fn parse_offset(result: &Value) -> Option<i64> {
     match result {
         Value::Integer(offset) => Some(*offset),
-        Value::List(pair) => match &**pair {
-            [Value::Integer(offset), _] => Some(*offset),
-            _ => None,
-        },
-        _ => None,
+        entry => parse_entry(entry).map(|(offset, _)| offset),
     }
 }
 
 /// Parses entries with their offsets: `[[0 71] [1 72]]`.
 fn parse_entries(polled: &Value) -> Option<Vec<(i64, Value)>> {
     let Value::List(polled) = polled else { return None };
-    let entry = |entry: &Value| match entry {
-        Value::List(pair) => match &**pair {
-            [Value::Integer(offset), value] => Some((*offset, value.clone())),
-            _ => None,
-        },
+    polled.iter().map(parse_entry).collect()
+}
+
+/// Parses `[offset, message]`.
+fn parse_entry(entry: &Value) -> Option<(i64, Value)> {
+    match entry {
+        Value::List(pair) if let [Value::Integer(offset), value] = &**pair => Some((*offset, value.clone())),
         _ => None,
-    };
-    polled.iter().map(entry).collect()
+    }
 }

@@ -11,7 +11,7 @@ use anachron_sorted::SortedMap;
 use super::Note;
 use super::details::is_zero_value;
 use super::error::{ParseResult, RawError, quoted};
-use super::naming::option;
+use super::naming::advise_or_ignore;
 use super::node::Node;
 
 #[derive(Default, Debug)]
@@ -72,11 +72,7 @@ impl SecondResults {
             {
                 return Err(RawError::expected(*at, "a single field for the result")
                     .found(format!("an empty {} beside a value in {}", quoted(path), quoted(other)))
-                    .note(format!(
-                        "if it is the result, pass {}; otherwise pass {}",
-                        option("ret", path),
-                        option("ignore", path)
-                    )));
+                    .note(advise_or_ignore("is the result", "ret", path)));
             }
         }
         Ok(())

@@ -9,11 +9,10 @@
 
 mod flat;
 
-use anachron_sorted::SortedSet;
-use anachron_vocabulary::{Operation, Outcome, Reply, Value};
+use anachron_vocabulary::{Operation, Outcome};
 
 use super::dialect::Dialect;
-use super::disambiguate::{StreamDisambiguator, inserted_element, returns_element};
+use super::disambiguate::StreamDisambiguator;
 use super::error::{ParseResult, RawError, not_utf8};
 use super::json::Json;
 use super::json_objects::{is_unclosed, read_row};
@@ -82,8 +81,6 @@ pub struct LineReader {
     successes: Successes,
     dialect: Dialect,
     disambiguator: StreamDisambiguator,
-    /// Results such as `-1` that were interpreted as "the collection is empty".
-    empty_markers: SortedSet<Value>,
     /// Whether any line has contained an operation.
     has_operations: bool,
     /// Whether the last line was truncated.
@@ -293,24 +290,7 @@ impl LineReader {
     ) -> ParseResult<Outcome> {
         self.successes.add(operation, &outcome);
         self.disambiguator.requires_tokens = self.dialect.has_tokens;
-        if let Some(element) =
-            inserted_element(operation).filter(|element| self.empty_markers.contains(element))
-        {
-            return Err(RawError::expected(at, "an element that was not already interpreted as \"empty\"")
-                .found(element.to_string())
-                .note("this cannot be checked as a stream; save the history to a file and check the file"));
-        }
-        match (operation, outcome) {
-            (_, Outcome::Ok(Reply::Value(result))) if returns_element(operation) => {
-                let outcome =
-                    self.disambiguator.resolve(operation, Outcome::Ok(Reply::Value(result.clone())), at)?;
-                if outcome == Outcome::Ok(Reply::Value(Value::Null)) && result != Value::Null {
-                    self.empty_markers.insert(result);
-                }
-                Ok(outcome)
-            }
-            (_, outcome) => self.disambiguator.resolve(operation, outcome, at),
-        }
+        self.disambiguator.resolve(operation, outcome, at)
     }
 }
 
@@ -319,7 +299,7 @@ fn require_streamable(verb: Verb, at: usize) -> ParseResult<()> {
     if verb.needs_full_history() {
         return Err(RawError::expected(at, "an operation that supports streaming")
             .found(format!("`{verb}`"))
-            .note("this cannot be checked as a stream; save the history to a file and check the file"));
+            .needs_file());
     }
     Ok(())
 }
@@ -327,7 +307,7 @@ fn require_streamable(verb: Verb, at: usize) -> ParseResult<()> {
 fn late_fraction_error(at: usize) -> RawError {
     RawError::expected(at, "integer timestamps, as on earlier lines")
         .found("a fractional timestamp")
-        .note("this cannot be checked as a stream; save the history to a file and check the file")
+        .needs_file()
 }
 
 fn expect_end_of_line(json: &mut Json<'_>) -> ParseResult<()> {

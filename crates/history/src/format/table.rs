@@ -94,16 +94,12 @@ impl<'a> Table<'a> {
         };
         let header = header.map(|header| header.without_numeric_weak_keys(text));
         let decimal_mark = DecimalMark::declared(naming).map(OnceCell::from).unwrap_or_default();
-        let (guessed_mark, value_type, equal_cells) = Default::default();
-        Ok(header.map(|header| Self {
-            text,
-            header,
-            is_block: false,
-            decimal_mark,
-            guessed_mark,
-            value_type,
-            equal_cells,
-        }))
+        Ok(header.map(|header| Self { decimal_mark, ..Self::new(text, header) }))
+    }
+
+    fn new(text: &'a str, header: Header) -> Self {
+        let (decimal_mark, guessed_mark, value_type, equal_cells) = Default::default();
+        Self { text, header, is_block: false, decimal_mark, guessed_mark, value_type, equal_cells }
     }
 
     /// Returns a block of the table that begins with this one. It keeps only the types that no later row can change.
@@ -118,15 +114,7 @@ impl<'a> Table<'a> {
                 ValueType::Json => OnceCell::new(),
             };
         }
-        Some(Table {
-            text: block,
-            header,
-            is_block: true,
-            decimal_mark,
-            guessed_mark: OnceCell::new(),
-            value_type,
-            equal_cells: OnceCell::new(),
-        })
+        Some(Table { is_block: true, decimal_mark, value_type, ..Table::new(block, header) })
     }
 
     fn decimal_mark(&self) -> ParseResult<DecimalMark> {

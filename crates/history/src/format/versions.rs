@@ -181,12 +181,10 @@ fn confirm_unversioned_reads(history: &History, written: &VersionsByValue, confi
 
 /// Splits `[value, version]` into its two elements. The version is `None` if it is null.
 fn split_versioned(result: &Value) -> Option<(&Value, Option<i64>)> {
-    match result {
-        Value::List(pair) => match &**pair {
-            [value, Value::Integer(version)] => Some((value, Some(*version))),
-            [value, Value::Null] => Some((value, None)),
-            _ => None,
-        },
+    let Value::List(pair) = result else { return None };
+    match &**pair {
+        [value, Value::Integer(version)] => Some((value, Some(*version))),
+        [value, Value::Null] => Some((value, None)),
         _ => None,
     }
 }

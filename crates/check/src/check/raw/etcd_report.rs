@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 
 use anachron_history::format::raw::RawModel;
 
+use crate::check::input::read_file;
 use crate::check::{Error, Input, ReadOptions};
 
 /// The number of bytes to decode at a time. Compressed data can expand a thousandfold.
@@ -33,13 +34,6 @@ fn is_client_file(path: &Path) -> bool {
     matches!(name.trim_end_matches(".gz"), "operations.json" | "watch.json")
 }
 
-fn read(path: &Path) -> Result<Vec<u8>, Error> {
-    fs::read(path).map_err(|source| match source.kind() {
-        ErrorKind::OutOfMemory => Error::TooLarge,
-        _ => Error::Read { path: path.to_owned(), source },
-    })
-}
-
 /// Reads the operations and watches of all clients. Returns `None` if `path` is not a report's directory.
 ///
 /// One client's file is refused if the report has others, because their revisions would look like violations.
@@ -50,7 +44,7 @@ pub(in crate::check) fn read_etcd_report(path: &Path, options: &ReadOptions) -> 
             && let Ok(files) = Input::etcd_files(report)
             && files.contains(&file)
             && files.iter().any(|other| *other != file && other.ends_with("operations.json"))
-            && RawModel::of(Input::parse(&read(path)?, options)?.history()) == Some(RawModel::Etcd)
+            && RawModel::of(Input::parse(&read_file(path)?, options)?.history()) == Some(RawModel::Etcd)
         {
             let hint = format!("hint: check the directory `{}`", report.display());
             return Err(Error::Model(format!("this file is only a part of an etcd report\n{hint}")));
@@ -64,7 +58,7 @@ pub(in crate::check) fn read_etcd_report(path: &Path, options: &ReadOptions) -> 
     // The number of lines before each file.
     let (mut text, mut starts, mut lines) = (Vec::new(), Vec::new(), 0);
     for file in &files {
-        let bytes = read(file)?;
+        let bytes = read_file(file)?;
         let failed = |error: &dyn ToString| Error::Read {
             path: file.clone(),
             source: io::Error::new(ErrorKind::InvalidData, error.to_string()),

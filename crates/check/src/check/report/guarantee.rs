@@ -52,9 +52,7 @@ impl Report {
 
     /// Returns the lines that explain a violation of that guarantee, or why it is undecided.
     pub(crate) fn guarantee_evidence(&self) -> Option<Vec<String>> {
-        let (_, result) = self.guarantee()?;
-        let stopped = result.limit.map(|limit| self.wording(Style::default()).stopped_by(limit));
-        Some(result.evidence.iter().cloned().chain(stopped).collect())
+        self.guarantee().map(|(_, result)| self.answer_lines(result))
     }
 
     /// Like [`guarantee`](Self::guarantee), but the title includes any parameter, such as the k of k-atomicity.

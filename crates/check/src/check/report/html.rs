@@ -121,7 +121,7 @@ impl Report {
             let (sample, overview) = FileSample::read(self, file)?;
             let mut coverage = self.coverage();
             coverage.overview = Some(overview);
-            return write(sample.input(options), (file.size.operations, file.size.clients), coverage, None);
+            return write(sample.input(self), (file.size.operations, file.size.clients), coverage, None);
         }
         let verdict = self.findings.verdict.as_ref();
         let verdict = verdict.ok_or_else(|| io::Error::other("the history has no verdict to show"))?;

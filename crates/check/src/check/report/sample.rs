@@ -4,8 +4,8 @@ use std::fs::File;
 use std::io;
 
 use anachron_check_runner::large_file::LineIndex;
+use anachron_checker::HistoryVerdict;
 use anachron_checker::explain::{Explanation, explain_first_within};
-use anachron_checker::{CheckOptions, HistoryVerdict};
 use anachron_history::{CompactEffect, History, Record, Timestamp, parse_with};
 use anachron_page::{OutcomeKind, Overview, Sampler};
 use anachron_report::ReportInput;
@@ -38,7 +38,7 @@ impl FileSample {
                 .unwrap_or(HistoryVerdict { parts: Vec::new() }),
             explanation: report.findings.explanation.clone(),
         };
-        let mut sampler = Sampler::new(&sample.input(options));
+        let mut sampler = Sampler::new(&sample.input(report));
         // A failure without a return time looks like an unknown outcome here. The overview distinguishes the two
         // only in its totals, so count such operations as unknown until the file's total is reached, and then as failed.
         let mut unknown_left = file.size.unknown;
@@ -91,15 +91,12 @@ impl FileSample {
         }
     }
 
-    pub(super) fn input<'a>(&'a self, options: &'a CheckOptions) -> ReportInput<'a> {
+    pub(super) fn input<'a>(&'a self, report: &'a Report) -> ReportInput<'a> {
         ReportInput {
             history: &self.history,
-            events: &[],
-            nodes: &[],
-            options,
             judgement: &self.verdict,
             explanation: self.explanation.as_ref(),
-            beside: &[],
+            ..report.report_input(&self.verdict)
         }
     }
 }

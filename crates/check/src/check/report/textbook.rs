@@ -87,7 +87,7 @@ impl Report {
         Some((level, answers.get(level)?))
     }
 
-    fn answer_lines(&self, result: &GuaranteeResult) -> Vec<String> {
+    pub(super) fn answer_lines(&self, result: &GuaranteeResult) -> Vec<String> {
         let stopped = result.limit.map(|limit| self.wording(Style::default()).stopped_by(limit));
         result.evidence.iter().cloned().chain(stopped).collect()
     }

@@ -26,7 +26,7 @@ use super::{is_zero_value, word};
 use crate::format::aliases::parse_outcome_word;
 use crate::format::disambiguate::{is_acquire, returns_element};
 use crate::format::json_fields::ReportedOutcome;
-use crate::format::naming::{names_option, option, quote_path};
+use crate::format::naming::{advise, names_option, quote_path};
 use crate::format::verb::Verb;
 
 /// Larger integers are timestamps or IDs rather than counts.
@@ -193,7 +193,7 @@ pub(in crate::format) fn is_observer(operation: &Operation) -> bool {
 /// Returns how to have the field checked. `flags_beside_values` is whether it has been `false` and `true` next to a
 /// value that was observed.
 pub(super) fn advice(kind: Resemblance, verb: Verb, path: &str, flags_beside_values: [bool; 2]) -> String {
-    let option = |meaning: &str, role: &str| format!("if it {meaning}, pass {}", option(role, path));
+    let option = |meaning: &str, role: &str| advise(meaning, role, path);
     let failure = format!(
         "if it means that the operation may have failed, pass {}",
         names_option(&format!("unknown if {}", quote_path(path)))

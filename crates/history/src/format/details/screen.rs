@@ -111,7 +111,7 @@ impl Details {
         self.fields.iter().find(|detail| !is_inert(detail)).map_or(Ok(()), |detail| {
             Err(RawError::expected(detail.at, "an operation that supports streaming")
                 .found(format!("`{verb}` with a condition or result in {}", quoted(&detail.path)))
-                .note("this cannot be checked as a stream; save the history to a file and check the file"))
+                .needs_file())
         })
     }
 }

@@ -4,7 +4,7 @@ use anachron_vocabulary::{Operation, Outcome, Value};
 
 use super::Dialect;
 use crate::format::aliases::ranks;
-use crate::format::details::{Detail, MAX_WRITTEN, ROLES, Role, Side, is_zero_value};
+use crate::format::details::{MAX_WRITTEN, ROLES, Role, Side, is_zero_value};
 use crate::format::error::{ParseResult, RawError, quoted};
 use crate::format::ignored::Usage;
 use crate::format::json_fields::{Field, Fields};
@@ -53,25 +53,15 @@ impl Dialect {
                 }
                 Some(role) if role != Role::Other => {
                     let side = if self.naming.role(path).is_some() { Side::Completion } else { side };
-                    self.details.fields.push(Detail {
-                        path: path.to_owned(),
-                        role,
-                        side,
-                        value,
-                        at: field.node.name_at,
-                    });
+                    self.details.push_on(side, path, role, value, field.node.name_at);
                 }
                 None if !info.is_relevant && !field.node.is_container() => {
                     info.surveyed += 1;
                     if info.is_typical && info.surveyed % MAX_WRITTEN == 0 && self.survey.is_settled(path) {
                         info.is_surveyed = false;
                     }
-                    self.details.add_unfamiliar(
-                        path,
-                        value,
-                        field.node.name_at,
-                        info.is_typical && !info.is_time,
-                    );
+                    let is_typical = info.is_typical && !info.is_time;
+                    self.details.add_unfamiliar(path, value, field.node.name_at, is_typical);
                 }
                 _ => self.details.add(path, side, value, field.node.name_at, &self.naming),
             }

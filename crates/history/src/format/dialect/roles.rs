@@ -9,7 +9,7 @@ use super::{Dialect, ExtraField};
 use crate::format::aliases::parse_outcome_word;
 use crate::format::error::{ParseResult, RawError, quoted};
 use crate::format::json_fields::{Field, Fields, ReportedOutcome};
-use crate::format::naming::{names_option, option, quote_path, quote_value};
+use crate::format::naming::{advise_or_ignore, names_option, quote_path, quote_value};
 use crate::format::verb::{ResultShape, Verb};
 
 impl Dialect {
@@ -34,16 +34,10 @@ impl Dialect {
         let may_be_key = info.ranks.is_some_and(|ranks| ranks[Field::Key as usize].is_some());
         info.has_skipped_key |= may_be_key && extra.node.is_number() && fields.at(Field::Key).is_none();
         if info.has_skipped_key && extra.node.is(fields.at(Field::Key)) {
-            return Err(RawError::expected(
-                extra.node.at,
-                format!("one role for the field {}", quoted(path)),
-            )
-            .found("a key here, and a number that was ignored on an earlier line")
-            .note(format!(
-                "if it is the key, pass {}; otherwise pass {}",
-                option("key", path),
-                option("ignore", path)
-            )));
+            let expected = format!("one role for the field {}", quoted(path));
+            return Err(RawError::expected(extra.node.at, expected)
+                .found("a key here, and a number that was ignored on an earlier line")
+                .note(advise_or_ignore("is the key", "key", path)));
         }
         Ok(())
     }

@@ -8,7 +8,7 @@ use super::{Json, Number};
 
 impl Json<'_> {
     /// Reads a value and appends its canonical text to `out`, if given.
-    pub(super) fn canonicalize(&mut self, mut out: Option<&mut String>, depth: usize) -> ParseResult<()> {
+    pub(super) fn canonicalize(&mut self, out: Option<&mut String>, depth: usize) -> ParseResult<()> {
         let at = self.at;
         match self.peek() {
             Some(b'"') => {
@@ -31,15 +31,9 @@ impl Json<'_> {
             Some(b'[') => self.array(out, depth),
             Some(b'{') => self.object(out, depth),
             _ => {
-                for word in ["null", "true", "false"] {
-                    if self.token(word) {
-                        if let Some(out) = out.as_mut() {
-                            out.push_str(word);
-                        }
-                        return Ok(());
-                    }
-                }
-                Err(RawError::expected(at, "a value"))
+                let word = ["null", "true", "false"].into_iter().find(|word| self.token(word));
+                canonical::emit(out, word.ok_or_else(|| RawError::expected(at, "a value"))?);
+                Ok(())
             }
         }
     }

@@ -18,40 +18,30 @@ pub(in crate::format) enum Convention {
     BlankIsUnknown,
 }
 
+/// Each convention with the two sides of its rule, in the order of the variants.
+const RULES: [(Convention, &str, &str); 6] = [
+    (Convention::FileOrder, "order", "file"),
+    (Convention::TimeOrder, "order", "time"),
+    (Convention::DecimalPoint, "decimal-mark", "point"),
+    (Convention::DecimalComma, "decimal-mark", "comma"),
+    (Convention::BlankIsOk, "blank-outcome", "ok"),
+    (Convention::BlankIsUnknown, "blank-outcome", "unknown"),
+];
+
 impl Convention {
-    pub(super) const ALL: [Self; 6] = [
-        Self::FileOrder,
-        Self::TimeOrder,
-        Self::DecimalPoint,
-        Self::DecimalComma,
-        Self::BlankIsOk,
-        Self::BlankIsUnknown,
-    ];
+    pub(super) fn is_name(text: &str) -> bool {
+        RULES.iter().any(|(_, name, _)| *name == text)
+    }
 
     /// Returns the left side of the rule. Conventions with the same name exclude each other.
     pub(super) fn name(self) -> &'static str {
-        match self {
-            Self::FileOrder | Self::TimeOrder => "order",
-            Self::DecimalPoint | Self::DecimalComma => "decimal-mark",
-            Self::BlankIsOk | Self::BlankIsUnknown => "blank-outcome",
-        }
-    }
-
-    fn value(self) -> &'static str {
-        match self {
-            Self::FileOrder => "file",
-            Self::TimeOrder => "time",
-            Self::DecimalPoint => "point",
-            Self::DecimalComma => "comma",
-            Self::BlankIsOk => "ok",
-            Self::BlankIsUnknown => "unknown",
-        }
+        RULES[self as usize].1
     }
 
     pub(super) fn parse(name: &str, value: &str) -> Result<Self, String> {
-        let choices = Self::ALL.into_iter().filter(|choice| choice.name() == name);
-        choices.clone().find(|choice| choice.value() == value).ok_or_else(|| {
-            let values: Vec<&str> = choices.map(Self::value).collect();
+        let choices = RULES.into_iter().filter(|(_, left, _)| *left == name);
+        choices.clone().find(|(.., right)| *right == value).map(|(choice, ..)| choice).ok_or_else(|| {
+            let values: Vec<&str> = choices.map(|(.., right)| right).collect();
             format!("invalid value `{value}` for `{name}`\nhint: use `{}`", values.join("` or `"))
         })
     }
@@ -59,6 +49,6 @@ impl Convention {
 
 impl fmt::Display for Convention {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}={}", self.name(), self.value())
+        write!(f, "{}={}", self.name(), RULES[*self as usize].2)
     }
 }

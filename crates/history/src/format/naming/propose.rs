@@ -142,7 +142,7 @@ impl Inferred {
 }
 
 fn undeclared(parsed: &Parsed) -> impl Iterator<Item = &String> {
-    parsed.notes.iter().flat_map(|note| if let Note::NotRead(paths) = note { &**paths } else { &[] })
+    parsed.notes.iter().flat_map(Note::unread_fields)
 }
 
 /// Returns whether two readings of a file have the same verdict under any settings.

@@ -59,12 +59,7 @@ pub(in crate::format) fn unmatched_rule(naming: &Naming, text: &str, notes: &[No
             || naming.rules.iter().any(|other| other.target == "f" && other.text.contains(kind))
     };
     let is_free = |name: &&str| !naming.rules.iter().flat_map(names).any(|used| used == *name);
-    let ignored = || {
-        notes
-            .iter()
-            .flat_map(|note| if let Note::NotRead(fields) = note { &**fields } else { &[] })
-            .filter_map(|path| path.rsplit('.').next())
-    };
+    let ignored = || notes.iter().flat_map(Note::unread_fields).filter_map(|path| path.rsplit('.').next());
     let describe = |rule: &Rule| {
         let kind = rule
             .kind
@@ -147,8 +142,7 @@ pub enum AlternativeKind {
 #[doc(hidden)]
 pub fn alternatives(bytes: &[u8], options: &ReadOptions, parsed: &Parsed) -> Vec<Alternative> {
     let Ok(decoded) = encoding::decode_file(bytes) else { return Vec::new() };
-    let fields =
-        parsed.notes.iter().flat_map(|note| if let Note::NotRead(fields) = note { &**fields } else { &[] });
+    let fields = parsed.notes.iter().flat_map(Note::unread_fields);
     let fields: Vec<&String> =
         fields.filter(|field| !names_origin(field) && !field.starts_with(WRAPPER)).take(MAX_TRIED).collect();
     let Ok(Detected::Records(syntax)) = detect(&decoded.text, options) else { return Vec::new() };
@@ -165,14 +159,8 @@ pub fn alternatives(bytes: &[u8], options: &ReadOptions, parsed: &Parsed) -> Vec
             } else {
                 format!("key={path}")
             };
-            add(
-                rule,
-                if is_typical_of_metadata(field) {
-                    AlternativeKind::UnlikelyKey
-                } else {
-                    AlternativeKind::Key
-                },
-            );
+            let is_typical = is_typical_of_metadata(field);
+            add(rule, if is_typical { AlternativeKind::UnlikelyKey } else { AlternativeKind::Key });
         }
         let mut counts: BTreeMap<String, usize> = BTreeMap::new();
         source.find_map(|row| {

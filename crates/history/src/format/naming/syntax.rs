@@ -104,30 +104,25 @@ pub(super) fn parse(text: &str, line: Option<usize>) -> Result<Statement, String
         tests,
     };
     match (split_once(head, "="), condition) {
-        (Some((left, right)), _)
-            if OUTCOMES.contains(&left) || is_operation(left) || left == NOT_FOUND && condition.is_none() =>
+        (Some((left, right)), None)
+            if OUTCOMES.contains(&left) || is_operation(left) || left == NOT_FOUND =>
         {
-            return if condition.is_some() {
-                Err(format!(
-                    "a table cannot have a condition: `{text}`\nhint: write `{left} if FIELD is {right}`"
-                ))
-            } else {
-                parse_table(left, right)
-            };
+            return parse_table(left, right);
         }
-        (Some((left, right)), _) if left.rsplit('.').next() == Some(FALSE_MEANS) => {
-            return if condition.is_some() {
-                Err(format!("`{FALSE_MEANS}` cannot have a condition\nhint: write `{left} = {right}`"))
-            } else {
-                parse_flag_rule(left, right).map(Statement::Flag)
-            };
+        (Some((left, right)), None) if is_flag_rule(left) => {
+            return parse_flag_rule(left, right).map(Statement::Flag);
         }
-        (Some((left, right)), _) if Convention::ALL.map(Convention::name).contains(&left) => {
-            return if condition.is_some() {
-                Err(format!("`{left}` cannot have a condition\nhint: write `{left} = {right}`"))
-            } else {
-                Convention::parse(left, right).map(Statement::Convention)
-            };
+        (Some((left, right)), None) if Convention::is_name(left) => {
+            return Convention::parse(left, right).map(Statement::Convention);
+        }
+        (Some((left, right)), Some(_)) if OUTCOMES.contains(&left) || is_operation(left) => {
+            return Err(format!(
+                "a table cannot have a condition: `{text}`\nhint: write `{left} if FIELD is {right}`"
+            ));
+        }
+        (Some((left, right)), Some(_)) if is_flag_rule(left) || Convention::is_name(left) => {
+            let name = left.rsplit('.').next().unwrap_or(left);
+            return Err(format!("`{name}` cannot have a condition\nhint: write `{left} = {right}`"));
         }
         (Some((left, right)), _) => {
             parse_target(left, right, &mut rule)?;
@@ -381,4 +376,18 @@ pub fn names_option(rules: &str) -> String {
 #[doc(hidden)]
 pub fn option(target: &str, path: &str) -> String {
     names_option(&format!("{target}={}", quote_path(path)))
+}
+
+fn is_flag_rule(left: &str) -> bool {
+    left.rsplit('.').next() == Some(FALSE_MEANS)
+}
+
+/// Returns the advice to map `path` to `target` if the field has this `meaning`, such as "is the key".
+pub(in crate::format) fn advise(meaning: &str, target: &str, path: &str) -> String {
+    format!("if it {meaning}, pass {}", option(target, path))
+}
+
+/// Returns the advice to map `path` to `target` if the field has this `meaning`, and otherwise to ignore it.
+pub(in crate::format) fn advise_or_ignore(meaning: &str, target: &str, path: &str) -> String {
+    format!("{}; otherwise pass {}", advise(meaning, target, path), option(IGNORE, path))
 }

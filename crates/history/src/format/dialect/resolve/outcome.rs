@@ -12,7 +12,7 @@ use super::Line;
 use crate::format::aliases::{
     OutcomeHint, declared_outcome_name, names_failure, names_status, parse_outcome_hint,
 };
-use crate::format::details::{Detail, Flag, Role, Side, as_bool, boolean, is_zero_value};
+use crate::format::details::{Flag, Role, Side, as_bool, boolean, is_zero_value};
 use crate::format::dialect::{Dialect, ExtraField};
 use crate::format::error::{ParseResult, RawError, quoted};
 use crate::format::guesses::{Look, Meaning};
@@ -93,19 +93,9 @@ impl Line<'_, '_> {
             (OutcomeHint::Unrecognized, None) => return,
             (OutcomeHint::Found(found), _) => {
                 self.fields.found = Some(found);
-                if !found
-                    && verb.is_none_or(|verb| {
-                        !matches!(verb.result_shape(), ResultShape::Value | ResultShape::Bool)
-                    })
-                {
-                    let path = naming.outcome_path().to_owned();
-                    self.dialect.details.fields.push(Detail {
-                        path,
-                        role: Role::Status,
-                        side: Side::Line,
-                        value: "not found".into(),
-                        at: node.at,
-                    });
+                if !found && lacks_result(verb) {
+                    let path = naming.outcome_path();
+                    self.dialect.details.push_on(Side::Line, path, Role::Status, "not found".into(), node.at);
                 }
                 None
             }
@@ -195,9 +185,7 @@ impl Line<'_, '_> {
                 Some(OutcomeHint::Found(found)) => {
                     self.dialect.map_name(name, Field::Outcome);
                     self.fields.found = Some(found);
-                    if verb.is_none_or(|verb| {
-                        !matches!(verb.result_shape(), ResultShape::Value | ResultShape::Bool)
-                    }) {
+                    if lacks_result(verb) {
                         self.record_found(index, found);
                     }
                 }
@@ -299,8 +287,7 @@ impl Line<'_, '_> {
             (Role::Status, "not found".into())
         };
         if !naming.ignores(path) {
-            let side = info.scope.side();
-            details.fields.push(Detail { path: path.to_owned(), role, side, value, at: node.at });
+            details.push_on(info.scope.side(), path, role, value, node.at);
         }
     }
 }
@@ -308,4 +295,9 @@ impl Line<'_, '_> {
 /// Returns a field in backticks, such as `"ok":true`, for an error message.
 fn quote_field(node: &Node<'_>) -> String {
     quoted(&format!("{:?}:{}", node.name, to_json(&node.value().unwrap_or_default())))
+}
+
+/// Returns whether an operation may have no result that says whether its key was found.
+fn lacks_result(verb: Option<Verb>) -> bool {
+    verb.is_none_or(|verb| !matches!(verb.result_shape(), ResultShape::Value | ResultShape::Bool))
 }
