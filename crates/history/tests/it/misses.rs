@@ -186,7 +186,7 @@ fn a_code_or_a_message_may_be_the_only_mark_of_a_timeout() {
         ("errors", "[]", "['timeout']", true, "unknown if errors is [timeout]"),
         ("errors", "null", "[ 'EOF','retry' ]", true, "unknown if errors is \"[EOF, retry]\""),
         ("errors", "[]", "[{'message':'timeout','code':'X'}]", true, "unknown if errors is"),
-        ("e", "''", "'connection reset'", false, "unknown if e is \"connection reset\""),
+        ("e", "null", "'context deadline exceeded'", false, "unknown if e is \"context"),
         ("e", "[]", "['permission denied']", false, "unknown if e is"),
     ] {
         let operations = format!("put k 'value':'a','{field}':{success}; get k 'value':null,'{field}':MARK");
@@ -250,7 +250,9 @@ fn a_value_of_another_key_does_not_explain_an_error() {
 
 #[test]
 fn the_other_reading_of_an_unfamiliar_error_covers_only_the_marked_write() {
-    for (success, error) in [("''", "'i/o timeout'"), ("'<nil>'", "'EOF'"), ("[]", "['timeout']")] {
+    for (success, error) in
+        [("null", "'context deadline exceeded'"), ("'<nil>'", "'EOF'"), ("[]", "['timeout']")]
+    {
         let text = flat(&format!(
             "put k 'value':'a','e':{success}; put k 'value':'b','e':{error}; get k 'value':'a','e':{success}"
         ));
