@@ -15,9 +15,10 @@ use anachron_node::{Datum, Naming as _};
 use anachron_trace::Endpoint;
 use anachron_vocabulary::{ClientId, Key, NodeId, OperationId, Value, VirtualTime};
 
+pub(crate) use messages::{carried, carried_entries};
 pub(crate) use operations::ReadSource;
 pub(crate) use script::{script_record, script_value};
-pub(crate) use state::is_essential;
+pub(crate) use state::{clock_noun, is_essential, is_vector};
 
 use crate::content::capitalize_word;
 use crate::describe::{format_virtual_time, round_time};

@@ -68,6 +68,10 @@ impl<'a> Text<'a> {
         Self { weight: "bold", ..Self::plain(content, colour) }
     }
 
+    pub(super) fn sized(self, size: f64) -> Self {
+        Self { size, ..self }
+    }
+
     /// Returns a generous estimate of the width.
     pub(super) fn width(&self) -> f64 {
         let factor = if self.weight == "bold" { BOLD_FACTOR } else { 1.0 };

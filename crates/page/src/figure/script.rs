@@ -144,9 +144,9 @@ impl ScriptFigure {
         let colour = if status.starts_with('✗') { tone_colour("got") } else { INK };
         let area = [MARGIN, MARGIN + best.width()];
         let mut canvas = Canvas::default();
-        let mut y = canvas.paragraph(area, 8.0, Text { size: 20.0, ..Text::bold(&self.title, INK) });
+        let mut y = canvas.paragraph(area, 8.0, Text::bold(&self.title, INK).sized(20.0));
         y = canvas.paragraph(area, y, Text::plain(&format!("Strategy: {}", self.strategy), DIM));
-        y = canvas.paragraph(area, y + 4.0, Text { size: 15.0, ..Text::bold(status, colour) });
+        y = canvas.paragraph(area, y + 4.0, Text::bold(status, colour).sized(15.0));
         y = canvas.paragraph(area, y, Text::plain(explanation, INK)) + 10.0;
 
         best.draw(&mut canvas, [MARGIN, y]);

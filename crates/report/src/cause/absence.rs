@@ -7,7 +7,7 @@ use anachron_vocabulary::{NodeId, OperationId, VirtualTime};
 use super::Priority;
 use super::chain::{Chain, Clause};
 use super::faults::{Faults, loss_reasons};
-use super::statement::Statement;
+
 use super::statement::absence::{Holdup, Transit};
 use super::statement::faults::Hindrance;
 use crate::trace_index::{Delivery, Message};
@@ -81,10 +81,7 @@ impl<'a> Chain<'a> {
                 .rfind(|(_, step)| step.at <= message.ended())
                 .filter(|(_, step)| step.after.down)?;
             let (boot, step) = trace.steps_of(node, down..=last).find(|(_, step)| step.is_boot())?;
-            if messages
-                .iter()
-                .any(|message| matches!(message.delivery, Delivery::Lost { reason: Loss::ReceiverDown, .. }))
-            {
+            if loss_reasons(messages, VirtualTime::MAX).contains(&Loss::ReceiverDown) {
                 Some(Hindrance::Restarted(step).into())
             } else {
                 self.outage(node, down, boot)
@@ -137,20 +134,26 @@ impl<'a> Chain<'a> {
         Some((step, Clause::from(Transit::Delayed(id, &trace.steps[logged])).and(ending)))
     }
 
+    /// Returns the node that served an operation.
+    pub(super) fn server(&self, id: OperationId) -> Option<NodeId> {
+        Some(self.trace.messages.served_by(self.trace.history, id)?.node)
+    }
+
     /// Adds the reason why no message had carried an update to a node. `carriers` took it to other nodes.
     fn add_unsent(&mut self, id: OperationId, node: NodeId, last: usize, carriers: &[&Message<'_>]) {
         let trace = self.trace;
-        let server = trace.messages.served_by(trace.history, id).map(|served| served.node);
+
         if carriers.is_empty()
-            && let Some((step, clause)) = server.and_then(|server| self.replication_delay(id, server, last))
+            && let Some((step, clause)) =
+                self.server(id).and_then(|server| self.replication_delay(id, server, last))
         {
             return self.add(Priority::Replication, step, clause);
         }
-        let Some(mut absence) = Statement::absence(trace, id, node, last) else {
-            return self.add_obstruction_since_call(id, (server, node), last);
+        let Some(mut absence) = self.about(id, node).absence(last) else {
+            return self.add_obstruction_since_call(id, node, last);
         };
 
-        let reason = self.unsent_reason(id, (server, node), last);
+        let reason = self.unsent_reason(id, node, last);
         let is_explained = reason.is_some();
         if is_explained || !carriers.is_empty() {
             absence = absence.into_unsent(trace);
@@ -166,20 +169,15 @@ impl<'a> Chain<'a> {
     }
 
     /// Returns what kept a node's leader, the update's server or another of its holders from sending it to that node.
-    fn unsent_reason(
-        &self,
-        id: OperationId,
-        (server, node): (Option<NodeId>, NodeId),
-        last: usize,
-    ) -> Option<Clause<'a>> {
+    fn unsent_reason(&self, id: OperationId, node: NodeId, last: usize) -> Option<Clause<'a>> {
         let (trace, first) = (self.trace, self.called(id));
         let leader = match trace.fact(node, Property::Follows, last) {
             Some(&Datum::Node(leader)) => Some(leader),
             _ => None,
         };
         let holders = trace.reached(id, last).unwrap_or_default();
-        let preferred =
-            leader.into_iter().chain(server).filter(|source| !trace.has_payloads || holders.contains(source));
+        let preferred = leader.into_iter().chain(self.server(id));
+        let preferred = preferred.filter(|source| !trace.has_payloads || holders.contains(source));
 
         let mut sources = preferred.chain(holders.iter().copied()).filter(|&source| source != node);
         sources.find_map(|source| {
@@ -191,14 +189,9 @@ impl<'a> Chain<'a> {
     }
 
     /// Adds any loss or delay on the link from an update's server to a node, between its call and the step at index `last`.
-    fn add_obstruction_since_call(
-        &mut self,
-        id: OperationId,
-        (server, node): (Option<NodeId>, NodeId),
-        last: usize,
-    ) {
-        let is_on_link =
-            |message: &Message<'_>| (message.sender(), message.receiving_peer()) == (server, Some(node));
+    fn add_obstruction_since_call(&mut self, id: OperationId, node: NodeId, last: usize) {
+        let link = (self.server(id), Some(node));
+        let is_on_link = |message: &Message<'_>| (message.sender(), message.receiving_peer()) == link;
         if let Some(obstruction) = self.obstruction(self.called(id), last, is_on_link) {
             let faults = obstruction.faults.clone();
             self.add(Priority::Replication, last, Clause::new(Transit::SinceCall(id, obstruction), faults));

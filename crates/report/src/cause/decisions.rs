@@ -11,10 +11,10 @@ use anachron_vocabulary::{NodeId, OperationId, VirtualTime};
 use super::chain::Chain;
 use super::statement::Wording;
 use super::statement::decisions::{Decision, Discard};
-use super::statement::is_lost_from_disk;
+
 use super::{CauseLine, Detail};
 use crate::timeline::TimelineInput;
-use crate::trace_index::{Fate, Message, Step, TraceIndex, versions, virtual_time};
+use crate::trace_index::{Fate, Step, TraceIndex, versions, virtual_time};
 
 /// Returns a sentence for each decisive step of a run, whatever its verdict. None depends on what happens later.
 #[doc(hidden)]
@@ -51,19 +51,16 @@ impl<'a> Chain<'a> {
     fn discard(&self, id: OperationId, node: NodeId, step: usize, fate: Fate) -> Option<Decision<'a>> {
         let (trace, record) = (self.trace, self.trace.history.record(id));
         let reason = match fate {
-            Fate::Truncated { .. } => {
-                Discard::Truncated(trace.delivered_in(&trace.steps[step]).and_then(Message::sender))
-            }
-            Fate::LostInCrash { .. } if is_lost_from_disk(trace, id, node, step) => Discard::NotOnDisk,
+            Fate::Truncated { .. } => Discard::Truncated,
+            Fate::LostInCrash { .. } if self.about(id, node).is_lost_from_disk(step) => Discard::NotOnDisk,
             Fate::LostInCrash { .. } => Discard::Restarted,
             Fate::Outranked { .. } | Fate::Overwritten { .. } => {
-                let stored = versions(trace.fact(node, Property::Value(record.key), step));
-                let (own, rival) = self.contest(id, stored, step)?;
-                let winner = trace.stamp(record.key, rival)?.update;
+                let contest = self.contest(id, node, step)?;
+                let winner = trace.stamp(record.key, contest.winner)?.update;
                 if winner == id || record.precedes(trace.history.record(winner)) {
                     return None;
                 }
-                Discard::Outranked { own: own.version, rival }
+                Discard::Outranked(contest)
             }
             _ => return None,
         };

@@ -11,7 +11,7 @@ use super::Priority;
 use super::chain::{Chain, Clause};
 use super::settings::Setting;
 use super::statement::faults::{Deviation, Forgotten, Hindrance};
-use crate::trace_index::{Delivery, FaultSpan, Message};
+use crate::trace_index::{Delivery, FaultSpan, Message, virtual_time};
 
 /// Indices into [`TraceIndex::faults`](crate::trace_index::TraceIndex::faults), followed by those of [`Chain::settings`].
 pub(super) type Faults = BTreeSet<usize>;
@@ -24,6 +24,19 @@ fn stops(view: FaultView<'_>, node: NodeId) -> bool {
         || matches!(view, FaultView::Plain(Fault::Rot { node: target, .. }) if *target == node)
 }
 
+/// Returns how a fault loses the messages on a link, if it does.
+fn loss_on(view: FaultView<'_>, link: (Endpoint, Endpoint)) -> Option<Loss> {
+    let FaultView::Plain(fault) = view else { return None };
+    let loss = match fault {
+        Fault::Lossy { .. } => Loss::Dropped,
+        Fault::Partition { .. } | Fault::Isolate { .. } | Fault::Cut { .. } | Fault::Flapping { .. } => {
+            Loss::Cut
+        }
+        _ => return None,
+    };
+    fault.covers(link).then_some(loss)
+}
+
 /// Returns the reasons why messages were lost by `until`.
 pub(super) fn loss_reasons(messages: &[&Message<'_>], until: VirtualTime) -> Vec<Loss> {
     let occurs = |loss: &Loss| {
@@ -33,14 +46,9 @@ pub(super) fn loss_reasons(messages: &[&Message<'_>], until: VirtualTime) -> Vec
 }
 
 impl<'a> Chain<'a> {
-    /// Like [`find_views`](Self::find_views), for faults other than kills and client pauses.
-    fn find(
-        &self,
-        period: &Period,
-        acts: impl Fn(&Fault) -> bool,
-        shows: impl Fn(&FaultSpan<'_>) -> bool,
-    ) -> Faults {
-        self.find_views(period, |view| matches!(view, FaultView::Plain(fault) if acts(fault)), shows)
+    /// Like [`find_views`](Self::find_views), for faults other than kills and client pauses, which only the environment shows.
+    fn find(&self, period: &Period, acts: impl Fn(&Fault) -> bool) -> Faults {
+        self.find_views(period, |view| matches!(view, FaultView::Plain(fault) if acts(fault)), |_| false)
     }
 
     /// Returns the faults in a period that have a matching effect or, without the environment, that the trace shows to match.
@@ -66,7 +74,7 @@ impl<'a> Chain<'a> {
     }
 
     fn on_node(&self, node: NodeId, period: &Period, is_kind: impl Fn(&Fault) -> bool) -> Faults {
-        self.find(period, |fault| is_kind(fault) && fault.nodes() == [node], |_| false)
+        self.find(period, |fault| is_kind(fault) && fault.nodes() == [node])
     }
 
     /// Returns the faults that kept a node down at some time in a period.
@@ -129,7 +137,7 @@ impl<'a> Chain<'a> {
                     | Fault::DelayedDuplicates { .. }
             ),
         };
-        self.find(&(sent..=sent), |fault| delays(fault) && fault.covers(link), |_| false)
+        self.find(&(sent..=sent), |fault| delays(fault) && fault.covers(link))
     }
 
     /// Returns the faults that lost or delayed a message.
@@ -142,17 +150,13 @@ impl<'a> Chain<'a> {
                 faults.extend(self.crash_faults(node, &(end..=end)));
             }
             (Delivery::Lost { reason, .. }, _) => {
-                let loses = |fault: &Fault| match fault {
-                    Fault::Lossy { .. } => reason == Loss::Dropped,
-                    Fault::Partition { .. }
-                    | Fault::Isolate { .. }
-                    | Fault::Cut { .. }
-                    | Fault::Flapping { .. } => reason == Loss::Cut,
-                    _ => false,
-                };
                 let nodes = message.sender().zip(message.receiving_peer());
                 let cuts = |span: &FaultSpan<'_>| nodes.is_some_and(|link| span.down_links.contains(&link));
-                faults.extend(self.find(&(end..=end), |fault| loses(fault) && fault.covers(link), cuts));
+                faults.extend(self.find_views(
+                    &(end..=end),
+                    |view| loss_on(view, link) == Some(reason),
+                    cuts,
+                ));
                 if reason == Loss::Dropped {
                     faults.extend(self.setting_index(Setting::Loss));
                 }
@@ -164,7 +168,7 @@ impl<'a> Chain<'a> {
                     matches!(fault, Fault::Pause { .. } | Fault::Busy { .. })
                         && fault.endpoints() == [receiver]
                 };
-                faults.extend(self.find(&(waiting..=waiting), holds, |_| false));
+                faults.extend(self.find(&(waiting..=waiting), holds));
             }
         }
         faults
@@ -208,14 +212,9 @@ impl<'a> Chain<'a> {
 
     /// Says that a client was paused or down in a period, if it was.
     pub(super) fn client_outage(&self, client: ClientId, period: &Period) -> Option<Clause<'a>> {
-        let faults = self.find_views(
-            period,
-            |view| {
-                view == FaultView::PauseClient(&client)
-                    || view == FaultView::Plain(&Fault::ClientCrash { client })
-            },
-            |_| false,
-        );
+        let crash = Fault::ClientCrash { client };
+        let outages = [FaultView::PauseClient(&client), FaultView::Plain(&crash)];
+        let faults = self.find_views(period, |view| outages.contains(&view), |_| false);
         (!faults.is_empty()).then(|| Clause::new(Hindrance::Unresponsive(client), faults))
     }
 
@@ -268,15 +267,10 @@ impl<'a> Chain<'a> {
 
     /// Reserves a line for each fault on the messages that decided where and when an operation was served.
     pub(super) fn reserve_detours(&mut self, id: OperationId) {
-        let end = self
-            .trace
-            .history
-            .record(id)
-            .end
-            .map_or(VirtualTime::MAX, |end| crate::trace_index::virtual_time(end.0));
-        let is_read = self.trace.history.record(id).operation.is_read();
+        let record = self.trace.history.record(id);
+        let end = record.end.map_or(VirtualTime::MAX, |end| virtual_time(end.0));
         for message in self.trace.messages.for_operation(id).filter(|message| message.sent <= end) {
-            if message.receiving_peer().is_none() || is_read {
+            if message.receiving_peer().is_none() || record.operation.is_read() {
                 let detour = Clause::new(Hindrance::Detour(id, message), self.faults_on(message));
                 self.reserve.push((message.sent, detour));
             }

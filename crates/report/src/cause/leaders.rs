@@ -18,15 +18,9 @@ impl<'a> Chain<'a> {
     ) -> Option<(&'a RoleChange, usize)> {
         let trace = self.trace;
         trace.leaders.iter().rev().filter(|leader| is_match(leader)).find_map(|leader| {
-            let mut steps = trace.steps_of(leader.node, ..=last);
-            Some((
-                leader,
-                steps
-                    .find(|(_, step)| {
-                        (step.at, step.number) == (leader.at, leader.step) && step.after.is_leader
-                    })?
-                    .0,
-            ))
+            let mut steps = trace.steps_of(leader.node, ..=last).filter(|(_, step)| step.after.is_leader);
+            let (index, _) = steps.find(|(_, step)| (step.at, step.number) == (leader.at, leader.step))?;
+            Some((leader, index))
         })
     }
 

@@ -1,7 +1,8 @@
 //! Explains how two workers came to hold one lock: the grant, its expiry or loss, the takeover, and any late write.
 
 use anachron_node::{Datum, Property, StepFact};
-use anachron_vocabulary::{Key, NodeId, Operation, Value};
+use anachron_trace::EventKind;
+use anachron_vocabulary::{Key, NodeId, Operation, OperationId, Value};
 
 use super::Priority;
 use super::chain::{Chain, Clause};
@@ -10,6 +11,7 @@ use super::statement::decisions::Decision;
 use super::statement::faults::Forgotten;
 use super::statement::locks::Lock;
 use super::tenure::Tenure;
+use crate::phrases::carried;
 use crate::trace_index::{Fate, Message, Observation, Step, virtual_time};
 
 impl<'a> Chain<'a> {
@@ -42,20 +44,11 @@ impl<'a> Chain<'a> {
             trace.status_after(node, observation.step).role == "resource"
                 || trace.values(node, key).any(|(_, value)| value.is_some())
         })?;
-        let is_write = |message: &Message<'_>| {
-            message.summary.carries.iter().any(|(property, _)| *property == Property::Value(key))
-        };
         let writes = trace.steps_of(resource, ..=observation.step).filter_map(|(index, step)| {
-            let message = trace.delivered_in(step).filter(|message| is_write(message))?;
-            let is_stored = step.has(|event| matches!(event, anachron_trace::EventKind::Appended { .. }));
-            Some((
-                index,
-                message,
-                *message
-                    .operations
-                    .first()
-                    .filter(|id| is_stored && id.index() < trace.history.records.len())?,
-            ))
+            let (message, id) = self.write_in(step)?;
+            let is_stored = trace.history.record(id).key == key
+                && step.has(|event| matches!(event, EventKind::Appended { .. }));
+            is_stored.then_some((index, message, id))
         });
         let writes: Vec<_> = writes.collect();
         let mut conflicts =
@@ -100,16 +93,22 @@ impl<'a> Chain<'a> {
         Some(())
     }
 
+    /// Returns the message that a step handles and its operation, if the message has a value for that operation's key.
+    fn write_in(&self, step: &Step<'_>) -> Option<(&'a Message<'a>, OperationId)> {
+        let message = self.trace.delivered_in(step)?;
+        let id = *message.operations.first()?;
+        carried(message, Property::Value(self.trace.history.records.get(id.index())?.key))
+            .map(|_| (message, id))
+    }
+
     /// Describes a step in which the resource receives a write under a lease that has expired and been taken over.
     pub(super) fn late_write(&self, index: usize) -> Option<Decision<'a>> {
         let (trace, step) = (self.trace, &self.trace.steps[index]);
         if step.after.role != "resource" {
             return None;
         }
-        let message = trace.delivered_in(step)?;
-        let id = *message.operations.first()?;
-        let key = trace.history.records.get(id.index())?.key;
-        message.summary.carries.iter().find(|(property, _)| *property == Property::Value(key))?;
+        let (message, id) = self.write_in(step)?;
+        let key = trace.history.record(id).key;
         let tenure = self.tenure(id, message.sender()?, trace.step_index(message.position))?;
         // A worker's attempt to take over a lease fails if a renewal arrives first, so only a later grant is proof.
         let takes_over = |other: &Step<'_>| {
@@ -121,7 +120,7 @@ impl<'a> Chain<'a> {
             return None;
         }
         let resource = step.node()?;
-        if step.has(|event| matches!(event, anachron_trace::EventKind::Appended { .. })) {
+        if step.has(|event| matches!(event, EventKind::Appended { .. })) {
             return Some(Decision::AcceptsLateWrite(message));
         }
         let &Datum::Value(Value::Integer(highest)) = trace.fact(resource, Property::Fence(key), index)?

@@ -16,39 +16,19 @@ impl<'a> Chain<'a> {
         clocks.is_some_and(|(first, second)| compare(first, second) == Some(Ordering::Greater))
     }
 
-    /// Returns the version of an update that lost in a step, and the stored version that it lost to.
-    pub(super) fn contest(
-        &self,
-        id: OperationId,
-        stored: &'a [Version],
-        step: usize,
-    ) -> Option<(Stamp<'a>, &'a Version)> {
+    /// Returns the version of an update that lost in a node's step, and the stored version that it lost to.
+    pub(super) fn contest(&self, id: OperationId, node: NodeId, step: usize) -> Option<Contest<'a>> {
         let (trace, current) = (self.trace, &self.trace.steps[step]);
-        let carried = || {
-            trace
-                .delivered_in(current)
-                .into_iter()
-                .flat_map(|message| &message.summary.carries)
-                .map(|(_, datum)| Some(datum))
-        };
-        let is_present = |stamp: &Stamp<'_>| {
-            stamp.step == step
-                || current
-                    .changes
-                    .iter()
-                    .map(|change| change.1)
-                    .chain(carried())
-                    .any(|datum| versions(datum).contains(stamp.version))
-        };
-        let own = trace.stamps_of(id).rfind(is_present)?;
-        Some((own, stored.iter().max_by_key(|other| compare(&other.clock, &own.version.clock))?))
-    }
+        let carried = trace.delivered_in(current).into_iter().flat_map(|message| &message.summary.carries);
+        let replaced = current.changes.iter().map(|change| change.1);
+        let present: Vec<_> =
+            replaced.chain(carried.map(|(_, datum)| Some(datum))).flat_map(versions).collect();
+        let own =
+            trace.stamps_of(id).rfind(|stamp| stamp.step == step || present.contains(&stamp.version))?;
 
-    /// Adds the step in which a node received an update and kept another version.
-    pub(super) fn add_outranked(&mut self, id: OperationId, node: NodeId, step: usize) {
-        let stored = self.trace.fact(node, Property::Value(self.trace.history.record(id).key), step);
-        let Some((own, rival)) = self.contest(id, versions(stored), step) else { return };
-        self.add(Priority::Contest, step, Ranking::Kept(Contest { node, loser: own.version, winner: rival }));
+        let stored = versions(trace.fact(node, Property::Value(trace.history.record(id).key), step));
+        let winner = stored.iter().max_by_key(|other| compare(&other.clock, &own.version.clock))?;
+        Some(Contest { node, loser: own.version, winner })
     }
 
     /// Explains why a read returned another version, although an update had reached one of its copies.

@@ -11,6 +11,7 @@ use super::chain::{Chain, USUAL_LINES};
 use super::statement::leaders::Leadership;
 use super::statement::rejections::Incident;
 use super::{CauseLine, Detail, Priority};
+use crate::phrases::carried;
 use crate::timeline::TimelineInput;
 use crate::trace_index::{Message, RoleChange, ServedBy, TraceIndex, virtual_time};
 
@@ -37,7 +38,7 @@ pub(super) fn lines(input: &TimelineInput<'_>, detail: Detail) -> Vec<CauseLine>
     chain.add_late_writes();
     chain.add_discarded_entries();
     if !chain.lines.is_empty() || history.records.iter().any(|record| record.outcome == Outcome::Unknown) {
-        chain.add_leader_changes(&trace.nodes().collect::<Vec<_>>());
+        chain.add_leader_changes();
     }
     chain.finish(if detail == Detail::Brief { BRIEF_LINES } else { USUAL_LINES })
 }
@@ -114,13 +115,9 @@ impl<'a> Chain<'a> {
         let (resource, seen) = earlier.find_map(|step| {
             Some((step.node()?, step.changes.iter().find(|(property, ..)| *property == fence)?.2?))
         })?;
-        let sent = self
-            .trace
-            .messages
-            .for_operation(id)
-            .filter(|message| message.sender() == Some(node) && message.sent <= at);
-        let carried = sent.flat_map(|message| &message.summary.carries);
-        let (_, token) = carried.filter(|(property, _)| *property == Property::Own("token")).last()?;
+        let sent = self.trace.messages.for_operation(id).filter(|message| message.sent <= at);
+        let own = sent.filter(|message| message.sender() == Some(node));
+        let token = own.filter_map(|message| carried(message, Property::Own("token"))).last()?;
         // A message and a resource may report the same token as different kinds of datum.
         let number = |datum: &Datum| datum.to_string().parse::<u64>().ok();
         (number(token)? < number(seen)?).then_some(Incident::StaleToken { id, reply, token, resource, seen })
@@ -164,11 +161,11 @@ impl<'a> Chain<'a> {
         }
     }
 
-    /// Adds a line for the last time that each of these nodes became leader. The initial election or
+    /// Adds a line for the last time that each node became leader. The initial election or
     /// appointment of a leader is omitted.
-    fn add_leader_changes(&mut self, nodes: &[NodeId]) {
+    fn add_leader_changes(&mut self) {
         let leaders = &self.trace.leaders;
-        for &node in nodes {
+        for node in self.trace.nodes() {
             let latest = leaders.iter().rfind(|leader| leader.node == node && leader.at > leaders[0].at);
             let Some(leader @ &RoleChange { at, term, .. }) = latest else { continue };
             let is_promoted = self.trace.operator_commands.contains(&(at, node));

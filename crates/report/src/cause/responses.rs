@@ -37,7 +37,7 @@ impl Chain<'_> {
         // If the source is unknown, the copies that might be it are evidence for or against that.
         let mut own_copy = None;
         if proven_copies(trace, observation).is_none() {
-            own_copy = Statement::own_copy(trace, id, node, step);
+            own_copy = self.about(id, node).own_copy(step);
             self.add_answer(observation);
         }
 
@@ -55,7 +55,7 @@ impl Chain<'_> {
     /// Adds the message from the peer that may have supplied a read's result.
     fn add_answer(&mut self, read: &Observation) {
         let Some(answer) = Statement::answer(self.trace, read) else { return };
-        let copy = Statement::own_copy(self.trace, read.id, read.copies[0].0, answer.step());
+        let copy = self.about(read.id, read.copies[0].0).own_copy(answer.step());
         self.add(Priority::Replication, answer.step(), Clause::from(answer).and(copy));
     }
 

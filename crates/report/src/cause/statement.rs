@@ -27,6 +27,7 @@ use anachron_node::{Datum, Property};
 use anachron_trace::EventKind;
 use anachron_vocabulary::{NodeId, Operation, OperationId};
 
+use super::chain::Chain;
 use crate::trace_index::{Basis, Fate, Message, Observation, TraceIndex, virtual_time};
 pub(super) use wording::Wording;
 
@@ -147,53 +148,11 @@ pub(super) fn proven_copies(trace: &TraceIndex<'_>, observation: &Observation) -
     is_proven.then(|| copies.iter().map(|&(node, _)| node).collect())
 }
 
-/// Returns whether the trace proves that a node which restarted in the step `boot` had no record of an update on its disk.
-pub(super) fn is_lost_from_disk(trace: &TraceIndex<'_>, id: OperationId, node: NodeId, boot: usize) -> bool {
-    let called = virtual_time(trace.history.record(id).call.0);
-    let steps = trace.steps_of(node, ..boot).filter(|(_, step)| step.at >= called);
-
-    // A record does not say what it holds, so every record since the call must be gone.
-    let mut records: u64 = 0;
-    for event in steps.flat_map(|(_, step)| step.events) {
-        match event.what {
-            EventKind::Appended { .. } => records += 1,
-            EventKind::Crashed { lost_records, .. } => records = records.saturating_sub(lost_records),
-            _ => {}
-        }
-    }
-    records == 0
-}
-
-fn value_of(trace: &TraceIndex<'_>, id: OperationId) -> Property {
-    Property::Value(trace.history.record(id).key)
-}
-
 /// Returns whether a missing value means an empty copy. A custom strategy may report its state without its values.
 fn reports_values(trace: &TraceIndex<'_>) -> bool {
     let mut changes = trace.steps.iter().flat_map(|step| &step.changes);
     trace.has_state
         && (trace.trusts_summaries || changes.any(|(property, ..)| matches!(property, Property::Value(_))))
-}
-
-/// Returns whether a node's copy after a step shows that it lacks the value of an update.
-fn lacks_value(trace: &TraceIndex<'_>, id: OperationId, node: NodeId, step: usize) -> bool {
-    reports_values(trace)
-        && trace.written(id).is_some()
-        && !trace.includes(trace.fact(node, value_of(trace, id), step), id)
-}
-
-/// Returns the last step up to `last` that changed a node's copy of an operation's key, with the values before and after it.
-fn last_change<'a>(
-    trace: &TraceIndex<'a>,
-    id: OperationId,
-    node: NodeId,
-    last: usize,
-) -> Option<(usize, [Option<&'a Datum>; 2])> {
-    let property = value_of(trace, id);
-    trace.steps_of(node, ..=last).rev().find_map(|(index, step)| {
-        let &(_, before, after) = step.changes.iter().find(|change| change.0 == property)?;
-        Some((index, [before, after]))
-    })
 }
 
 impl<'a> Statement<'a> {
@@ -240,53 +199,96 @@ impl<'a> Statement<'a> {
         Self { node, operation: id, step, claim }
     }
 
-    /// States what a node's copy held after a step, unless that is the result of the read `id`.
-    pub(super) fn own_copy(
-        trace: &TraceIndex<'a>,
-        id: OperationId,
-        node: NodeId,
-        step: usize,
-    ) -> Option<Self> {
-        let stored = trace.fact(node, value_of(trace, id), step);
-        let is_other = match stored {
-            Some(Datum::Value(value)) => Some(value) != trace.result(id),
-            Some(_) => false,
-            None => reports_values(trace),
-        };
-        let is_plain = trace.history.record(id).operation == Operation::Read;
-        (is_plain && is_other).then_some(Self { node, operation: id, step, claim: Claim::OwnCopy(stored) })
-    }
-
     /// States that the peer whose copy may be behind a read sent the responding node a message about it.
     pub(super) fn answer(trace: &'a TraceIndex<'a>, read: &Observation) -> Option<Self> {
         let &(peer, _) = read.copies.first().filter(|&&(peer, _)| peer != read.node)?;
         let mut receipts = trace.receipts(read.id, read.node, read.step).map(|(_, message)| message);
         let message = receipts.find(|message| message.sender() == Some(peer))?;
-        Some(Self {
-            node: peer,
-            operation: read.id,
-            step: trace.step_index(message.position),
-            claim: Claim::Answered(message),
-        })
+        let step = trace.step_index(message.position);
+        Some(Self { node: peer, operation: read.id, step, claim: Claim::Answered(message) })
     }
 
     /// States the last change to the copy that an operation may have read.
-    pub(super) fn last_change(trace: &TraceIndex<'a>, observation: &Observation) -> Option<Self> {
+    pub(super) fn last_change(trace: &'a TraceIndex<'a>, observation: &Observation) -> Option<Self> {
         let [(node, last)] = observation.copies[..] else { return None };
-        let (step, [before, after]) = last_change(trace, observation.id, node, last)?;
+        let subject = Subject { trace, id: observation.id, node };
+        let (step, [before, after]) = subject.last_change(last)?;
         let is_read = trace.history.record(observation.id).operation.is_read();
-        (is_read && trace.is_traced(observation.id) && trace.steps[step].delivered().is_some()).then_some(
-            Self { node, operation: observation.id, step, claim: Claim::LastChange(before, after) },
-        )
+        (is_read && trace.is_traced(observation.id) && trace.steps[step].delivered().is_some())
+            .then_some(subject.state(step, Claim::LastChange(before, after)))
+    }
+}
+
+/// An operation at a node, about which the trace may prove a [`Statement`].
+pub(super) struct Subject<'a> {
+    trace: &'a TraceIndex<'a>,
+    id: OperationId,
+    node: NodeId,
+}
+
+impl<'a> Chain<'a> {
+    pub(super) fn about(&self, id: OperationId, node: NodeId) -> Subject<'a> {
+        Subject { trace: self.trace, id, node }
+    }
+}
+
+impl<'a> Subject<'a> {
+    fn state(&self, step: usize, claim: Claim<'a>) -> Statement<'a> {
+        Statement { node: self.node, operation: self.id, step, claim }
     }
 
-    /// States that a node had shown no sign of an update by a step.
-    pub(super) fn absence(
-        trace: &TraceIndex<'a>,
-        id: OperationId,
-        node: NodeId,
-        step: usize,
-    ) -> Option<Self> {
+    /// Returns the property that is the node's copy of the operation's key.
+    fn copy(&self) -> Property {
+        Property::Value(self.trace.history.record(self.id).key)
+    }
+
+    /// Returns whether the copy after a step shows that it lacks the value of the update.
+    fn lacks_value(&self, step: usize) -> bool {
+        reports_values(self.trace)
+            && self.trace.written(self.id).is_some()
+            && !self.trace.includes(self.trace.fact(self.node, self.copy(), step), self.id)
+    }
+
+    /// Returns the last step up to `last` that changed the copy, with the values before and after it.
+    fn last_change(&self, last: usize) -> Option<(usize, [Option<&'a Datum>; 2])> {
+        self.trace.steps_of(self.node, ..=last).rev().find_map(|(index, step)| {
+            let &(_, before, after) = step.changes.iter().find(|change| change.0 == self.copy())?;
+            Some((index, [before, after]))
+        })
+    }
+
+    /// Returns whether the trace proves that the node, which restarted in the step `boot`, had no record of the update on its disk.
+    pub(super) fn is_lost_from_disk(&self, boot: usize) -> bool {
+        let called = virtual_time(self.trace.history.record(self.id).call.0);
+        let steps = self.trace.steps_of(self.node, ..boot).filter(|(_, step)| step.at >= called);
+
+        // A record does not say what it holds, so every record since the call must be gone.
+        let mut records: u64 = 0;
+        for event in steps.flat_map(|(_, step)| step.events) {
+            match event.what {
+                EventKind::Appended { .. } => records += 1,
+                EventKind::Crashed { lost_records, .. } => records = records.saturating_sub(lost_records),
+                _ => {}
+            }
+        }
+        records == 0
+    }
+
+    /// States what the copy held after a step, unless that is the result of the read.
+    pub(super) fn own_copy(&self, step: usize) -> Option<Statement<'a>> {
+        let stored = self.trace.fact(self.node, self.copy(), step);
+        let is_other = match stored {
+            Some(Datum::Value(value)) => Some(value) != self.trace.result(self.id),
+            Some(_) => false,
+            None => reports_values(self.trace),
+        };
+        let is_plain = self.trace.history.record(self.id).operation == Operation::Read;
+        (is_plain && is_other).then_some(self.state(step, Claim::OwnCopy(stored)))
+    }
+
+    /// States that the node had shown no sign of the update by a step.
+    pub(super) fn absence(&self, step: usize) -> Option<Statement<'a>> {
+        let &Self { trace, id, node } = self;
         if trace.update(id).fate(node, step) != Fate::Absent {
             return None;
         }
@@ -296,80 +298,54 @@ impl<'a> Statement<'a> {
             Claim::Unlogged
         } else {
             let mut steps = trace.steps_of(node, ..=step).map(|(_, step)| step);
-            let has_held = steps.any(|step| trace.includes(step.change(value_of(trace, id)).flatten(), id));
-            (!has_held && lacks_value(trace, id, node, step)).then_some(Claim::NeverHeld)?
+            let has_held = steps.any(|step| trace.includes(step.change(self.copy()).flatten(), id));
+            (!has_held && self.lacks_value(step)).then_some(Claim::NeverHeld)?
         };
-        Some(Self { node, operation: id, step, claim })
+        Some(self.state(step, claim))
     }
 
-    /// States that a node's copy lacked the value of an update after a step.
-    pub(super) fn not_held(
-        trace: &TraceIndex<'a>,
-        id: OperationId,
-        node: NodeId,
-        step: usize,
-    ) -> Option<Self> {
-        let claim = if trace.steps[step].is_boot() { Claim::NotHeldAtRestart } else { Claim::NotHeld };
-        lacks_value(trace, id, node, step).then_some(Self { node, operation: id, step, claim })
+    /// States that the copy lacked the value of the update after a step.
+    pub(super) fn not_held(&self, step: usize) -> Option<Statement<'a>> {
+        let claim = if self.trace.steps[step].is_boot() { Claim::NotHeldAtRestart } else { Claim::NotHeld };
+        self.lacks_value(step).then_some(self.state(step, claim))
     }
 
-    /// States that an update was waiting in a node's log after a step.
-    pub(super) fn waiting(
-        trace: &TraceIndex<'a>,
-        id: OperationId,
-        node: NodeId,
-        step: usize,
-    ) -> Option<Self> {
+    /// States that the update was waiting in the node's log after a step.
+    pub(super) fn waiting(&self, step: usize) -> Option<Statement<'a>> {
+        let &Self { trace, id, node } = self;
         let Fate::Unapplied { index, .. } = trace.update(id).fate(node, step) else { return None };
         let commit_index = trace.status_after(node, step).commit_index;
         let progress = if commit_index < index && (trace.has_commit_index || trace.trusts_summaries) {
             Progress::Uncommitted(commit_index)
         } else if trace.fact(node, "applied".into(), step).is_some() {
             Progress::Unapplied
-        } else if lacks_value(trace, id, node, step) {
+        } else if self.lacks_value(step) {
             Progress::NotHeld
         } else {
             Progress::Unknown
         };
-        Some(Self { node, operation: id, step, claim: Claim::Logged(index, progress) })
+        Some(self.state(step, Claim::Logged(index, progress)))
     }
 
-    /// States what a node's state showed of an update after its restart in the step `boot`. The update may still be on its disk.
-    pub(super) fn missing_at_restart(
-        trace: &TraceIndex<'a>,
-        id: OperationId,
-        node: NodeId,
-        boot: usize,
-    ) -> Option<Self> {
-        let fates = trace.update(id).fates(node, boot);
-        match fates[..] {
+    /// States what the node's state showed of the update after its restart in the step `boot`. The update may still be on its disk.
+    pub(super) fn missing_at_restart(&self, boot: usize) -> Option<Statement<'a>> {
+        match self.trace.update(self.id).fates(self.node, boot)[..] {
             [
                 ..,
                 (_, Fate::Held | Fate::Unapplied { .. } | Fate::Overwritten { .. }),
                 (_, Fate::LostInCrash { .. }),
-            ] if trace.is_ever_logged(id) => {
-                Some(Self { node, operation: id, step: boot, claim: Claim::UnloggedAtRestart })
-            }
-            _ => Self::not_held(trace, id, node, boot),
+            ] if self.trace.is_ever_logged(self.id) => Some(self.state(boot, Claim::UnloggedAtRestart)),
+            _ => self.not_held(boot),
         }
     }
 
-    /// States that the last change to a node's copy of an update's key, up to the step `last`, was a restart that took it back.
-    pub(super) fn rollback(
-        trace: &TraceIndex<'a>,
-        id: OperationId,
-        node: NodeId,
-        last: usize,
-    ) -> Option<Self> {
-        let (step, [before, after]) = last_change(trace, id, node, last)?;
-        let boot = &trace.steps[step];
+    /// States that the last change to the copy, up to the step `last`, was a restart that took it back.
+    pub(super) fn rollback(&self, last: usize) -> Option<Statement<'a>> {
+        let (step, [before, after]) = self.last_change(last)?;
+        let boot = &self.trace.steps[step];
         let claim =
-            if trace.has_log { Claim::CommitRolledBack } else { Claim::CopyRolledBack(before, after) };
-        (boot.is_boot() && boot.after.commit_index < boot.before.commit_index).then_some(Self {
-            node,
-            operation: id,
-            step,
-            claim,
-        })
+            if self.trace.has_log { Claim::CommitRolledBack } else { Claim::CopyRolledBack(before, after) };
+        let is_rollback = boot.is_boot() && boot.after.commit_index < boot.before.commit_index;
+        is_rollback.then_some(self.state(step, claim))
     }
 }

@@ -2,6 +2,7 @@
 
 use anachron_history::Record;
 use anachron_node::StepFact;
+use anachron_trace::EventKind;
 use anachron_vocabulary::{Operation, Step};
 
 use super::Priority;
@@ -49,11 +50,7 @@ impl Chain<'_> {
         let state = |(node, step)| {
             let mut events = trace.steps_of(node, ..=step).rev().flat_map(|(_, step)| step.events);
             events.find_map(|event| {
-                if let anachron_trace::EventKind::Applied { digest, .. } = event.what {
-                    Some(digest)
-                } else {
-                    None
-                }
+                if let EventKind::Applied { digest, .. } = event.what { Some(digest) } else { None }
             })
         };
         // Two nodes without a digest are both in the initial state, unless the strategy never reports one.

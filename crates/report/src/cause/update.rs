@@ -6,10 +6,11 @@ use anachron_vocabulary::{NodeId, OperationId};
 use super::Priority;
 use super::chain::{Chain, Clause};
 use super::statement::faults::Forgotten;
-use super::statement::ranking::{Contest, Ranking};
+use super::statement::ranking::Ranking;
 use super::statement::update::{Handling, Receipt};
-use super::statement::{Statement, is_lost_from_disk, proven_copies};
-use crate::trace_index::{Fate, Message, Observation, versions, virtual_time};
+use super::statement::{Statement, proven_copies};
+use crate::phrases::carried;
+use crate::trace_index::{Fate, Message, Observation, virtual_time};
 
 impl<'a> Chain<'a> {
     /// Explains why `observation` does not reflect an update that `witness` has made visible.
@@ -74,7 +75,7 @@ impl<'a> Chain<'a> {
 
     /// Adds the restart that took a node's copy back to an earlier value, unless the update itself was lost in it.
     fn add_rollback(&mut self, update: OperationId, node: NodeId, last: usize) {
-        let Some(rollback) = Statement::rollback(self.trace, update, node, last) else { return };
+        let Some(rollback) = self.about(update, node).rollback(last) else { return };
         if !matches!(self.trace.update(update).fate(node, last), Fate::LostInCrash { .. }) {
             self.add_at_restart(node, rollback);
         }
@@ -157,7 +158,11 @@ impl<'a> Chain<'a> {
         match fate {
             Fate::Held | Fate::Unknown => {}
             Fate::Absent => self.add_absence(id, node, last),
-            Fate::Outranked { step } => self.add_outranked(id, node, step),
+            Fate::Outranked { step } => {
+                if let Some(contest) = self.contest(id, node, step) {
+                    self.add(Priority::Contest, step, Ranking::Kept(contest));
+                }
+            }
             Fate::Overwritten { step }
                 if trace.trusts_summaries || self.is_seen_overwritten(id, node, step) =>
             {
@@ -166,24 +171,20 @@ impl<'a> Chain<'a> {
             // A protocol may apply an entry some time after it has committed or recovered it.
             Fate::Overwritten { step } if trace.steps[step].is_boot() => self.add_unrecovered(id, node, step),
             Fate::Overwritten { .. } => {
-                if let Some(statement) = Statement::not_held(trace, id, node, last) {
+                if let Some(statement) = self.about(id, node).not_held(last) {
                     self.add(Priority::Replication, last, statement);
                 }
             }
             Fate::Unstored { step } => self.add_unstored(id, node, step, last),
             Fate::Unapplied { step, index } => {
-                let Some(waiting) = Statement::waiting(trace, id, node, last) else { return };
+                let Some(waiting) = self.about(id, node).waiting(last) else { return };
                 let commit = trace.status_after(node, last).commit_index;
                 let sender = trace.delivered_in(&trace.steps[step]).and_then(Message::sender);
                 let reason = match trace.steps_of(node, step..=last).rfind(|(_, step)| step.is_boot()) {
                     Some((boot, _)) => self.outage(node, boot.saturating_sub(1), boot).map(|outage| {
                         outage.and(self.obstruction(boot, last, |message| {
                             message.receiving_peer() == Some(node)
-                                && message
-                                    .summary
-                                    .carries
-                                    .iter()
-                                    .any(|(property, _)| *property == Property::Committed)
+                                && carried(message, Property::Committed).is_some()
                         }))
                     }),
                     None => sender.and_then(|sender| self.silence(sender, node, step, last)),
@@ -206,7 +207,7 @@ impl<'a> Chain<'a> {
                 }
             }
             Fate::LostInCrash { step }
-                if !trace.trusts_summaries && !is_lost_from_disk(trace, id, node, step) =>
+                if !trace.trusts_summaries && !self.about(id, node).is_lost_from_disk(step) =>
             {
                 self.add_unrecovered(id, node, step);
             }
@@ -231,7 +232,7 @@ impl<'a> Chain<'a> {
 
     /// Adds that a node's state lacked an update after a restart, without saying what was on its disk.
     fn add_unrecovered(&mut self, id: OperationId, node: NodeId, boot: usize) {
-        if let Some(statement) = Statement::missing_at_restart(self.trace, id, node, boot) {
+        if let Some(statement) = self.about(id, node).missing_at_restart(boot) {
             self.add_at_restart(node, statement);
         }
     }
@@ -246,9 +247,8 @@ impl<'a> Chain<'a> {
     fn add_unstored(&mut self, id: OperationId, node: NodeId, step: usize, last: usize) {
         let (trace, current) = (self.trace, &self.trace.steps[step]);
         let message = trace.delivered_in(current);
-        let mut carried = message.into_iter().flat_map(|message| &message.summary.carries);
-        let has_old_term = carried
-            .any(|fact| matches!(*fact, (Property::Term, Datum::Number(term)) if term < current.before.term));
+        let term = message.and_then(|message| carried(message, Property::Term));
+        let has_old_term = matches!(term, Some(&Datum::Number(term)) if term < current.before.term);
         let is_held_back = current.change("updates held back".into()).is_some();
         let outcome = if !trace.has_payloads {
             // The message may not have carried the update, and the node may have replaced it within one step.
@@ -286,15 +286,17 @@ impl<'a> Chain<'a> {
                 Handling::Removed { id, step: current, is_tombstone },
             );
         };
-        let (clause, writer) = match (versions(Some(stored)), stored) {
-            ([], Datum::Value(value)) => {
+        let (clause, writer) = match stored {
+            Datum::Value(value) => {
                 let writer = trace.writer(id, value, (node, step));
                 (Clause::from(Handling::Overwrote { id, step: current, value, writer }), writer)
             }
-            (stored, _) => {
-                let Some((own, rival)) = self.contest(id, stored, step) else { return };
-                let contest = Contest { node, loser: own.version, winner: rival };
-                (Ranking::Replaced(contest).into(), trace.stamp(key, rival).map(|stamp| stamp.update))
+            _ => {
+                let Some(contest) = self.contest(id, node, step) else { return };
+                (
+                    Ranking::Replaced(contest).into(),
+                    trace.stamp(key, contest.winner).map(|stamp| stamp.update),
+                )
             }
         };
         self.add(Priority::Replication, step, clause);

@@ -64,7 +64,7 @@ impl<'a> Chain<'a> {
 
     pub(super) fn involved(&self) -> Option<Involved> {
         let (trace, observation) = (self.trace, self.trace.observation(self.input.marks.wrong?)?);
-        let with_node = |id| Some((id, trace.messages.served_by(trace.history, id)?.node));
+        let with_node = |id| Some((id, self.server(id)?));
         let miss = self.miss(&observation);
         let origin = miss.filter(|miss| miss.witness != miss.update).map(|miss| miss.update);
         Some(Involved {

@@ -12,7 +12,7 @@ use anachron_sorted::SortedSet;
 use anachron_trace::{Clue, EventKind, Investigation};
 use anachron_vocabulary::{NodeId, OperationId};
 
-use crate::phrases::is_essential;
+use crate::phrases::{carried, is_essential};
 use crate::trace_index::{Message, Step, TraceIndex};
 
 /// How far a step is from the evidence: the sum of the lengths of the dependencies between them.
@@ -222,10 +222,7 @@ impl<'a> Slice<'a> {
         self.add_writer(node, property, index, distance + if is_irregular { IRREGULAR } else { INDIRECT });
         let is_lost_update = |step: &Step<'_>| {
             let lost = self.trace.arriving_in(step).filter(|_| step.actor.is_none());
-            lost.is_some_and(|lost| {
-                lost.receiving_peer() == Some(node)
-                    && lost.summary.carries.iter().any(|carried| carried.0 == property)
-            })
+            lost.is_some_and(|lost| lost.receiving_peer() == Some(node) && carried(lost, property).is_some())
         };
         let previous = self.trace.last_step(node, index, |step| step.change(property).is_some()).unwrap_or(0);
         self.add_step(

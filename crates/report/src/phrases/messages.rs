@@ -38,11 +38,7 @@ impl Phrases<'_> {
             }
             _ => self.kind(message).1,
         };
-        let entries = carries.iter().filter_map(|(property, datum)| match property {
-            Property::Entry(index) => Some((*index, datum)),
-            _ => None,
-        });
-        let mut payload: Vec<String> = self.entries(&entries.collect::<Vec<_>>()).into_iter().collect();
+        let mut payload = Vec::from_iter(self.entries(&carried_entries(message).collect::<Vec<_>>()));
         payload.extend(carries.iter().filter_map(|(property, datum)| match property {
             Property::Value(key) => Some(self.stored(Some(*key), datum)),
             Property::Own("holds") => Some(format!("the value {}", self.stored(None, datum))),
@@ -120,11 +116,7 @@ impl Phrases<'_> {
                     ("ack", "an acknowledgement")
                 }
                 // A multi-leader node confirms updates with its version vector. Other strategies ask for confirmation.
-                "Confirm"
-                    if message.summary.carries.iter().any(|(property, _)| *property == Property::Vector) =>
-                {
-                    ("ack", "an acknowledgement")
-                }
+                "Confirm" if carried(message, Property::Vector).is_some() => ("ack", "an acknowledgement"),
                 "Confirm" | "Doubt" | "Ping" | "Probe" => ("request", "a request for confirmation"),
                 "Fetch" | "GetState" | "Missing" => ("request", "a request for new entries"),
                 "Recovery" => ("recovery", "a recovery request"),
@@ -258,4 +250,17 @@ impl Phrases<'_> {
 
 fn is_tombstone(datum: &Datum) -> bool {
     matches!(datum, Datum::Versions(versions) if versions.iter().any(|version| version.value.is_none()))
+}
+
+/// Returns what a message says about a property.
+pub(crate) fn carried<'a>(message: &Message<'a>, property: Property) -> Option<&'a Datum> {
+    message.summary.carries.iter().find(|(other, _)| *other == property).map(|(_, datum)| datum)
+}
+
+/// Returns the log entries in a message, each with its index.
+pub(crate) fn carried_entries<'a>(message: &Message<'a>) -> impl Iterator<Item = (u64, &'a Datum)> + use<'a> {
+    message.summary.carries.iter().filter_map(|(property, datum)| match property {
+        Property::Entry(index) => Some((*index, datum)),
+        _ => None,
+    })
 }

@@ -21,8 +21,7 @@ impl Phrases<'_> {
         let show =
             |value: &Value| if self.is_exact { self.text(&value.to_string()) } else { self.value(value) };
         let version = |Version { value, clock }: &Version| {
-            let noun =
-                if matches!(clock, Clock::Vector(_) | Clock::Dotted { .. }) { "vector" } else { "timestamp" };
+            let noun = clock_noun(clock);
             let value = value.as_ref().map_or_else(|| "deleted".to_owned(), show);
             format!("{prefix}{value} ({noun} {})", self.text(&clock.format(&self.trace.names())))
         };
@@ -113,4 +112,12 @@ impl Phrases<'_> {
 /// Returns whether a property is replicated or durable state, as opposed to a node's bookkeeping.
 pub(crate) fn is_essential(property: Property) -> bool {
     !matches!(property, Property::Matched(_) | Property::Follows | Property::Clock | Property::Own(_))
+}
+
+pub(crate) fn is_vector(clock: &Clock) -> bool {
+    matches!(clock, Clock::Vector(_) | Clock::Dotted { .. })
+}
+
+pub(crate) fn clock_noun(clock: &Clock) -> &'static str {
+    if is_vector(clock) { "vector" } else { "timestamp" }
 }

@@ -18,7 +18,7 @@ use anachron_world::script::{Script, StepAction};
 use super::rejections::term_of;
 pub use super::states::{Cell, NodeState, StateTable};
 use super::{Interval, StepAccount, StrategyTraits, states};
-use crate::phrases::{Phrases, list};
+use crate::phrases::{Phrases, carried_entries, list};
 use crate::trace_index::{Delivery, Message, grants_vote};
 use crate::walkthrough::Walkthrough;
 use crate::{ReportInput, Style};
@@ -316,8 +316,7 @@ impl<'a> Interval<'a> {
 
     /// Returns whether a message only keeps the cluster running, as heartbeats and the renewals of a lease do.
     fn is_routine(&self, message: &'a Message<'a>) -> bool {
-        let has_entries =
-            message.summary.carries.iter().any(|(property, _)| matches!(property, Property::Entry(_)));
+        let has_entries = carried_entries(message).next().is_some();
         self.phrases.is_background(message) || has_entries && self.updates_in(message).is_empty()
     }
 
@@ -357,10 +356,9 @@ impl<'a> Interval<'a> {
         }
 
         let mut contents = self.updates_in(message);
-        let mut entries = 0;
+        let entries = carried_entries(message).count();
         for (property, datum) in &message.summary.carries {
             match property {
-                Property::Entry(_) => entries += 1,
                 Property::Accepted(_) => contents.extend(self.update_in(datum)),
                 Property::Own("holds") => contents.push(states::copy(&self.phrases, datum)),
                 Property::Own("token") => contents.push(format!("token {}", self.phrases.datum(datum))),

@@ -156,7 +156,7 @@ impl<'a> Interval<'a> {
         let values = self.value_changes(node);
         let has_logged =
             changes.keys().any(|property| matches!(property, Property::Entry(_) | Property::Accepted(_)));
-        if !has_logged && !values.is_empty() && states::log_end(&self.phrases, node, self.after()).is_none() {
+        if !has_logged && !values.is_empty() && !states::has_entries(&self.phrases, node, self.after()) {
             return values;
         }
 

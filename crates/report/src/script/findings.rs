@@ -101,10 +101,7 @@ impl StepAccount {
 
     /// Discards what has been read from a trace that lacks the step.
     fn replace_with(&mut self, clause: &str) {
-        self.result.clear();
-        self.obstacle = None;
-        self.clauses = vec![clause.to_owned()];
-        self.details.clear();
-        self.table.clear();
+        let text = std::mem::take(&mut self.text);
+        *self = Self { text, is_read: self.is_read, clauses: vec![clause.to_owned()], ..Self::default() };
     }
 }

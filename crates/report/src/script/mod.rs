@@ -38,7 +38,7 @@ pub use states::without_dot;
 const MAX_STEP_SHARE: usize = 2;
 
 /// What one step of a script did.
-#[derive(Clone, PartialEq, Eq, Debug)]
+#[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct StepAccount {
     /// The result in words that do not depend on the strategy, such as `returns 5`. Empty for a step without a result.
     pub result: String,
@@ -129,15 +129,8 @@ impl<'a> Interval<'a> {
     }
 
     fn account(&self, input: &ReportInput<'_>) -> StepAccount {
-        let mut account = StepAccount {
-            result: String::new(),
-            obstacle: None,
-            is_read: None,
-            text: sanitize(&self.step.text, self.phrases.style),
-            clauses: Vec::new(),
-            details: Vec::new(),
-            table: Vec::new(),
-        };
+        let text = sanitize(&self.step.text, self.phrases.style);
+        let mut account = StepAccount { text, ..StepAccount::default() };
 
         match self.step.action {
             StepAction::Show => account.table = states::table(&self.phrases, self.after()),

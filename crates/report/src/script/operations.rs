@@ -9,6 +9,7 @@ use anachron_world::script::StepAction;
 use super::statement::{Attempt, Obstacle, Spread, Statement, Wait};
 use super::{Interval, StepAccount};
 use crate::ReportInput;
+use crate::phrases::carried;
 use crate::trace_index::{Delivery, Message, virtual_time};
 
 impl<'a> Interval<'a> {
@@ -63,12 +64,9 @@ impl<'a> Interval<'a> {
         let wrong = marks.wrong?;
         let number = marks.numbered.iter().position(|&other| other == id).map(|index| style.mark(index + 1));
         let is_anomalous = wrong == id || input.named_reads_back_in_time().last() == Some(&id);
-        match (number, is_anomalous) {
-            (Some(number), true) => Some(format!("{number} {}: ", style.verdict(false))),
-            (Some(number), false) => Some(format!("{number}: ")),
-            (None, true) => Some(format!("{}: ", style.verdict(false))),
-            (None, false) => None,
-        }
+        let verdict = is_anomalous.then(|| style.verdict(false).to_string());
+        let parts: Vec<String> = number.into_iter().chain(verdict).collect();
+        (!parts.is_empty()).then(|| format!("{}: ", parts.join(" ")))
     }
 
     fn attempt(&self, id: OperationId, record: &'a Record) -> Attempt<'a> {
@@ -153,8 +151,5 @@ impl<'a> Interval<'a> {
 
 /// Returns the reason in a rejection.
 pub(super) fn refusal<'a>(reply: &Message<'a>) -> Option<&'a str> {
-    reply.summary.carries.iter().find_map(|(property, datum)| match (property, datum) {
-        (Property::Own("reason"), Datum::Text(reason)) => Some(&**reason),
-        _ => None,
-    })
+    if let Datum::Text(reason) = carried(reply, Property::Own("reason"))? { Some(reason) } else { None }
 }

@@ -3,11 +3,13 @@
 //! The node states which rule applies. The terms, indices and versions that illustrate it come from the message and the node's state.
 
 use anachron_node::{Datum, Property, StepFact};
+use anachron_sorted::SortedSet;
 use anachron_vocabulary::NodeId;
 use anachron_world::script::StepAction;
 
 use super::Interval;
 use super::statement::{Rejection, RejectionReason};
+use crate::phrases::{carried, carried_entries};
 use crate::trace_index::{Message, Step};
 
 /// The arrival of a message from another node.
@@ -22,7 +24,7 @@ struct Arrival<'a> {
 
 /// Returns the term, view or ballot of a message.
 pub(super) fn term_of<'a>(message: &Message<'a>) -> Option<&'a Datum> {
-    message.summary.carries.iter().find(|(property, _)| *property == Property::Term).map(|(_, term)| term)
+    carried(message, Property::Term)
 }
 
 impl<'a> Interval<'a> {
@@ -36,18 +38,17 @@ impl<'a> Interval<'a> {
 
     /// Returns the step's rejected messages, in the order of their arrival.
     pub(super) fn rejections(&self) -> Vec<Rejection<'a>> {
-        let arrivals = self.inputs().iter().filter_map(|input| {
+        let rejections = self.inputs().iter().filter_map(|input| {
             let message = self.trace.delivered_in(input)?;
             let receiver = message.receiving_peer()?;
-            Some(Arrival { message, receiver, input, index: self.trace.step_index(input.start) })
-        });
-        let rejections = arrivals.filter_map(|arrival| {
-            arrival.input.facts().find_map(|fact| match fact {
+            let arrival = Arrival { message, receiver, input, index: self.trace.step_index(input.start) };
+            let reason = input.facts().find_map(|fact| match fact {
                 StepFact::OutdatedTerm => self.outdated(arrival),
                 StepFact::LogMismatch => self.mismatched(arrival),
                 StepFact::OlderVersion => self.superseded(arrival),
                 _ => None,
-            })
+            })?;
+            Some(Rejection { message, receiver, reason })
         });
         rejections.collect()
     }
@@ -55,15 +56,10 @@ impl<'a> Interval<'a> {
     /// Returns the first rejection on each link.
     pub(super) fn first_rejections(&self) -> Vec<Rejection<'a>> {
         // A leader that repairs a log is rejected many times, and the first time says why.
-        let mut shown: Vec<Rejection<'_>> = Vec::new();
-        for rejection in self.rejections() {
-            let link = (rejection.message.from, rejection.receiver);
-            if !shown.iter().any(|other| (other.message.from, other.receiver) == link) {
-                shown.push(rejection);
-            }
-        }
-
-        shown
+        let mut links = SortedSet::new();
+        let mut rejections = self.rejections();
+        rejections.retain(|rejection| links.insert((rejection.message.from, rejection.receiver)));
+        rejections
     }
 
     /// Returns the protocol's own name for the type of a message.
@@ -78,9 +74,8 @@ impl<'a> Interval<'a> {
     /// Names the first of the clients' updates in a message's log entries, and counts the others.
     pub(super) fn updates_in(&self, message: &'a Message<'a>) -> Vec<String> {
         const MAX_UPDATES: usize = 3;
-        let entries =
-            message.summary.carries.iter().filter(|(property, _)| matches!(property, Property::Entry(_)));
-        let mut updates: Vec<String> = entries.filter_map(|(_, entry)| self.update_in(entry)).collect();
+        let mut updates: Vec<String> =
+            carried_entries(message).filter_map(|(_, entry)| self.update_in(entry)).collect();
         if updates.len() > MAX_UPDATES {
             let rest = format!("{} more", updates.len() + 1 - MAX_UPDATES);
             updates.splice(MAX_UPDATES - 1.., [rest]);
@@ -100,23 +95,20 @@ impl<'a> Interval<'a> {
     }
 
     /// Describes a message from an earlier term than its receiver's.
-    fn outdated(&self, arrival: Arrival<'a>) -> Option<Rejection<'a>> {
+    fn outdated(&self, arrival: Arrival<'a>) -> Option<RejectionReason<'a>> {
         let Arrival { message, receiver, input, index } = arrival;
         let term = term_of(message)?;
         let own = match term {
             Datum::Number(_) => Datum::Number(input.before.term),
             _ => self.trace.fact(receiver, Property::Promised, index)?.clone(),
         };
-        Some(Rejection { message, receiver, reason: RejectionReason::Outdated { term, own } })
+        Some(RejectionReason::Outdated { term, own })
     }
 
     /// Describes log entries that do not continue the receiver's log.
-    fn mismatched(&self, arrival: Arrival<'a>) -> Option<Rejection<'a>> {
+    fn mismatched(&self, arrival: Arrival<'a>) -> Option<RejectionReason<'a>> {
         let Arrival { message, receiver, index, .. } = arrival;
-        let previous = message.summary.carries.iter().find_map(|(property, _)| match property {
-            Property::Entry(first) => first.checked_sub(1),
-            _ => None,
-        })?;
+        let previous = carried_entries(message).find_map(|(first, _)| first.checked_sub(1))?;
         let sender = message.sender()?;
         let theirs =
             self.trace.fact(sender, Property::Entry(previous), self.trace.step_index(message.position));
@@ -127,12 +119,12 @@ impl<'a> Interval<'a> {
             }
             _ => return None,
         };
-        let reason = RejectionReason::Mismatched { previous, terms, response: self.response(arrival) };
-        Some(Rejection { message, receiver, reason })
+        Some(RejectionReason::Mismatched { previous, terms, response: self.response(arrival) })
     }
 
     /// Describes a version that is older than the one that the receiver stores.
-    fn superseded(&self, Arrival { message, receiver, input, index }: Arrival<'a>) -> Option<Rejection<'a>> {
+    fn superseded(&self, arrival: Arrival<'a>) -> Option<RejectionReason<'a>> {
+        let Arrival { message, receiver, input, index } = arrival;
         // Anti-entropy sends old versions all the time.
         if matches!(self.step.action, StepAction::Wait(_)) {
             return None;
@@ -142,7 +134,6 @@ impl<'a> Interval<'a> {
         let (Some((property, offered)), None) = (values.next(), values.next()) else { return None };
         let stored =
             self.trace.fact(receiver, *property, index).filter(|_| input.change(*property).is_none())?;
-        let reason = RejectionReason::Superseded { property: *property, offered, stored };
-        Some(Rejection { message, receiver, reason })
+        Some(RejectionReason::Superseded { property: *property, offered, stored })
     }
 }

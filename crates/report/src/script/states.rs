@@ -1,13 +1,13 @@
 //! Shows the nodes' state as a lecture does: logs as a table, timestamps as `2@B`, and version vectors as `[3, 1]`.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use anachron_history::Record;
 use anachron_node::{Clock, Datum, Naming as _, Property, Version};
 use anachron_sorted::SortedMap;
 use anachron_vocabulary::{NodeId, Operation, Value, VirtualTime};
 
-use crate::phrases::Phrases;
+use crate::phrases::{Phrases, clock_noun};
 use crate::text::{format_value, pad, width, wrap};
 
 /// The number of columns by which a table is indented.
@@ -26,8 +26,7 @@ type Facts<'a> = BTreeMap<Property, &'a Datum>;
 
 /// Formats a clock with its noun: `timestamp 2@B` or `vector [3, 1]`.
 pub(super) fn version(phrases: &Phrases<'_>, clock: &Clock) -> String {
-    let noun = if matches!(clock, Clock::Vector(_) | Clock::Dotted { .. }) { "vector" } else { "timestamp" };
-    format!("{noun} {}", phrases.reading(clock))
+    format!("{} {}", clock_noun(clock), phrases.reading(clock))
 }
 
 /// Returns a clock as lectures show it: a dot that directly follows its context is part of that vector.
@@ -140,20 +139,9 @@ fn initial_values<'a>(phrases: &Phrases<'a>, node: NodeId, facts: &Facts<'_>, at
     initial.filter(|(property, _)| !facts.contains_key(property)).collect()
 }
 
-/// Returns the term and the index of the entry that a node had last put in its log by a time, and still had.
-pub(super) fn log_end(phrases: &Phrases<'_>, node: NodeId, at: VirtualTime) -> Option<(u64, u64)> {
-    let mut removed = BTreeSet::new();
-    let inputs = phrases.trace.steps_back(node, |input| input.at <= at);
-    for change in inputs.flat_map(|(_, input)| input.changes.iter().rev()) {
-        match *change {
-            (Property::Entry(index), _, None) => _ = removed.insert(index),
-            (Property::Entry(index), _, Some(Datum::Entry(entry))) if !removed.contains(&index) => {
-                return Some((entry.term, index));
-            }
-            _ => {}
-        }
-    }
-    None
+/// Returns whether a node's log had an entry at a time.
+pub(super) fn has_entries(phrases: &Phrases<'_>, node: NodeId, at: VirtualTime) -> bool {
+    facts_at(phrases, node, at).into_iter().any(|fact| matches!(fact, (Property::Entry(_), Datum::Entry(_))))
 }
 
 /// Describes a node's role and term, or says that it is down.

@@ -122,11 +122,7 @@ impl<'a> Layout<'a> {
         let mut y = canvas.paragraph([INDENT, right], 1.0, Text { size: 14.0, ..line });
         for sentence in &frame.account {
             let colour = if frame.is_anomalous { colour } else { DIM };
-            y = canvas.paragraph(
-                [INDENT, right],
-                y,
-                Text { size: LABEL_SIZE, ..Text::plain(sentence, colour) },
-            );
+            y = canvas.paragraph([INDENT, right], y, Text::plain(sentence, colour).sized(LABEL_SIZE));
         }
 
         y += 7.0;
@@ -234,7 +230,7 @@ impl<'a> Layout<'a> {
         for run in changes.chunk_by(|one, next| one == next) {
             let [left, right] = [self.x(first), self.x(first + run.len() - 1)];
             first += run.len();
-            let style = Text { size: LABEL_SIZE, ..Text::plain("", INK) };
+            let style = Text::plain("", INK).sized(LABEL_SIZE);
             let room = right - left + self.spacing - 10.0;
             let lines: Vec<String> =
                 run[0].iter().flat_map(|content| box_lines(Text { content, ..style }, room)).collect();

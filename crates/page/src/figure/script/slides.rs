@@ -178,7 +178,7 @@ impl<'a> Deck<'a> {
         for slide in slides {
             let colour = if slide.is_failure { tone_colour("got") } else { INK };
             let mut title = Block::default();
-            let text = Text { size: TITLE_SIZE, ..Text::bold(&slide.title, colour) };
+            let text = Text::bold(&slide.title, colour).sized(TITLE_SIZE);
             title.height = title.canvas.paragraph([0.0, inner], 0.0, text);
 
             let mut sentences = Block::default();

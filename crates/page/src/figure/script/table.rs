@@ -29,15 +29,11 @@ pub(super) fn draw(canvas: &mut Canvas, table: &StateTable, [left, right]: [f64;
         }
         if !columns.is_empty() {
             y += 14.0;
-            canvas.text(left, y - 3.0, Text { size: TEXT_SIZE, ..Text::plain("index", DIM) });
+            canvas.text(left, y - 3.0, Text::plain("index", DIM).sized(TEXT_SIZE));
         }
         for (index, edges) in table.indices[columns.clone()].iter().zip(edges.windows(2)) {
             let index = index.to_string();
-            canvas.centred(
-                edges[0].midpoint(edges[1]),
-                y - 3.0,
-                Text { size: TEXT_SIZE, ..Text::plain(&index, DIM) },
-            );
+            canvas.centred(edges[0].midpoint(edges[1]), y - 3.0, Text::plain(&index, DIM).sized(TEXT_SIZE));
         }
 
         for node in &table.nodes {
@@ -100,7 +96,7 @@ fn draw_cells(canvas: &mut Canvas, node: &NodeState, columns: Range<usize>, edge
 fn draw_text(canvas: &mut Canvas, node: &NodeState, [left, right]: [f64; 2], top: f64) -> f64 {
     let values = Text::bold(&node.values, INK);
     let is_blank = node.role.is_empty() && node.values.is_empty() && node.cells.is_empty();
-    let role = Text { size: TEXT_SIZE, ..Text::plain(if is_blank { "no data" } else { &node.role }, DIM) };
+    let role = Text::plain(if is_blank { "no data" } else { &node.role }, DIM).sized(TEXT_SIZE);
     let bottom = canvas.paragraph([left, right], top, values);
     let beside = left + values.width() + if node.values.is_empty() { 0.0 } else { 8.0 };
     if beside + role.width() <= right {

@@ -5,6 +5,7 @@ use anachron_node::Version;
 use anachron_vocabulary::NodeId;
 
 use super::Wording;
+use super::ranking::Contest;
 use crate::cause::chain::Chain;
 use crate::phrases::list;
 use crate::trace_index::{Message, Step};
@@ -39,15 +40,12 @@ pub(in crate::cause) enum Decision<'a> {
 /// The reason why a node gave up an update.
 #[derive(Clone, Copy)]
 pub(in crate::cause) enum Discard<'a> {
-    /// The node truncated its log, on a message from this node if there was one.
-    Truncated(Option<NodeId>),
+    /// The node truncated its log.
+    Truncated,
     Restarted,
     /// The node restarted, and a crash had lost every record that may have held the update.
     NotOnDisk,
-    Outranked {
-        own: &'a Version,
-        rival: &'a Version,
-    },
+    Outranked(Contest<'a>),
 }
 
 impl Wording for Decision<'_> {
@@ -58,7 +56,7 @@ impl Wording for Decision<'_> {
                 chain.actor(step),
                 if is_acknowledged { "the acknowledged " } else { "" },
                 chain.phrases.request_label(record),
-                reason.say(chain),
+                reason.say(chain, step),
                 if is_acknowledged && was_last { " No running node has it now." } else { "" },
             ),
             Self::RefusesVote { step, candidate, ref reason } => {
@@ -93,14 +91,12 @@ impl Wording for Decision<'_> {
 }
 
 impl Discard<'_> {
-    fn say(self, chain: &Chain<'_>) -> String {
+    fn say(self, chain: &Chain<'_>, step: &Step<'_>) -> String {
         match self {
-            Self::Truncated(sender) => {
-                sender.map(|sender| format!(" on a message from {}", chain.name(sender))).unwrap_or_default()
-            }
+            Self::Truncated => chain.trigger(step),
             Self::Restarted => " as it restarts".to_owned(),
             Self::NotOnDisk => " as it restarts, because it was not on its disk".to_owned(),
-            Self::Outranked { own, rival } => format!(" in favour of {}", chain.against(rival, own)),
+            Self::Outranked(contest) => format!(" in favour of {}", chain.winner(contest)),
         }
     }
 }

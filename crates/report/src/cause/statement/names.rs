@@ -26,6 +26,12 @@ impl Chain<'_> {
         self.phrases.endpoint(message.to)
     }
 
+    /// Returns ` on a message from n2`, or an empty string if a step handles no message from a node.
+    pub(super) fn trigger(&self, step: &Step<'_>) -> String {
+        let sender = self.trace.delivered_in(step).and_then(Message::sender);
+        sender.map(|sender| format!(" on a message from {}", self.name(sender))).unwrap_or_default()
+    }
+
     fn label(&self, id: OperationId) -> Option<String> {
         let position = self.input.marks.numbered.iter().position(|&numbered| numbered == id)?;
         Some(self.input.style.mark(position + 1))

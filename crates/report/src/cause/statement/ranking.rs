@@ -2,12 +2,13 @@
 
 use std::cmp::Ordering;
 
-use anachron_node::{Clock, Version};
+use anachron_node::Version;
 use anachron_vocabulary::{NodeId, OperationId};
 
 use super::Wording;
 use crate::cause::chain::Chain;
 use crate::describe;
+use crate::phrases::{clock_noun, is_vector};
 use crate::trace_index::{Message, Stamp, compare, is_tie};
 
 /// Two versions that met at a node.
@@ -65,7 +66,7 @@ impl Wording for Ranking<'_> {
             }
             Self::Stamped(Stamp { update, version, node, .. }) => {
                 let (name, label) = (chain.name(node), chain.mention(update));
-                format!("{name} gave {label} the {} {}", noun(&version.clock), chain.clock(version))
+                format!("{name} gave {label} the {} {}", clock_noun(&version.clock), chain.clock(version))
             }
             Self::HeldUp(request) => {
                 format!("the request had been held up since {}", chain.phrases.time(request.sent))
@@ -96,7 +97,7 @@ impl Wording for Ranking<'_> {
 impl Contest<'_> {
     fn say(self, chain: &Chain<'_>, verb: &str, link: &str) -> String {
         let (name, loser) = (chain.name(self.node), chain.version(self.loser));
-        format!("{name} {verb} {loser} {link} {}", chain.against(self.winner, self.loser))
+        format!("{name} {verb} {loser} {link} {}", chain.winner(self))
     }
 }
 
@@ -112,8 +113,8 @@ impl Chain<'_> {
         version.value.as_ref().map_or_else(|| "a tombstone".to_owned(), |value| self.value(value))
     }
 
-    /// Compares a version with another: `1, whose timestamp (1, n3) is greater than (1, n1)`.
-    pub(super) fn against(&self, version: &Version, other: &Version) -> String {
+    /// Compares the winner with the loser: `1, whose timestamp (1, n3) is greater than (1, n1)`.
+    pub(super) fn winner(&self, Contest { winner: version, loser: other, .. }: Contest<'_>) -> String {
         let relation = match compare(&version.clock, &other.clock) {
             Some(Ordering::Greater) if is_vector(&version.clock) => "dominates",
             Some(Ordering::Greater) => "is greater than",
@@ -130,17 +131,9 @@ impl Chain<'_> {
         format!(
             "{}, whose {} {} {relation} {}{tiebreak}",
             self.version(version),
-            noun(&version.clock),
+            clock_noun(&version.clock),
             self.clock(version),
             self.clock(other)
         )
     }
-}
-
-fn is_vector(clock: &Clock) -> bool {
-    matches!(clock, Clock::Vector(_) | Clock::Dotted { .. })
-}
-
-fn noun(clock: &Clock) -> &'static str {
-    if is_vector(clock) { "vector" } else { "timestamp" }
 }

@@ -118,17 +118,13 @@ impl Wording for Handling<'_> {
 
 impl Chain<'_> {
     fn truncation(&self, id: OperationId, step: &Step<'_>, index: u64) -> String {
-        let sender = self.trace.delivered_in(step).and_then(Message::sender);
-        let source =
-            sender.map(|sender| format!(" on a message from {}", self.name(sender))).unwrap_or_default();
-
         // The entry that is decided for an index may replace a proposal that was never in the log.
         let mut changes = step.changes.iter();
         let was_logged =
             changes.any(|&(property, before, _)| property == Property::Entry(index) && before.is_some());
         let place = if was_logged { "log" } else { "accepted proposals" };
         let (name, label) = (self.actor(step), self.mention(id));
-        format!("{name} removed {label} from index {index} of its {place}{source}")
+        format!("{name} removed {label} from index {index} of its {place}{}", self.trigger(step))
     }
 
     fn receipt(&self, id: OperationId, step: &Step<'_>, outcome: Receipt, until: VirtualTime) -> String {

@@ -35,7 +35,9 @@ impl<'a> Interval<'a> {
         };
         let reason = self.say_reason(&name, failure);
         let explanation = reason.as_ref().map(|reason| format!(": {reason}")).unwrap_or_default();
-        account.clauses.push(format!("{outcome}{explanation}{}", advice(&name, failure)));
+        let advice = matches!(failure, ElectionFailure::ManualFailover)
+            .then(|| format!("; use `promote {name}`, or the option `failover=automatic`"));
+        account.clauses.push(format!("{outcome}{explanation}{}", advice.unwrap_or_default()));
 
         let was_leader = self.trace.status(node, self.before()).is_leader;
         account.obstacle = reason.or(was_leader.then_some(outcome));
@@ -143,15 +145,5 @@ impl<'a> Interval<'a> {
 
     fn sentence(&self, nodes: &[NodeId], predicate: &Predicate) -> String {
         format!("{} {}", self.phrases.nodes(nodes), predicate.agreeing_with(nodes))
-    }
-}
-
-/// Returns a clause that says what to write instead, with its separator, or nothing.
-fn advice(name: &str, failure: &ElectionFailure<'_>) -> String {
-    match failure {
-        ElectionFailure::ManualFailover => {
-            format!("; use `promote {name}`, or the option `failover=automatic`")
-        }
-        _ => String::new(),
     }
 }

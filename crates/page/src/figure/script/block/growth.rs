@@ -134,11 +134,7 @@ impl Layout<'_> {
 
         let mut block = Block::default();
         block.canvas.line([-LABEL_SIZE, 0.0], [self.width, 0.0], SHADE, false);
-        block.canvas.centred(
-            -GAP,
-            LABEL_HEIGHT,
-            Text { size: LABEL_SIZE, ..Text::bold(&number.to_string(), DIM) },
-        );
+        block.canvas.centred(-GAP, LABEL_HEIGHT, Text::bold(&number.to_string(), DIM).sized(LABEL_SIZE));
         block.height = self.lanes(&mut block.canvas, number, &frame, 0.0, LABEL_HEIGHT + GAP);
         block
     }
