@@ -122,7 +122,8 @@ impl Source {
     /// Describes the error that a change caused. If its path is wrong, suggests a path that works or lists the paths.
     fn explain(&self, change: &Change, ScenarioError { path, message, .. }: &ScenarioError) -> String {
         let is_at_path = dotted(path) == dotted(&change.path);
-        let mut reason = if is_at_path { message.clone() } else { format!("{path}: {message}") };
+        let place = self.script_line(path).map_or_else(|| path.clone(), |line| format!("line {line}"));
+        let mut reason = if is_at_path { message.clone() } else { format!("{place}: {message}") };
         let problem = reason.lines().next().unwrap_or_default().to_owned();
         if change.path == "faults" && change.value.as_str().is_some_and(Flags::is_fault) {
             return format!(
@@ -159,6 +160,12 @@ impl Source {
             write!(reason, "\nhint: `{command}` lists them all").expect("writing to a String cannot fail");
         }
         reason
+    }
+
+    /// Returns the number of the script's line that a path such as `steps[3]` refers to.
+    fn script_line(&self, path: &str) -> Option<usize> {
+        let index = dotted(path).strip_prefix("steps.")?.parse().ok()?;
+        Some(ScenarioError::in_steps(self.script_text.as_deref()?, index, String::new()).line)
     }
 
     /// Returns a longer path with which the change is valid: a listed one with the same ending, or one with a node

@@ -8,7 +8,7 @@ use std::{fmt, fs};
 
 use anachron_checker::explain::AnomalyKind;
 use anachron_experiment::memory::memory_allowance;
-use anachron_experiment::strategy::{StrategyEntry, built_in_strategies, option_warning};
+use anachron_experiment::strategy::{Declared, StrategyEntry, built_in_strategies, option_warning};
 use anachron_experiment::{ENGINE, Experiment, ExperimentError, campaign, matrix};
 use anachron_report::Style;
 use anachron_scenario::{
@@ -50,6 +50,8 @@ pub struct Source {
     pub(crate) path: Option<PathBuf>,
     /// The text of that file before any change, with its delays inlined.
     pub(crate) file_text: Option<Arc<str>>,
+    /// The text of a script as it was written. Any change turns `text` into JSON, whose lines the user has never seen.
+    pub(super) script_text: Option<Arc<str>>,
     /// The options that a replay command needs, each with a leading space.
     pub(crate) options: String,
     /// The node program that the strategy `program` refers to.
@@ -153,6 +155,7 @@ impl Source {
             name: scenario.id.clone(),
             original: original_if_modified(&scenario, &text),
             first_strategy: scenario.variants[0].strategy.clone(),
+            script_text: (scenario.has_steps() && scenario.variants.len() == 1).then(|| text.as_str().into()),
             scenario,
             text,
             strategies: built_in_strategies(),
@@ -225,6 +228,9 @@ impl Source {
         let mut new = self.clone();
         new.text = self.changed_text(changes)?;
         new.record_changes(changes);
+        if changes.iter().any(|change| change.path.starts_with("steps")) {
+            new.script_text = None;
+        }
         new.scenario = Scenario::parse_named(&new.text, &self.scenario.id)
             .map_err(|errors| invalid(&self.name, &errors))?;
         new.resolve_strategy_names();
@@ -299,14 +305,7 @@ impl Source {
             return Err(Error::UnknownBug { strategy: strategy.clone(), name: name.clone(), available });
         }
         let experiment = self.prepare(&self.scenario, variant);
-        let mut experiment = experiment.map_err(|error| {
-            let at_step =
-                anachron_experiment::strategy::Declared::locate_string_list(&self.scenario, &self.text)
-                    .filter(|_| error.fields().is_empty());
-            let errors =
-                vec![at_step.unwrap_or_else(|| self.locate(variant, &error.fields(), error.message()))];
-            Error::Invalid { name: self.name.clone(), errors }
-        })?;
+        let mut experiment = experiment.map_err(|error| self.invalid_variant(variant, &error))?;
         self.validate_checks()?;
         if variant.strategy != self.first_strategy {
             experiment.waive_stated_outcomes();
@@ -316,6 +315,20 @@ impl Source {
         }
         ensure_memory(&experiment, 1)?;
         Ok(experiment)
+    }
+
+    /// Locates the reason why a variant cannot run.
+    fn invalid_variant(&self, variant: &Variant, error: &ExperimentError) -> Error {
+        let written = self.script_text.as_deref().unwrap_or(&self.text);
+        let at_step =
+            Declared::locate_string_list(&self.scenario, written).filter(|_| error.fields().is_empty());
+
+        // No line of a script is to blame for a strategy that replaces its own.
+        if at_step.is_none() && written != self.text && variant.strategy != self.first_strategy {
+            return Error::Flag(error.message());
+        }
+        let located = at_step.unwrap_or_else(|| self.locate(variant, &error.fields(), error.message()));
+        Error::Invalid { name: self.name.clone(), errors: vec![located] }
     }
 
     /// Checks that the scenario is not a script, for a command that cannot use one. `reason` continues "because".
@@ -424,7 +437,10 @@ impl Source {
 
     /// Creates an error located at a field of a variant. `fields` is the path to it, such as `["expect", "kind"]`.
     pub fn locate(&self, variant: &Variant, fields: &[&str], message: String) -> ScenarioError {
-        ScenarioError::in_variant(&self.text, self.variant_index(variant), fields, message)
+        match &self.script_text {
+            Some(script) => ScenarioError::in_variant(script, 0, fields, message),
+            None => ScenarioError::in_variant(&self.text, self.variant_index(variant), fields, message),
+        }
     }
 
     pub(crate) fn variant_index(&self, variant: &Variant) -> usize {

@@ -139,6 +139,25 @@ fn list_of_words_is_refused_at_its_line_with_a_line_that_works() {
 }
 
 #[test]
+fn error_of_a_changed_script_never_quotes_its_json() {
+    let script = "# Title\n\nstrategy lamport r=3\nA writes X=1 at n2";
+    for (script, options, expected) in [
+        ("# Title\n\nA appends first to topic\nB reads topic", "--strategy raft", "test.steps:3:1"),
+        (script, "--nodes 2", "test.steps:3:"),
+        (script, "--nodes 1", "line 4: unknown node `n2`"),
+        (script, "--strategy redlock", "`nodes 6`"),
+    ] {
+        let output = run(script, options).assert_code(2);
+        assert!(
+            output.stderr.contains(expected) && !output.stderr.contains("\"steps\""),
+            "{}",
+            output.stderr
+        );
+        assert!(!output.stderr.contains("variants"), "{}", output.stderr);
+    }
+}
+
+#[test]
 fn figure_has_a_wall_only_where_no_link_crosses_it() {
     for (fault, has_wall, note) in [
         ("partition n1 | n2 n3", true, None),
