@@ -281,7 +281,7 @@ impl Driver<'_, '_> {
                 })
         };
         Some(if self.nodes().any(has_committed) {
-            ": it has logged the write, but has not learned of its commit, which a `wait` lets the leader announce"
+            ": it has logged the write, but has not learned of its commit"
         } else {
             ": it has logged the write, but has not applied it"
         })

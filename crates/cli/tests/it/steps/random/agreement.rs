@@ -149,6 +149,13 @@ fn what_a_step_says_about_a_node_can_be_expected() {
 }
 
 #[test]
+fn a_cut_off_follower_is_not_told_to_wait() {
+    let script = "strategy raft\nA writes X=1\npartition n1 | n2 n3\nwait 50ms\nexpect X=1 at n2";
+    let text = descriptions(script).remove(2).1.join(" ");
+    assert!(text.contains("has not learned of its commit") && !text.contains("`wait`"), "{text}");
+}
+
+#[test]
 fn a_logged_write_is_not_called_stored() {
     let parts = descriptions("strategy raft\nA writes X=1\nexpect X=1 at all").remove(0).1;
     assert_eq!(parts[..3], ["acknowledged by n1", "logged on all nodes", "stored on n1"]);
