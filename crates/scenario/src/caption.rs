@@ -85,21 +85,16 @@ fn parse_placeholder(inner: &str, participants: Participants<'_>) -> Result<Plac
     let number = number.parse().ok().filter(|number| (1..=operation_count).contains(number)).ok_or_else(|| {
         format!("invalid operation number for client `{name}`\nhint: use a number from 1 to {operation_count}, as in `{{{name}#1}}`")
     })?;
-    let fact = match (words.next(), words.next()) {
-        (None, _) => OperationFact::Answer,
-        (Some(word), None) if OperationFact::WORDS.iter().any(|(attribute, _)| *attribute == word) => {
-            OperationFact::WORDS
-                .iter()
-                .find(|(attribute, _)| *attribute == word)
-                .expect("checked by the match guard")
-                .1
-        }
-        (Some(word), _) => {
-            let attributes = join_or(OperationFact::WORDS.map(|(word, _)| word));
-            return Err(format!(
-                "unknown placeholder attribute `{}`\nhint: `{name}#{number}` can be followed by {attributes}",
-                excerpt(word)
-            ));
+    let fact = match words.next() {
+        None => OperationFact::Answer,
+        Some(word) => {
+            let known = OperationFact::WORDS.into_iter().find(|(attribute, _)| *attribute == word);
+            let (Some((_, fact)), None) = (known, words.next()) else {
+                let attributes = join_or(OperationFact::WORDS.map(|(word, _)| word));
+                let hint = format!("`{name}#{number}` can be followed by {attributes}");
+                return Err(format!("unknown placeholder attribute `{}`\nhint: {hint}", excerpt(word)));
+            };
+            fact
         }
     };
     Ok(Placeholder::Operation { client: ClientId::from_index(client), number, fact })

@@ -12,7 +12,7 @@ use anachron_vocabulary::{CaptionSegment, Value};
 use anachron_world::Workload;
 
 use crate::caption::split_caption;
-use crate::json::{self, Kind, Node};
+use crate::json::{self, Node};
 use crate::path::Path;
 use crate::{Scenario, ScenarioError, parse_duration};
 
@@ -167,25 +167,13 @@ fn is_timestamp(word: &str) -> bool {
 /// Collects every duration in the file and, for objects with an `at` field, each duration's distance from
 /// that start time.
 fn collect_durations(node: &Node, durations: &mut BTreeSet<u64>) {
-    let parse = |node: &Node| match &node.kind {
-        Kind::String(text) => parse_duration(text.trim_start_matches('-')).ok().map(|duration| duration.0),
-        _ => None,
-    };
-    durations.extend(parse(node));
-    match &node.kind {
-        Kind::Array(items) => items.iter().for_each(|item| collect_durations(item, durations)),
-        Kind::Object(members) => {
-            for member in members {
-                collect_durations(&member.value, durations);
-            }
-            if let Some(start) = node.field("at").and_then(parse) {
-                let mut nested = BTreeSet::new();
-                for member in members {
-                    collect_durations(&member.value, &mut nested);
-                }
-                durations.extend(nested.into_iter().map(|time| time.abs_diff(start)));
-            }
-        }
-        _ => {}
+    let parse = |node: &Node| Some(parse_duration(node.as_str()?.trim_start_matches('-')).ok()?.0);
+    let mut nested = BTreeSet::new();
+    for child in node.children() {
+        collect_durations(child, &mut nested);
     }
+    if let Some(start) = node.field("at").and_then(parse) {
+        durations.extend(nested.iter().map(|time| time.abs_diff(start)));
+    }
+    durations.extend(nested.into_iter().chain(parse(node)));
 }

@@ -27,12 +27,8 @@ impl ScenarioError {
     /// `text` is a file that [`Scenario::parse`](crate::Scenario::parse) has accepted, and `subpath` is
     /// relative to the variant. If the field is absent, the error points to the closest enclosing value.
     pub fn in_variant(text: &str, variant: usize, subpath: &[&str], message: String) -> Self {
-        let mut path = Path::default();
-        path.push_field("variants");
-        path.push_index(variant);
-        for field in subpath {
-            path.push_field(field);
-        }
+        let variant = Path::default().field("variants").index(variant);
+        let path = subpath.iter().fold(variant, |path, field| path.field(field));
         let Ok(mut tree) = crate::json::parse(text) else { return Self::at(text, 0, &path, message) };
         crate::canonical::canonicalize(&mut tree);
         let (offset, path) = tree.locate(&path);

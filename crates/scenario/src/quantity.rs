@@ -8,6 +8,7 @@ use anachron_vocabulary::{Ratio, VirtualDuration};
 use serde::de::{self, Deserialize, Deserializer, Visitor};
 
 use crate::json::excerpt;
+use crate::json::union::{Union, deserialize_unions};
 
 /// A non-negative duration: `"25ms"`, `"1.5s"`, `"200us"`, `"10ns"`, `"2min"`, `"3h"`.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
@@ -178,65 +179,52 @@ impl FromStr for Fraction {
     }
 }
 
-/// Parses a quantity from a string. For any other JSON type, the error describes the expected format.
-struct QuantityVisitor<T> {
-    expected: &'static str,
-    marker: PhantomData<T>,
-}
+deserialize_unions!(DurationText, SignedDurationText);
 
-impl<T: FromStr<Err = String>> Visitor<'_> for QuantityVisitor<T> {
-    type Value = T;
+impl Union for DurationText {
+    const EXPECTED: &'static str = EXPECTED_DURATION;
 
-    fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(self.expected)
-    }
-
-    fn visit_str<E: de::Error>(self, text: &str) -> Result<T, E> {
+    fn from_text<E: de::Error>(text: &str) -> Result<Self, E> {
         text.parse().map_err(E::custom)
     }
 }
 
-macro_rules! quantity {
-    ($type:ty, $expected:expr) => {
-        impl<'de> Deserialize<'de> for $type {
-            fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-                deserializer.deserialize_any(QuantityVisitor { expected: $expected, marker: PhantomData })
-            }
-        }
-    };
+impl Union for SignedDurationText {
+    const EXPECTED: &'static str = "a signed duration such as \"25ms\" or \"-25ms\"";
+
+    fn from_text<E: de::Error>(text: &str) -> Result<Self, E> {
+        text.parse().map_err(E::custom)
+    }
 }
 
-macro_rules! number {
-    ($type:ty, $expected:expr) => {
-        impl<'de> Deserialize<'de> for $type {
-            fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-                number_or_string(deserializer, $expected)
-            }
-        }
-    };
+impl<'de> Deserialize<'de> for RatioText {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        number_or_string(deserializer, "a probability such as 0.01 or \"1/100\"")
+    }
 }
 
-quantity!(DurationText, EXPECTED_DURATION);
-quantity!(SignedDurationText, "a signed duration such as \"25ms\" or \"-25ms\"");
-number!(RatioText, "a probability such as 0.01 or \"1/100\"");
-number!(Fraction, "a positive number such as 1.5 or \"3/2\"");
+impl<'de> Deserialize<'de> for Fraction {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        number_or_string(deserializer, "a positive number such as 1.5 or \"3/2\"")
+    }
+}
 
 /// Parses a quantity from a string, or from the decimal form of a JSON number.
 pub(crate) fn number_or_string<'de, T: FromStr<Err = String>, D: Deserializer<'de>>(
     deserializer: D,
     expected: &'static str,
 ) -> Result<T, D::Error> {
-    struct NumberVisitor<T>(QuantityVisitor<T>);
+    struct NumberVisitor<T>(&'static str, PhantomData<T>);
 
     impl<T: FromStr<Err = String>> Visitor<'_> for NumberVisitor<T> {
         type Value = T;
 
         fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-            self.0.expecting(f)
+            f.write_str(self.0)
         }
 
         fn visit_str<E: de::Error>(self, text: &str) -> Result<T, E> {
-            self.0.visit_str(text)
+            text.parse().map_err(E::custom)
         }
 
         fn visit_i64<E: de::Error>(self, number: i64) -> Result<T, E> {
@@ -250,7 +238,7 @@ pub(crate) fn number_or_string<'de, T: FromStr<Err = String>, D: Deserializer<'d
         }
     }
 
-    deserializer.deserialize_any(NumberVisitor(QuantityVisitor { expected, marker: PhantomData }))
+    deserializer.deserialize_any(NumberVisitor(expected, PhantomData))
 }
 
 #[cfg(test)]

@@ -7,6 +7,7 @@ use anachron_world::{
     ClientPlan, Distribution, Environment, FaultPlan, FinalProbes, LinkOverride, OperatorAction,
     ScheduledFault, SimulationSettings, Workload,
 };
+use serde::{Deserialize, Serialize};
 
 use crate::caption::{Participants, split_caption};
 use crate::{Cluster, Model, ScenarioError, ScenarioErrors, Strategy, Variant, WriteError};
@@ -95,7 +96,8 @@ pub struct Scenario {
 pub type SettingLists = serde_json::Map<String, serde_json::Value>;
 
 /// An occurrence of a scenario's anomaly in a real system.
-#[derive(Clone, PartialEq, Eq, Debug)]
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
 pub struct InPractice {
     /// The name of the system.
     pub system: String,

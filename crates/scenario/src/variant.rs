@@ -45,14 +45,17 @@ impl Variant {
 }
 
 /// The name and configuration of a strategy.
-#[derive(Clone, PartialEq, Debug)]
+#[derive(Clone, PartialEq, Debug, Deserialize)]
+#[serde(deny_unknown_fields)]
 pub struct Strategy {
     /// The name, such as `single-leader` or `raft`.
     pub name: String,
     /// The options as raw JSON. They are validated when the strategy is built, because this crate does not
     /// know the strategies.
+    #[serde(default)]
     pub options: serde_json::Map<String, serde_json::Value>,
     /// The names of the bugs to inject.
+    #[serde(default)]
     pub weakenings: Vec<String>,
 }
 
@@ -268,13 +271,15 @@ impl Expectation {
 }
 
 /// A range of seeds to check an expectation against.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Deserialize)]
+#[serde(deny_unknown_fields)]
 pub struct SeedRange {
     /// The first seed.
     pub from: u64,
     /// The exclusive end of the range. Greater than `from`.
     pub to: u64,
     /// The seeds for which the expectation must hold.
+    #[serde(default)]
     pub occurs: Occurs,
 }
 

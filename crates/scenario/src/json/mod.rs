@@ -7,6 +7,7 @@ mod comments;
 mod decode;
 mod parse;
 mod recover;
+pub(crate) mod union;
 
 pub use comments::strip_comments;
 pub(crate) use decode::{DecodeError, decode};
@@ -104,7 +105,7 @@ impl Node {
         }
     }
 
-    fn child_mut(&mut self, segment: &Segment) -> Option<&mut Self> {
+    pub(crate) fn child_mut(&mut self, segment: &Segment) -> Option<&mut Self> {
         let (position, _) = self.child(segment)?;
         match &mut self.kind {
             Kind::Array(items) => items.get_mut(position),
@@ -179,12 +180,7 @@ impl Node {
 
     /// Returns whether this value is or contains the string `text`. Field names are ignored.
     pub(crate) fn contains_string(&self, text: &str) -> bool {
-        match &self.kind {
-            Kind::String(string) => string == text,
-            Kind::Array(items) => items.iter().any(|item| item.contains_string(text)),
-            Kind::Object(members) => members.iter().any(|member| member.value.contains_string(text)),
-            Kind::Null | Kind::Boolean(_) | Kind::Number(_) => false,
-        }
+        self.as_str() == Some(text) || self.children().any(|child| child.contains_string(text))
     }
 
     /// Describes the value for an "expected …, found …" message.

@@ -1,13 +1,15 @@
 //! The raw form of clients.
 
-use std::fmt;
-
+use anachron_vocabulary::Value;
 use anachron_world::{AfterTimeout, OperationKind, Values};
 use serde::Deserialize;
-use serde::de::{self, Deserializer, MapAccess, SeqAccess, Visitor};
+use serde::de::{self, MapAccess, SeqAccess};
 
 use super::{Argument, CountOrNames, Keyword, LatencyText, NodeChoice};
+use crate::json::union::{Union, deserialize_unions, elements};
 use crate::quantity::DurationText;
+
+deserialize_unions!(KeyChoice, ValuesText);
 
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -109,57 +111,35 @@ impl Mix {
 pub(crate) enum KeyChoice {
     /// A Zipf distribution with this exponent.
     Zipf(f64),
-    Named(KeyDistribution),
+    /// The Zipf distribution that the word `zipf` names.
+    Harmonic,
+    Uniform,
     Weights(Vec<u32>),
 }
 
-#[derive(Clone, Copy, PartialEq, Eq, Debug, Deserialize)]
-#[serde(rename_all = "kebab-case")]
-pub(crate) enum KeyDistribution {
-    Uniform,
-    Zipf,
-}
+impl Union for KeyChoice {
+    const EXPECTED: &'static str = "`uniform`, `zipf`, an exponent such as {\"zipf\": 0.99}, or an array with one integer weight per key";
 
-impl<'de> Deserialize<'de> for KeyChoice {
-    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        struct ChoiceVisitor;
+    fn from_scalar(value: Value) -> Option<Self> {
+        match value {
+            Value::Text(word) if &*word == "uniform" => Some(Self::Uniform),
+            Value::Text(word) if &*word == "zipf" => Some(Self::Harmonic),
+            _ => None,
+        }
+    }
 
-        impl<'de> Visitor<'de> for ChoiceVisitor {
-            type Value = KeyChoice;
-
-            fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-                f.write_str("`uniform`, `zipf`, an exponent such as {\"zipf\": 0.99}, or an array with one integer weight per key")
-            }
-
-            fn visit_str<E: de::Error>(self, word: &str) -> Result<KeyChoice, E> {
-                match word {
-                    "uniform" => Ok(KeyChoice::Named(KeyDistribution::Uniform)),
-                    "zipf" => Ok(KeyChoice::Named(KeyDistribution::Zipf)),
-                    _ => Err(E::invalid_value(de::Unexpected::Str(word), &self)),
-                }
-            }
-
-            fn visit_map<A: MapAccess<'de>>(self, fields: A) -> Result<KeyChoice, A::Error> {
-                #[derive(Deserialize)]
-                #[serde(deny_unknown_fields)]
-                struct Exponent {
-                    zipf: f64,
-                }
-                Ok(KeyChoice::Zipf(
-                    Exponent::deserialize(de::value::MapAccessDeserializer::new(fields))?.zipf,
-                ))
-            }
-
-            fn visit_seq<A: SeqAccess<'de>>(self, mut items: A) -> Result<KeyChoice, A::Error> {
-                let mut weights = Vec::new();
-                while let Some(weight) = items.next_element()? {
-                    weights.push(weight);
-                }
-                Ok(KeyChoice::Weights(weights))
-            }
+    fn from_object<'de, A: MapAccess<'de>>(fields: A) -> Result<Self, A::Error> {
+        #[derive(Deserialize)]
+        #[serde(deny_unknown_fields)]
+        struct Exponent {
+            zipf: f64,
         }
 
-        deserializer.deserialize_any(ChoiceVisitor)
+        Ok(Self::Zipf(Exponent::deserialize(de::value::MapAccessDeserializer::new(fields))?.zipf))
+    }
+
+    fn from_array<'de, A: SeqAccess<'de>>(items: A) -> Result<Self, A::Error> {
+        elements(items).map(Self::Weights)
     }
 }
 
@@ -167,30 +147,14 @@ impl<'de> Deserialize<'de> for KeyChoice {
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) struct ValuesText(pub(crate) Values);
 
-impl<'de> Deserialize<'de> for ValuesText {
-    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        struct ValuesVisitor;
+impl Union for ValuesText {
+    const EXPECTED: &'static str = "`unique` or a number of distinct values (at most 4294967295)";
 
-        impl Visitor<'_> for ValuesVisitor {
-            type Value = ValuesText;
-
-            fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-                f.write_str("`unique` or a number of distinct values (at most 4294967295)")
-            }
-
-            fn visit_str<E: de::Error>(self, word: &str) -> Result<ValuesText, E> {
-                if word == "unique" {
-                    return Ok(ValuesText(Values::Unique));
-                }
-                Err(E::invalid_value(de::Unexpected::Str(word), &self))
-            }
-
-            fn visit_i64<E: de::Error>(self, number: i64) -> Result<ValuesText, E> {
-                let out_of_range = |_| E::invalid_value(de::Unexpected::Signed(number), &self);
-                u32::try_from(number).map(|count| ValuesText(Values::Below(count))).map_err(out_of_range)
-            }
+    fn from_scalar(value: Value) -> Option<Self> {
+        match value {
+            Value::Text(word) if &*word == "unique" => Some(Self(Values::Unique)),
+            Value::Integer(count) => Some(Self(Values::Below(count.try_into().ok()?))),
+            _ => None,
         }
-
-        deserializer.deserialize_any(ValuesVisitor)
     }
 }

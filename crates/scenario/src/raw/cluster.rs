@@ -1,13 +1,15 @@
 //! The raw form of the cluster.
 
 use std::collections::BTreeMap;
-use std::fmt;
 
 use serde::Deserialize;
-use serde::de::{self, Deserializer, MapAccess, Visitor};
+use serde::de::{self, MapAccess};
 
 use super::{CountOrNames, LatencyText, Names};
+use crate::json::union::{Union, deserialize_unions};
 use crate::quantity::{DurationText, RatioText, SignedDurationText};
+
+deserialize_unions!(RoundTrips, Offset);
 
 #[derive(Deserialize, Default)]
 #[serde(deny_unknown_fields)]
@@ -52,33 +54,16 @@ pub(crate) enum RoundTrips {
 /// Round-trip times, indexed by the names of both regions.
 pub(crate) type CustomRoundTrips = BTreeMap<String, BTreeMap<String, DurationText>>;
 
-impl<'de> Deserialize<'de> for RoundTrips {
-    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        struct RoundTripsVisitor;
+impl Union for RoundTrips {
+    const EXPECTED: &'static str =
+        "the name of a published table, or round-trip times such as {\"east\": {\"west\": \"70ms\"}}";
 
-        impl<'de> Visitor<'de> for RoundTripsVisitor {
-            type Value = RoundTrips;
+    fn from_text<E: de::Error>(name: &str) -> Result<Self, E> {
+        Ok(Self::Published(name.to_owned()))
+    }
 
-            fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-                f.write_str(
-                    "the name of a published table, or round-trip times such as {\"east\": {\"west\": \"70ms\"}}",
-                )
-            }
-
-            fn visit_str<E: de::Error>(self, name: &str) -> Result<RoundTrips, E> {
-                Ok(RoundTrips::Published(name.to_owned()))
-            }
-
-            fn visit_map<A: MapAccess<'de>>(self, mut map: A) -> Result<RoundTrips, A::Error> {
-                let mut table = CustomRoundTrips::new();
-                while let Some((region, others)) = map.next_entry()? {
-                    table.insert(region, others);
-                }
-                Ok(RoundTrips::Custom(table))
-            }
-        }
-
-        deserializer.deserialize_any(RoundTripsVisitor)
+    fn from_object<'de, A: MapAccess<'de>>(fields: A) -> Result<Self, A::Error> {
+        CustomRoundTrips::deserialize(de::value::MapAccessDeserializer::new(fields)).map(Self::Custom)
     }
 }
 
@@ -117,30 +102,18 @@ pub(crate) struct Clock {
 #[derive(Clone, Copy)]
 pub(crate) struct Offset(pub(crate) i64);
 
-impl<'de> Deserialize<'de> for Offset {
-    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        struct OffsetVisitor;
+impl Union for Offset {
+    const EXPECTED: &'static str = SignedDurationText::EXPECTED;
 
-        impl<'de> Visitor<'de> for OffsetVisitor {
-            type Value = Offset;
+    fn from_text<E: de::Error>(text: &str) -> Result<Self, E> {
+        SignedDurationText::from_text(text).map(|offset| Self(offset.0))
+    }
 
-            fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-                f.write_str("a signed duration such as \"25ms\" or \"-25ms\"")
-            }
-
-            fn visit_str<E: de::Error>(self, text: &str) -> Result<Offset, E> {
-                text.parse().map(|SignedDurationText(offset)| Offset(offset)).map_err(E::custom)
-            }
-
-            fn visit_map<A: MapAccess<'de>>(self, _: A) -> Result<Offset, A::Error> {
-                Err(de::Error::custom(
-                    "an offset is a fixed duration, not a distribution\n\
-                     hint: to draw every node's offset from the seed, set `cluster.clock_skew` to the largest offset",
-                ))
-            }
-        }
-
-        deserializer.deserialize_any(OffsetVisitor)
+    fn from_object<'de, A: MapAccess<'de>>(_: A) -> Result<Self, A::Error> {
+        Err(de::Error::custom(
+            "an offset is a fixed duration, not a distribution\n\
+             hint: to draw every node's offset from the seed, set `cluster.clock_skew` to the largest offset",
+        ))
     }
 }
 

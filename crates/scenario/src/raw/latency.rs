@@ -1,13 +1,12 @@
 //! The raw form of a latency: `"2ms"`, or an object that names a distribution.
 
-use std::fmt;
-
 use anachron_world::Distribution;
 use serde::Deserialize;
-use serde::de::{self, Deserializer, MapAccess, Visitor};
+use serde::de::{self, MapAccess};
 
 use super::unions::{expect_end, only_key};
 use crate::Fraction;
+use crate::json::union::{Union, deserialize_unions};
 use crate::quantity::DurationText;
 
 /// A distribution, deserialized from a string or an object.
@@ -68,21 +67,16 @@ struct Shifted {
     latency: LatencyText,
 }
 
-struct LatencyVisitor;
+deserialize_unions!(LatencyText);
 
-impl<'de> Visitor<'de> for LatencyVisitor {
-    type Value = LatencyText;
+impl Union for LatencyText {
+    const EXPECTED: &'static str = "a duration such as \"2ms\", or a distribution such as {\"uniform\": {\"low\": \"1ms\", \"high\": \"3ms\"}}";
 
-    fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("a duration such as \"2ms\", or a distribution such as {\"uniform\": {\"low\": \"1ms\", \"high\": \"3ms\"}}")
+    fn from_text<E: de::Error>(text: &str) -> Result<Self, E> {
+        DurationText::from_text(text).map(|duration| Self(Distribution::Constant(duration.0)))
     }
 
-    fn visit_str<E: de::Error>(self, text: &str) -> Result<LatencyText, E> {
-        let duration: DurationText = text.parse().map_err(E::custom)?;
-        Ok(LatencyText(Distribution::Constant(duration.0)))
-    }
-
-    fn visit_map<A: MapAccess<'de>>(self, mut map: A) -> Result<LatencyText, A::Error> {
+    fn from_object<'de, A: MapAccess<'de>>(mut map: A) -> Result<Self, A::Error> {
         let latency = match only_key(&mut map)? {
             Kind::Constant => Distribution::Constant(map.next_value::<DurationText>()?.0),
             Kind::Uniform => {
@@ -112,12 +106,6 @@ impl<'de> Visitor<'de> for LatencyVisitor {
             }
         };
         expect_end(&mut map)?;
-        Ok(LatencyText(latency))
-    }
-}
-
-impl<'de> Deserialize<'de> for LatencyText {
-    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        deserializer.deserialize_any(LatencyVisitor)
+        Ok(Self(latency))
     }
 }

@@ -10,7 +10,7 @@ mod latency;
 mod unions;
 mod variant;
 
-pub(crate) use client::{Client, KeyChoice, KeyDistribution, Mix, Operation, Retry, ValuesText, Workload};
+pub(crate) use client::{Client, KeyChoice, Mix, Operation, Retry, ValuesText, Workload};
 pub(crate) use cluster::{Cluster, CustomRoundTrips, Disk, Network, RoundTrips};
 pub(crate) use keyword::Keyword;
 pub(crate) use latency::LatencyText;
@@ -22,9 +22,9 @@ use std::collections::BTreeMap;
 use serde::Deserialize;
 use serde::de::IgnoredAny;
 
-use crate::Claims;
 use crate::extension::{Measurement, Simulation};
 use crate::quantity::DurationText;
+use crate::{Claims, InPractice};
 
 /// The top-level object of a scenario file.
 #[derive(Deserialize)]
@@ -96,14 +96,6 @@ pub(crate) struct File {
     pub(crate) variants: Option<Vec<Variant>>,
     #[serde(default)]
     pub(crate) settings: serde_json::Map<String, serde_json::Value>,
-}
-
-#[derive(Deserialize)]
-#[serde(deny_unknown_fields)]
-pub(crate) struct InPractice {
-    pub(crate) system: String,
-    pub(crate) what: String,
-    pub(crate) source: String,
 }
 
 #[derive(Deserialize, Default)]

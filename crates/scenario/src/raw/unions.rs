@@ -1,82 +1,21 @@
 //! Values that have several JSON forms: `"n1"` or `["n1", "n2"]`, `3` or `["a", "b", "c"]`.
 
-use std::fmt;
-use std::marker::PhantomData;
-
 use anachron_vocabulary::Value;
-use serde::de::{self, Deserialize, Deserializer, MapAccess, SeqAccess, Unexpected, Visitor};
+use serde::de::{self, Deserialize, MapAccess, SeqAccess};
+
+use crate::json::union::{EXPECTED_VALUE, Union, deserialize_unions, elements};
+
+deserialize_unions!(Scalar, Initial, Item, Argument, Names, CountOrNames, NodeChoice);
 
 /// A stored value: null, an integer or a string.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub(crate) struct Scalar(pub(crate) Value);
 
-/// A type that can be deserialized from a scalar. Implementations may also accept an array or an object.
-trait FromScalar: Sized {
-    const EXPECTED: &'static str;
+impl Union for Scalar {
+    const EXPECTED: &'static str = EXPECTED_VALUE;
 
-    fn from_scalar(value: Value) -> Self;
-
-    fn from_array<'de, A: SeqAccess<'de>>(_: A) -> Result<Self, A::Error> {
-        Err(de::Error::invalid_type(Unexpected::Seq, &Self::EXPECTED))
-    }
-
-    fn from_object<'de, A: MapAccess<'de>>(_: A) -> Result<Self, A::Error> {
-        Err(de::Error::invalid_type(Unexpected::Map, &Self::EXPECTED))
-    }
-}
-
-struct ScalarVisitor<T>(PhantomData<T>);
-
-impl<'de, T: FromScalar> Visitor<'de> for ScalarVisitor<T> {
-    type Value = T;
-
-    fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(T::EXPECTED)
-    }
-
-    fn visit_unit<E: de::Error>(self) -> Result<T, E> {
-        Ok(T::from_scalar(Value::Null))
-    }
-
-    fn visit_i64<E: de::Error>(self, number: i64) -> Result<T, E> {
-        Ok(T::from_scalar(number.into()))
-    }
-
-    fn visit_u64<E: de::Error>(self, number: u64) -> Result<T, E> {
-        let too_large = |_| E::invalid_value(Unexpected::Unsigned(number), &Scalar::EXPECTED);
-        self.visit_i64(i64::try_from(number).map_err(too_large)?)
-    }
-
-    fn visit_str<E: de::Error>(self, text: &str) -> Result<T, E> {
-        Ok(T::from_scalar(text.into()))
-    }
-
-    fn visit_seq<A: SeqAccess<'de>>(self, items: A) -> Result<T, A::Error> {
-        T::from_array(items)
-    }
-
-    fn visit_map<A: MapAccess<'de>>(self, fields: A) -> Result<T, A::Error> {
-        T::from_object(fields)
-    }
-}
-
-macro_rules! deserialize_from_scalar {
-    ($($name:ty),*) => {$(
-        impl<'de> Deserialize<'de> for $name {
-            fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-                deserializer.deserialize_any(ScalarVisitor(PhantomData))
-            }
-        }
-    )*};
-}
-
-deserialize_from_scalar!(Scalar, Initial, Item, Argument);
-
-impl FromScalar for Scalar {
-    const EXPECTED: &'static str = "a 64-bit integer, a string or null";
-
-    fn from_scalar(value: Value) -> Self {
-        Self(value)
+    fn from_scalar(value: Value) -> Option<Self> {
+        Some(Self(value))
     }
 }
 
@@ -87,11 +26,11 @@ pub(crate) enum Initial {
     PerKey(Vec<(String, Value)>),
 }
 
-impl FromScalar for Initial {
+impl Union for Initial {
     const EXPECTED: &'static str = "a 64-bit integer, a string, null, or an object with one value per key";
 
-    fn from_scalar(value: Value) -> Self {
-        Self::Shared(value)
+    fn from_scalar(value: Value) -> Option<Self> {
+        Some(Self::Shared(value))
     }
 
     fn from_object<'de, A: MapAccess<'de>>(mut fields: A) -> Result<Self, A::Error> {
@@ -119,27 +58,23 @@ enum Item {
     Step(Vec<Value>),
 }
 
-impl FromScalar for Item {
+impl Union for Item {
     const EXPECTED: &'static str = "a value, or a transaction step such as [\"r\", \"x\"]";
 
-    fn from_scalar(value: Value) -> Self {
-        Self::Scalar(value)
+    fn from_scalar(value: Value) -> Option<Self> {
+        Some(Self::Scalar(value))
     }
 
-    fn from_array<'de, A: SeqAccess<'de>>(mut items: A) -> Result<Self, A::Error> {
-        let mut parts = Vec::new();
-        while let Some(Scalar(part)) = items.next_element()? {
-            parts.push(part);
-        }
-        Ok(Self::Step(parts))
+    fn from_array<'de, A: SeqAccess<'de>>(items: A) -> Result<Self, A::Error> {
+        Ok(Self::Step(elements(items)?.into_iter().map(|Scalar(part)| part).collect()))
     }
 }
 
-impl FromScalar for Argument {
+impl Union for Argument {
     const EXPECTED: &'static str = "a 64-bit integer, a string, null, or an array (for `cas` and `txn`)";
 
-    fn from_scalar(value: Value) -> Self {
-        Self::One(value)
+    fn from_scalar(value: Value) -> Option<Self> {
+        Some(Self::One(value))
     }
 
     fn from_array<'de, A: SeqAccess<'de>>(mut items: A) -> Result<Self, A::Error> {
@@ -168,31 +103,15 @@ pub(crate) struct Names {
     pub(crate) is_array: bool,
 }
 
-pub(crate) struct NamesVisitor;
+impl Union for Names {
+    const EXPECTED: &'static str = "a name or an array of names";
 
-impl<'de> Visitor<'de> for NamesVisitor {
-    type Value = Names;
-
-    fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("a name or an array of names")
+    fn from_text<E: de::Error>(name: &str) -> Result<Self, E> {
+        Ok(Self { names: vec![name.to_owned()], is_array: false })
     }
 
-    fn visit_str<E: de::Error>(self, name: &str) -> Result<Names, E> {
-        Ok(Names { names: vec![name.to_owned()], is_array: false })
-    }
-
-    fn visit_seq<A: SeqAccess<'de>>(self, mut items: A) -> Result<Names, A::Error> {
-        let mut names = Vec::new();
-        while let Some(name) = items.next_element()? {
-            names.push(name);
-        }
-        Ok(Names { names, is_array: true })
-    }
-}
-
-impl<'de> Deserialize<'de> for Names {
-    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        deserializer.deserialize_any(NamesVisitor)
+    fn from_array<'de, A: SeqAccess<'de>>(items: A) -> Result<Self, A::Error> {
+        Ok(Self { names: elements(items)?, is_array: true })
     }
 }
 
@@ -203,28 +122,15 @@ pub(crate) enum CountOrNames {
     Named(Vec<String>),
 }
 
-impl<'de> Deserialize<'de> for CountOrNames {
-    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        struct CountOrNamesVisitor;
+impl Union for CountOrNames {
+    const EXPECTED: &'static str = "a count (at most 4294967295) or an array of names";
 
-        impl<'de> Visitor<'de> for CountOrNamesVisitor {
-            type Value = CountOrNames;
+    fn from_scalar(value: Value) -> Option<Self> {
+        if let Value::Integer(count) = value { count.try_into().ok().map(Self::Count) } else { None }
+    }
 
-            fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-                f.write_str("a count (at most 4294967295) or an array of names")
-            }
-
-            fn visit_i64<E: de::Error>(self, number: i64) -> Result<CountOrNames, E> {
-                let out_of_range = |_| E::invalid_value(Unexpected::Signed(number), &self);
-                u32::try_from(number).map(CountOrNames::Count).map_err(out_of_range)
-            }
-
-            fn visit_seq<A: SeqAccess<'de>>(self, items: A) -> Result<CountOrNames, A::Error> {
-                NamesVisitor.visit_seq(items).map(|names| CountOrNames::Named(names.names))
-            }
-        }
-
-        deserializer.deserialize_any(CountOrNamesVisitor)
+    fn from_array<'de, A: SeqAccess<'de>>(items: A) -> Result<Self, A::Error> {
+        elements(items).map(Self::Named)
     }
 }
 
@@ -238,8 +144,14 @@ pub(crate) enum NodeChoice {
     Leader(Names),
 }
 
-impl<'de> Deserialize<'de> for NodeChoice {
-    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+impl Union for NodeChoice {
+    const EXPECTED: &'static str = "a node name, `leader`, `nearest`, `sticky`, `round-robin`, or an object such as {\"round-robin\": [\"n2\", \"n3\"]}";
+
+    fn from_text<E: de::Error>(word: &str) -> Result<Self, E> {
+        Ok(Self::Name(word.to_owned()))
+    }
+
+    fn from_object<'de, A: MapAccess<'de>>(mut map: A) -> Result<Self, A::Error> {
         #[derive(serde::Deserialize)]
         #[serde(rename_all = "kebab-case")]
         enum Kind {
@@ -248,33 +160,13 @@ impl<'de> Deserialize<'de> for NodeChoice {
             Leader,
         }
 
-        struct ChoiceVisitor;
-
-        impl<'de> Visitor<'de> for ChoiceVisitor {
-            type Value = NodeChoice;
-
-            fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-                f.write_str(
-                    "a node name, `leader`, `nearest`, `sticky`, `round-robin`, or an object such as {\"round-robin\": [\"n2\", \"n3\"]}",
-                )
-            }
-
-            fn visit_str<E: de::Error>(self, word: &str) -> Result<NodeChoice, E> {
-                Ok(NodeChoice::Name(word.to_owned()))
-            }
-
-            fn visit_map<A: MapAccess<'de>>(self, mut map: A) -> Result<NodeChoice, A::Error> {
-                let choice = match only_key(&mut map)? {
-                    Kind::Sticky => NodeChoice::Sticky(map.next_value()?),
-                    Kind::RoundRobin => NodeChoice::RoundRobin(map.next_value()?),
-                    Kind::Leader => NodeChoice::Leader(map.next_value()?),
-                };
-                expect_end(&mut map)?;
-                Ok(choice)
-            }
-        }
-
-        deserializer.deserialize_any(ChoiceVisitor)
+        let choice = match only_key(&mut map)? {
+            Kind::Sticky => Self::Sticky(map.next_value()?),
+            Kind::RoundRobin => Self::RoundRobin(map.next_value()?),
+            Kind::Leader => Self::Leader(map.next_value()?),
+        };
+        expect_end(&mut map)?;
+        Ok(choice)
     }
 }
 

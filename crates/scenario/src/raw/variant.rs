@@ -9,7 +9,7 @@ use serde::de::Deserializer;
 use super::{Names, NodeChoice, Scalar};
 use crate::json::excerpt;
 use crate::quantity::{DurationText, RatioText, number_or_string};
-use crate::{Completes, ExpectedLevel, ExpectedVerdict, Fraction, Occurs, Quantity};
+use crate::{Completes, ExpectedLevel, ExpectedVerdict, Fraction, Quantity, SeedRange, Strategy};
 
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -52,16 +52,6 @@ struct WalkthroughStep {
 struct Signal {
     from: String,
     label: String,
-}
-
-#[derive(Deserialize)]
-#[serde(deny_unknown_fields)]
-pub(crate) struct Strategy {
-    pub(crate) name: String,
-    #[serde(default)]
-    pub(crate) options: serde_json::Map<String, serde_json::Value>,
-    #[serde(default)]
-    pub(crate) weakenings: Vec<String>,
 }
 
 #[derive(Deserialize)]
@@ -154,13 +144,4 @@ pub(crate) struct Available {
     pub(crate) from: Option<DurationText>,
     pub(crate) by: Option<DurationText>,
     pub(crate) completes: Completes,
-}
-
-#[derive(Deserialize)]
-#[serde(deny_unknown_fields)]
-pub(crate) struct SeedRange {
-    pub(crate) from: u64,
-    pub(crate) to: u64,
-    #[serde(default)]
-    pub(crate) occurs: Occurs,
 }

@@ -9,16 +9,14 @@ use anachron_world::{
 };
 
 use super::context::Context;
-use super::names::Names;
+use super::names::{Names, expand};
 use super::{latency, load, transaction};
 use crate::Model;
 use crate::extension::ClientFields;
 use crate::json::excerpt;
 use crate::path::Path;
 use crate::quantity::DurationText;
-use crate::raw::{
-    self, Argument, CountOrNames, KeyChoice, KeyDistribution, Keyword, LatencyText, ValuesText,
-};
+use crate::raw::{self, Argument, CountOrNames, KeyChoice, Keyword, LatencyText, ValuesText};
 use crate::suggest::{join_or, suggestion, suggestion_or_all};
 
 pub(crate) const DEFAULT_TIMEOUT: VirtualDuration = VirtualDuration::millis(100);
@@ -277,6 +275,17 @@ fn resolve_script(
     Workload::Script(script)
 }
 
+/// Returns whether a model has a kind of operation, and records an error if it does not.
+fn check_supported(cx: &mut Context<'_>, path: &Path, model: Model, kind: OperationKind) -> bool {
+    let is_supported = model.operations().contains(&kind);
+    if !is_supported {
+        let known = join_or(model.operations().iter().map(|kind| kind.name()));
+        let hint = format!("use {known}, or set a different `model`");
+        cx.schema_error(path, format!("the `{model}` model does not support `{kind}`\nhint: {hint}"));
+    }
+    is_supported
+}
+
 /// Builds an operation, checking that the model supports it and that its argument is valid.
 fn resolve_operation(
     cx: &mut Context<'_>,
@@ -285,77 +294,58 @@ fn resolve_operation(
     kind: OperationKind,
     argument: &Argument,
 ) -> Operation {
-    if !model.operations().contains(&kind) {
-        let known = join_or(model.operations().iter().map(|kind| kind.name()));
-        cx.schema_error(
-            &path.field("f"),
-            format!(
-                "the `{model}` model does not support `{kind}`\nhint: use {known}, or set a different `model`"
-            ),
-        );
+    if !check_supported(cx, &path.field("f"), model, kind) {
         return Operation::Read;
     }
-    let argument_path = path.field("arg");
-    let mut invalid = |problem: &str| {
-        let path = if *argument == Argument::Missing { path } else { &argument_path };
-        cx.schema_error(path, format!("`{kind}` {problem}"));
+    with_argument(kind, argument, model).unwrap_or_else(|| {
+        let path = if *argument == Argument::Missing { path.clone() } else { path.field("arg") };
+        cx.schema_error(&path, format!("`{kind}` {}", requirement(kind, model)));
         Operation::Read
-    };
-    match kind {
-        OperationKind::CompareAndSet => match argument {
-            Argument::Pair(expected, new) => {
-                Operation::CompareAndSet { expected: expected.clone(), new: new.clone() }
-            }
-            _ => invalid("requires an array of the form [expected, new] as its `arg`"),
-        },
-        OperationKind::Write => match argument {
-            Argument::One(value) => Operation::Write(value.clone()),
-            _ => invalid("requires a single value as its `arg`"),
-        },
-        OperationKind::Append => match argument {
-            Argument::One(suffix @ Value::Text(_)) => Operation::Append(suffix.clone()),
-            Argument::One(suffix) if *suffix != Value::Null && model != Model::KeyValue => {
-                Operation::Append(suffix.clone())
-            }
-            _ if model == Model::KeyValue => invalid("requires a string as its `arg`"),
-            _ => invalid("requires a string or an integer as its `arg`"),
-        },
-        OperationKind::Increment => match argument {
-            Argument::One(Value::Integer(amount)) => Operation::Increment(*amount),
-            _ => invalid("requires an integer as its `arg`"),
-        },
-        OperationKind::Claim | OperationKind::Resign => match argument {
-            Argument::One(candidate) if *candidate != Value::Null && kind == OperationKind::Claim => {
-                Operation::Claim(candidate.clone())
-            }
-            Argument::One(candidate) if *candidate != Value::Null => Operation::Resign(candidate.clone()),
-            _ => invalid("requires a candidate (a string or an integer) as its `arg`"),
-        },
-        OperationKind::Enqueue | OperationKind::Add | OperationKind::Remove | OperationKind::Contains => {
-            match argument {
-                Argument::One(element) if *element != Value::Null => match kind {
-                    OperationKind::Enqueue => Operation::Enqueue(element.clone()),
-                    OperationKind::Add => Operation::Add(element.clone()),
-                    OperationKind::Remove => Operation::Remove(element.clone()),
-                    _ => Operation::Contains(element.clone()),
-                },
-                _ => invalid("requires an element (a string or an integer) as its `arg`"),
-            }
+    })
+}
+
+/// Returns an operation of a kind, unless it cannot have this argument.
+fn with_argument(kind: OperationKind, argument: &Argument, model: Model) -> Option<Operation> {
+    Some(match (kind, argument.clone()) {
+        (OperationKind::Read, Argument::Missing) => Operation::Read,
+        (OperationKind::Delete, Argument::Missing) => Operation::Delete,
+        (OperationKind::Acquire | OperationKind::Lock, Argument::Missing) => Operation::Acquire,
+        (OperationKind::Release, Argument::Missing) => Operation::Release,
+        (OperationKind::Dequeue, Argument::Missing) => Operation::Dequeue,
+        (OperationKind::CompareAndSet, Argument::Pair(expected, new)) => {
+            Operation::CompareAndSet { expected, new }
         }
-        OperationKind::Transaction => invalid("requires the `transactions` model"),
-        OperationKind::Read
-        | OperationKind::Delete
-        | OperationKind::Acquire
-        | OperationKind::Release
-        | OperationKind::Lock
-        | OperationKind::Dequeue => match (argument, kind) {
-            (Argument::Missing, OperationKind::Read) => Operation::Read,
-            (Argument::Missing, OperationKind::Delete) => Operation::Delete,
-            (Argument::Missing, OperationKind::Acquire | OperationKind::Lock) => Operation::Acquire,
-            (Argument::Missing, OperationKind::Release) => Operation::Release,
-            (Argument::Missing, _) => Operation::Dequeue,
-            _ => invalid("does not take an `arg`"),
-        },
+        (OperationKind::Write, Argument::One(value)) => Operation::Write(value),
+        // Only a write can have null as its single argument.
+        (_, Argument::One(Value::Null)) => return None,
+        (OperationKind::Append, Argument::One(suffix @ Value::Text(_))) => Operation::Append(suffix),
+        (OperationKind::Append, Argument::One(suffix)) if model != Model::KeyValue => {
+            Operation::Append(suffix)
+        }
+        (OperationKind::Increment, Argument::One(Value::Integer(amount))) => Operation::Increment(amount),
+        (OperationKind::Claim, Argument::One(candidate)) => Operation::Claim(candidate),
+        (OperationKind::Resign, Argument::One(candidate)) => Operation::Resign(candidate),
+        (OperationKind::Enqueue, Argument::One(element)) => Operation::Enqueue(element),
+        (OperationKind::Add, Argument::One(element)) => Operation::Add(element),
+        (OperationKind::Remove, Argument::One(element)) => Operation::Remove(element),
+        (OperationKind::Contains, Argument::One(element)) => Operation::Contains(element),
+        _ => return None,
+    })
+}
+
+/// Says which argument a kind of operation needs.
+fn requirement(kind: OperationKind, model: Model) -> &'static str {
+    use OperationKind::{Add, Append, Claim, CompareAndSet, Contains, Enqueue, Increment, Remove, Resign};
+    match kind {
+        CompareAndSet => "requires an array of the form [expected, new] as its `arg`",
+        OperationKind::Write => "requires a single value as its `arg`",
+        Append if model == Model::KeyValue => "requires a string as its `arg`",
+        Append => "requires a string or an integer as its `arg`",
+        Increment => "requires an integer as its `arg`",
+        Claim | Resign => "requires a candidate (a string or an integer) as its `arg`",
+        Enqueue | Add | Remove | Contains => "requires an element (a string or an integer) as its `arg`",
+        OperationKind::Transaction => "requires the `transactions` model",
+        _ => "does not take an `arg`",
     }
 }
 
@@ -429,10 +419,7 @@ fn resolve_workload(
 fn resolve_mix(cx: &mut Context<'_>, path: &Path, model: Model, raw: &raw::Mix) -> Vec<(u32, OperationKind)> {
     let mut mix = Vec::new();
     for (weight, kind) in raw.weights() {
-        if !model.operations().contains(&kind) {
-            let known = join_or(model.operations().iter().map(|kind| kind.name()));
-            cx.schema_error(&path.field(kind.name()), format!("the `{model}` model does not support `{kind}`\nhint: use {known}, or set a different `model`"));
-        }
+        check_supported(cx, &path.field(kind.name()), model, kind);
         if weight > 0 && !can_generate(model, kind) {
             let message = format!(
                 "cannot generate `{kind}` for the `{model}` model: it requires strings, but generated values are integers\nhint: list these operations in `operations` instead"
@@ -512,24 +499,12 @@ fn weighted_keys(cx: &mut Context<'_>, path: &Path, keys: &mut Keys, raw: &raw::
     let default_key = workload_key(keys.model);
     let names: Vec<String> = match &raw.keys {
         None | Some(CountOrNames::Count(1)) => vec![default_key.to_owned()],
-        Some(CountOrNames::Count(count)) => {
-            let count = usize::try_from(*count).unwrap_or(usize::MAX);
-            if !(1..=MAX_KEYS).contains(&count) {
-                cx.schema_error(&list_path, format!("expected 1 to {MAX_KEYS} keys, found {count}"));
-            }
-            (1..=count.clamp(1, MAX_KEYS)).map(|number| format!("{default_key}{number}")).collect()
-        }
-        Some(CountOrNames::Named(names)) => {
-            if !(1..=MAX_KEYS).contains(&names.len()) {
-                cx.schema_error(&list_path, format!("expected 1 to {MAX_KEYS} keys, found {}", names.len()));
-            }
-            names.clone()
-        }
+        Some(keys) => expand(cx, &list_path, keys, default_key, MAX_KEYS, "keys"),
     };
     let weights_path = path.field("key_choice");
     let mut weights: Vec<u32> = match &raw.key_choice {
-        None | Some(KeyChoice::Named(KeyDistribution::Uniform)) => vec![1; names.len()],
-        Some(KeyChoice::Named(KeyDistribution::Zipf)) => zipf_weights(names.len()),
+        None | Some(KeyChoice::Uniform) => vec![1; names.len()],
+        Some(KeyChoice::Harmonic) => zipf_weights(names.len()),
         Some(KeyChoice::Zipf(exponent)) => {
             load::check_range(cx, &weights_path.field("zipf"), *exponent, 0.0..=10.0);
             anachron_world::zipf_weights(names.len(), *exponent)

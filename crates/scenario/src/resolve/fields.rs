@@ -60,13 +60,6 @@ impl<'a, 'c> FieldReader<'a, 'c> {
         node
     }
 
-    /// Decodes a required duration that must be greater than zero.
-    pub(crate) fn positive_duration(&mut self, field: &'static str) -> VirtualDuration {
-        let Some(DurationText(duration)) = self.required(field) else { return VirtualDuration::nanos(1) };
-        self.cx.check_positive(&self.path.field(field), duration);
-        duration
-    }
-
     /// Reports the fields that were never requested. Returns the name of the end-time field, if any.
     pub(crate) fn finish(self) -> Option<&'static str> {
         let Kind::Object(members) = &self.node.kind else { return self.end_field };
@@ -116,7 +109,9 @@ pub(crate) fn try_decode<T: DeserializeOwned>(cx: &mut Context<'_>, path: &Path,
 
 impl Fields for FieldReader<'_, '_> {
     fn duration(&mut self, field: &'static str) -> VirtualDuration {
-        self.positive_duration(field)
+        let Some(DurationText(duration)) = self.required(field) else { return VirtualDuration::nanos(1) };
+        self.cx.check_positive(&self.path.field(field), duration);
+        duration
     }
 
     fn step(&mut self, field: &'static str) -> i64 {

@@ -122,6 +122,11 @@ fn check_metadata(cx: &mut Context<'_>, root: &Path, file: &File) {
         );
         cx.schema_error(&root.field("engine"), message);
     }
+    for (index, InPractice { system, what, source }) in file.in_practice.iter().enumerate() {
+        for (field, text) in [("system", system), ("what", what), ("source", source)] {
+            cx.check_not_blank(&root.field("in_practice").index(index).field(field), text);
+        }
+    }
     for (name, reason) in &file.allow_idle {
         cx.check_not_blank(&root.field("allow_idle").field(name), reason);
     }
@@ -163,7 +168,7 @@ fn resolve_scenario(cx: &mut Context<'_>, file: File, name: &str) -> Scenario {
     }
     let (model, model_name) =
         file.model.map_or_else(|| (defaults::infer_model(cx, &clients), None), |named| named.0);
-    let in_practice = resolve_in_practice(cx, &root.field("in_practice"), file.in_practice);
+
     let is_scripted_counter = model == Model::Counter && file.steps.is_some();
     if file.initial.is_some() && !model.has_initial() && !is_scripted_counter {
         let model = model_name.unwrap_or(model.name());
@@ -217,7 +222,7 @@ fn resolve_scenario(cx: &mut Context<'_>, file: File, name: &str) -> Scenario {
         why: file.why,
         rule: file.rule,
         cure: file.cure,
-        in_practice,
+        in_practice: file.in_practice,
         question: file.question,
         answer: file.answer,
         source: file.source.unwrap_or_default(),
@@ -311,18 +316,6 @@ fn check_total_duration(cx: &mut Context<'_>, root: &Path, duration: VirtualDura
         let message = "the run is too long: `duration` plus twice `settle` must not exceed 292 years";
         cx.error(&field, message);
     }
-}
-
-fn resolve_in_practice(cx: &mut Context<'_>, path: &Path, raw: Vec<raw::InPractice>) -> Vec<InPractice> {
-    let mut examples = Vec::with_capacity(raw.len());
-    for (index, raw::InPractice { system, what, source }) in raw.into_iter().enumerate() {
-        let path = path.index(index);
-        for (field, text) in [("system", &system), ("what", &what), ("source", &source)] {
-            cx.check_not_blank(&path.field(field), text);
-        }
-        examples.push(InPractice { system, what, source });
-    }
-    examples
 }
 
 fn resolve_recovery(cx: &mut Context<'_>, path: &Path, raw: &raw::Recovery) -> Recovery {

@@ -45,23 +45,9 @@ impl Names {
         path: &Path,
         raw: Option<&CountOrNames>,
     ) -> Vec<String> {
-        let numbered = |count: usize| (1..=count).map(|number| format!("n{number}")).collect::<Vec<_>>();
-        let (names, is_array) = match raw {
-            None => (numbered(usize::from(defaults::NODES)), false),
-            Some(CountOrNames::Count(count)) => {
-                let count = usize::try_from(*count).unwrap_or(usize::MAX);
-                if !(1..=MAX_NODES).contains(&count) {
-                    cx.schema_error(path, format!("expected 1 to {MAX_NODES} nodes, found {count}"));
-                }
-                (numbered(count.clamp(1, MAX_NODES)), false)
-            }
-            Some(CountOrNames::Named(names)) => {
-                if !(1..=MAX_NODES).contains(&names.len()) {
-                    cx.schema_error(path, format!("expected 1 to {MAX_NODES} nodes, found {}", names.len()));
-                }
-                (names.iter().take(MAX_NODES).cloned().collect(), true)
-            }
-        };
+        let default = CountOrNames::Count(defaults::NODES.into());
+        let names = expand(cx, path, raw.unwrap_or(&default), "n", MAX_NODES, "nodes");
+        let is_array = matches!(raw, Some(CountOrNames::Named(_)));
         for (index, name) in names.iter().enumerate() {
             let path = if is_array { path.index(index) } else { path.clone() };
             let node = NodeId::from_index(index);
@@ -280,6 +266,30 @@ impl Names {
             cx.schema_error(path, "expected at least one name");
         }
         endpoints
+    }
+}
+
+/// Returns the listed names, or as many numbered ones as are counted. Records an error unless there are 1 to `max`.
+pub(super) fn expand(
+    cx: &mut Context<'_>,
+    path: &Path,
+    raw: &CountOrNames,
+    prefix: &str,
+    max: usize,
+    noun: &str,
+) -> Vec<String> {
+    let count = match raw {
+        CountOrNames::Count(count) => usize::try_from(*count).unwrap_or(usize::MAX),
+        CountOrNames::Named(names) => names.len(),
+    };
+    if !(1..=max).contains(&count) {
+        cx.schema_error(path, format!("expected 1 to {max} {noun}, found {count}"));
+    }
+    match raw {
+        CountOrNames::Count(_) => {
+            (1..=count.clamp(1, max)).map(|number| format!("{prefix}{number}")).collect()
+        }
+        CountOrNames::Named(names) => names[..count.min(max)].to_vec(),
     }
 }
 

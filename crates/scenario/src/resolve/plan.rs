@@ -145,7 +145,7 @@ fn resolve_entry(
 /// Reads a distribution, or the mean of an exponential one.
 fn random_time(fields: &mut FieldReader<'_, '_>, field: &'static str) -> Distribution {
     if !fields.optional_node(field).is_some_and(|node| matches!(node.kind, Kind::Object(_))) {
-        return Distribution::Exponential { mean: fields.positive_duration(field) };
+        return Distribution::Exponential { mean: fields.duration(field) };
     }
     let errors = fields.cx.error_count();
     let distribution = fields.distribution(field);

@@ -10,7 +10,7 @@ use super::names::{Names, with_paths};
 use crate::json::excerpt;
 use crate::path::Path;
 use crate::raw::{self, QuantityText};
-use crate::{Available, Bounds, Expectation, ExpectedVerdict, SeedRange, Strategy, Variant};
+use crate::{Available, Bounds, Expectation, ExpectedVerdict, Variant};
 
 /// Each variant is prepared with regard to the others, so their cost is quadratic.
 const MAX_VARIANTS: usize = 1_000;
@@ -94,11 +94,7 @@ fn resolve_variant(
         name: raw.name,
         title: raw.title.unwrap_or_else(|| raw.strategy.name.clone()),
         notice: raw.notice,
-        strategy: Strategy {
-            name: raw.strategy.name,
-            options: raw.strategy.options,
-            weakenings: raw.strategy.weakenings,
-        },
+        strategy: raw.strategy,
         node_choices,
         operator,
         seed: raw.seed.unwrap_or(DEFAULT_SEED),
@@ -207,7 +203,7 @@ fn resolve_expectation(
         Bounds { measure: metric, least: min, most: max }
     });
     let metrics = metrics.collect();
-    let seeds = raw.seeds.map(|seeds| {
+    if let Some(seeds) = raw.seeds {
         if seeds.to <= seeds.from {
             let message = format!(
                 "the seed range is empty\nhint: `to` is exclusive, so it must be greater than {}",
@@ -218,8 +214,7 @@ fn resolve_expectation(
             let message = format!("expected at most {MAX_SEEDS} seeds, found {}", seeds.to - seeds.from);
             cx.error(&path.field("seeds").field("to"), message);
         }
-        SeedRange { from: seeds.from, to: seeds.to, occurs: seeds.occurs }
-    });
+    }
     Expectation {
         verdict: raw.verdict,
         kind: raw.kind,
@@ -232,7 +227,7 @@ fn resolve_expectation(
         breaks: raw.breaks,
         available,
         measures: metrics,
-        seeds,
+        seeds: raw.seeds,
     }
 }
 

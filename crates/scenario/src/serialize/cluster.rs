@@ -1,7 +1,7 @@
 //! Serializes nodes, regions, links, clocks and disks, omitting defaults.
 
 use anachron_sorted::SortedMap;
-use anachron_vocabulary::{Endpoint, Ratio};
+use anachron_vocabulary::Endpoint;
 use anachron_world::{ClockSettings, DiskSettings, Link, RandomFaults};
 use serde_json::{Value as Json, json};
 
@@ -68,15 +68,12 @@ fn round_trips(regions: &Regions) -> Option<Json> {
 
 /// Returns the settings in which `link` differs from `base`.
 fn link_diff(link: &Link, base: &Link) -> Object {
-    let with_probability = |object: Object, name: &str, probability: Ratio, base: Ratio| {
-        object.with_unless(probability == base, name, ratio(probability))
-    };
-    let mut object =
-        Object::default().with_unless(link.latency == base.latency, "latency", distribution(&link.latency));
-    object = with_probability(object, "drop", link.drop, base.drop);
-    object = with_probability(object, "duplicate", link.duplicate, base.duplicate);
-    object = with_probability(object, "reorder", link.reorder, base.reorder);
-    object.with_unless(link.fifo == base.fifo, "fifo", link.fifo)
+    Object::default()
+        .with_unless(link.latency == base.latency, "latency", distribution(&link.latency))
+        .with_unless(link.drop == base.drop, "drop", ratio(link.drop))
+        .with_unless(link.duplicate == base.duplicate, "duplicate", ratio(link.duplicate))
+        .with_unless(link.reorder == base.reorder, "reorder", ratio(link.reorder))
+        .with_unless(link.fifo == base.fifo, "fifo", link.fifo)
 }
 
 /// Serializes the link overrides, merging those with the same sender and settings.

@@ -145,11 +145,7 @@ fn to_json(scenario: &Scenario, with_keys: bool) -> Result<Json, WriteError> {
         random_faults.has_recurring().then(|| plan::to_json(&random_faults, scenario)).transpose()?;
     let variants: Vec<Json> =
         scenario.variants.iter().map(|variant| variant::to_json(variant, scenario, &names)).collect();
-    let in_practice: Vec<Json> = scenario
-        .in_practice
-        .iter()
-        .map(|example| json!({"system": example.system, "what": example.what, "source": example.source}))
-        .collect();
+
     let operator = variant::operator(&scenario.operator, &names);
     let presets = scenario.presets();
     let mut file = Object::default()
@@ -165,7 +161,7 @@ fn to_json(scenario: &Scenario, with_keys: bool) -> Result<Json, WriteError> {
         .with_some("why", text(&scenario.why))
         .with_some("rule", text(&scenario.rule))
         .with_some("cure", text(&scenario.cure))
-        .with_unless(in_practice.is_empty(), "in_practice", in_practice)
+        .with_unless(scenario.in_practice.is_empty(), "in_practice", json!(scenario.in_practice))
         .with_some("question", text(&scenario.question))
         .with_some("answer", text(&scenario.answer))
         .with_unless(scenario.source.is_empty(), "source", &*scenario.source)

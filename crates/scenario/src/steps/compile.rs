@@ -10,7 +10,7 @@ use super::faults::ActiveFault;
 use super::keys::{Access, KeyUse, Keys, Place};
 use super::logs::Logs;
 use super::operations::Operation;
-use super::sentence::{Caller, KEYWORDS, Sentence};
+use super::sentence::{Caller, Sentence, example_of};
 use super::setup;
 use super::words::{LineError, Word, Words};
 use crate::resolve::{LEADER, MODELS};
@@ -151,10 +151,6 @@ impl<'n> Compiler<'n> {
     }
 
     fn read_line(&mut self, sentence: &Sentence<'_>, words: &mut Words<'_>) -> Result<(), LineError> {
-        let example_of = |keyword| {
-            let mut keywords = setup::KEYWORDS.into_iter().chain(KEYWORDS);
-            keywords.find(|(other, _)| *other == keyword).map_or("", |(_, example)| example)
-        };
         let (result, example) = match *sentence {
             Sentence::Empty => return Ok(()),
             Sentence::Setup(keyword, first) => {

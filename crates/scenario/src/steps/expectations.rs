@@ -73,11 +73,7 @@ fn to_value(json: &Json) -> Value {
 /// Reads any number of integers, which may be in brackets.
 fn read_numbers(words: &mut Words<'_>) -> Result<Vec<u64>, LineError> {
     let has_brackets = words.accept("[");
-    let mut numbers = Vec::new();
-    while let Some(number) = words.peek(0).and_then(|word| word.text.parse().ok()) {
-        numbers.push(number);
-        words.take();
-    }
+    let numbers = std::iter::from_fn(|| words.number()).collect();
     if has_brackets {
         words.require("]")?;
     }

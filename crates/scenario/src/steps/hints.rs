@@ -1,7 +1,6 @@
 //! Names the keyword that a refused line needs. The words here only select a hint, and no line is accepted because of them.
 
-use super::sentence::KEYWORDS;
-use super::setup;
+use super::sentence::{KEYWORDS, example_of};
 use super::words::Word;
 
 /// Something that a line may try to say.
@@ -75,6 +74,5 @@ pub(super) fn for_unknown_step(words: &[Word<'_>]) -> Vec<String> {
 
 fn topic_hint(words: &[Word<'_>]) -> Option<String> {
     let Topic { keyword, purpose, .. } = TOPICS.into_iter().find(|topic| topic.matches(words))?;
-    let (_, example) = setup::KEYWORDS.into_iter().chain(KEYWORDS).find(|(other, _)| *other == keyword)?;
-    Some(format!("to {purpose}, use `{keyword}`, as in `{example}`"))
+    Some(format!("to {purpose}, use `{keyword}`, as in `{}`", example_of(keyword)))
 }

@@ -38,8 +38,6 @@ pub(super) enum Access {
     /// It needs what another line has put there, as a read or a release does.
     Uses,
     Updates,
-    /// It is part of a transaction, which may read a key only to conflict with others.
-    Transacts,
 }
 
 /// The place of a key in a line.
@@ -163,25 +161,25 @@ impl Keys {
             .error(format!("`{excerpt}` {problem}"))
             .with_hints(self.hint(name))
             .with_hint(format!("if it is the name of a key, write it in quotes: `\"{excerpt}\"`"));
-        let others =
-            || self.names.iter().map(String::as_str).filter(|other| !other.eq_ignore_ascii_case(name));
-        let intended = if self.names.len() == 2 { others().next() } else { nearest(name, others()) };
+        let intended =
+            if self.names.len() == 2 { self.others(name).next() } else { nearest(name, self.others(name)) };
         Err(error.with_repairs(intended.map(|intended| words.replaced(word, word, intended))))
     }
 
     /// Returns whether the only use of a name is more likely a mistake than a read of a key that was never written. That is so for
     /// a misspelling of another key, and for an English word among keys such as `X`, as in `B reads stale`.
     fn is_stray(&self, name: &str) -> bool {
-        let others: Vec<&str> =
-            self.names.iter().map(String::as_str).filter(|other| !other.eq_ignore_ascii_case(name)).collect();
         is_english_word(name)
-            && (!others.iter().copied().any(is_english_word) || nearest(name, others).is_some())
+            && (!self.others(name).any(is_english_word) || nearest(name, self.others(name)).is_some())
+    }
+
+    fn others(&self, name: &str) -> impl Iterator<Item = &str> {
+        self.names.iter().map(String::as_str).filter(move |other| !other.eq_ignore_ascii_case(name))
     }
 
     /// Returns a hint that lists the keys other than `except`, if there are any.
     pub(super) fn hint(&self, except: &str) -> Option<String> {
-        let others = self.names.iter().filter(|name| !name.eq_ignore_ascii_case(except));
-        let others: Vec<&str> = others.take(MAX_LISTED).map(String::as_str).collect();
+        let others: Vec<&str> = self.others(except).take(MAX_LISTED).collect();
         (!others.is_empty()).then(|| format!("the script uses {}", join_or(others)))
     }
 }

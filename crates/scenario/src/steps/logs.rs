@@ -103,9 +103,6 @@ impl Logs {
 }
 
 fn read_term(words: &mut Words<'_>) -> Result<u64, LineError> {
-    let term =
-        words.peek(0).and_then(|word| word.text.parse().ok()).filter(|term| (1..=MAX_TERM).contains(term));
-    let term = term.ok_or_else(|| words.expected(&format!("a term from 1 to {MAX_TERM}")))?;
-    words.take();
-    Ok(term)
+    let error = words.expected(&format!("a term from 1 to {MAX_TERM}"));
+    words.number().filter(|term| (1..=MAX_TERM).contains(term)).ok_or(error)
 }

@@ -35,8 +35,8 @@ use serde_json::{Value as Json, json};
 use self::compile::{Compiler, Element};
 use self::words::Words;
 use crate::extension::Extension;
-use crate::json::{self, Kind, Member, Node, Origin};
-use crate::path::Path;
+use crate::json::{self, Kind, Member, Node};
+use crate::path::{Path, Segment};
 use crate::{Cluster, Scenario};
 
 /// The fields that the steps replace, in their stored names.
@@ -284,8 +284,7 @@ fn node_names(tree: &Node) -> Vec<String> {
 }
 
 fn field_mut<'t>(node: &'t mut Node, name: &str) -> Option<&'t mut Node> {
-    let Kind::Object(members) = &mut node.kind else { return None };
-    members.iter_mut().find(|member| member.key == name).map(|member| &mut member.value)
+    node.child_mut(&Segment::Field(name.to_owned()))
 }
 
 /// Sets the value at a path, unless there is one.
@@ -306,12 +305,7 @@ fn set_default(node: &mut Node, path: &[&str], value: Node) {
 
 /// Converts JSON to a tree whose errors all point to `start`.
 fn to_node(value: &Json, start: usize) -> Node {
-    let member = |(key, value): (&String, &Json)| Member {
-        key: key.clone(),
-        key_start: start,
-        value: to_node(value, start),
-        origin: Origin::Implicit,
-    };
+    let member = |(key, value): (&String, &Json)| Member::implicit(key, to_node(value, start));
     let kind = match value {
         Json::Null => Kind::Null,
         Json::Bool(flag) => Kind::Boolean(*flag),
@@ -355,9 +349,7 @@ impl Scenario {
     /// Returns the names by which a script's lines refer to its clients.
     #[doc(hidden)]
     pub fn script_clients(&self) -> Vec<String> {
-        let lines = self.step_lines().unwrap_or_default();
-        let compiler = Compiler::run(lines.iter().map(String::as_str), &self.cluster.nodes);
-        compiler.clients.into_iter().map(|client| client.typed).collect()
+        self.script().map(|script| script.clients).unwrap_or_default()
     }
 
     /// Returns by how many nanoseconds the clock steps before `end` have set each node's wall clock ahead.

@@ -91,10 +91,10 @@ impl<'l> Operation<'l> {
     }
 
     fn add_key(&mut self, word: Word<'l>, place: Place, has_article: bool) {
-        use OperationKind::{Contains, Delete, Dequeue, Read, Release, Remove, Resign, Transaction};
+        use OperationKind::{Contains, Delete, Dequeue, Read, Release, Remove, Resign};
         let access = match self.verb.kind {
             Read | Delete | Release | Dequeue | Remove | Contains | Resign => Access::Uses,
-            Transaction => Access::Transacts,
+            // A transaction may read a key only to conflict with others, so its reads count as updates.
             _ => Access::Updates,
         };
         self.keys.push(KeyUse { word, access, place, has_article });
@@ -158,8 +158,8 @@ impl<'l> Operation<'l> {
         if !lacks_key(words) && !words.is_next("by") {
             self.read_key(words, Place::AfterVerb)?;
         }
-        let amount = if words.accept("by") { integer(words)? } else { 1 };
-        self.values.push(Some(amount.into()));
+        let amount: Option<i64> = if words.accept("by") { words.number() } else { Some(1) };
+        self.values.push(Some(amount.ok_or_else(|| words.expected("an integer"))?.into()));
         Ok(())
     }
 
@@ -407,11 +407,4 @@ fn echo_value(value: &Json) -> String {
         }
         number => number.to_string(),
     }
-}
-
-fn integer(words: &mut Words<'_>) -> Result<i64, LineError> {
-    let number =
-        words.peek(0).and_then(|word| word.text.parse().ok()).ok_or_else(|| words.expected("an integer"))?;
-    words.take();
-    Ok(number)
 }

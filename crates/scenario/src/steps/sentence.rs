@@ -97,6 +97,12 @@ pub(super) struct Caller<'l> {
     pub(super) node: Option<NodeId>,
 }
 
+/// Returns an example of the line that starts with a keyword.
+pub(super) fn example_of(keyword: &str) -> &'static str {
+    let mut keywords = setup::KEYWORDS.into_iter().chain(KEYWORDS);
+    keywords.find(|(other, _)| *other == keyword).map_or("", |(_, example)| example)
+}
+
 /// Returns whether a word stands for a keyword by itself.
 pub(super) fn is_phrase(word: Word<'_>) -> bool {
     PHRASES.iter().any(|(keyword, phrases)| word.is(keyword) || word.is_any(phrases))

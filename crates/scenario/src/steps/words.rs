@@ -366,6 +366,11 @@ impl<'a> Words<'a> {
         Ok(items.join(", ").into())
     }
 
+    /// Reads the next word if it is a number of this type.
+    pub(super) fn number<T: std::str::FromStr>(&mut self) -> Option<T> {
+        self.peek(0)?.text.parse().ok().inspect(|_| self.position += 1)
+    }
+
     /// Reads a keyword that must come next.
     pub(super) fn require(&mut self, keyword: &str) -> Result<(), LineError> {
         if self.accept(keyword) { Ok(()) } else { Err(self.expected(&format!("`{keyword}`"))) }
