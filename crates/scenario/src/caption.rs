@@ -12,24 +12,30 @@
 use std::ops::Range;
 
 use anachron_vocabulary::{CaptionSegment, ClientId, NodeId, OperationFact, Placeholder, VirtualTime};
-use anachron_world::{ClientPlan, Workload};
 
 use crate::json::excerpt;
-use crate::parse_duration;
+use crate::path::Path;
 use crate::suggest::{join_or, suggestion_or_all};
+use crate::{Scenario, parse_duration};
 
-/// The clients and nodes that a placeholder can refer to.
-#[derive(Clone, Copy)]
-pub(crate) struct Participants<'a> {
-    pub(crate) clients: &'a [ClientPlan],
-    pub(crate) nodes: &'a [String],
+impl Scenario {
+    /// Returns each text that can have placeholders, with its path.
+    pub(crate) fn captions(&self) -> Vec<(Path, &str)> {
+        let root = Path::default();
+        let mut captions = vec![(root.field("story"), &*self.story), (root.field("notice"), &*self.notice)];
+        for (index, variant) in self.variants.iter().enumerate() {
+            let path = root.field("variants").index(index).field("notice");
+            captions.extend(variant.notice.as_deref().map(|notice| (path, notice)));
+        }
+        captions
+    }
 }
 
 /// A byte range of a caption, and either the segment parsed from it or an error message.
 pub(crate) type ParsedSegment = (Range<usize>, Result<CaptionSegment, String>);
 
 /// Splits a caption into literal text and placeholders, in order.
-pub(crate) fn split_caption(text: &str, participants: Participants<'_>) -> Vec<ParsedSegment> {
+pub(crate) fn split_caption(text: &str, scenario: &Scenario) -> Vec<ParsedSegment> {
     let mut segments: Vec<ParsedSegment> = Vec::new();
     let mut consumed = 0;
     let mut search_from = 0;
@@ -41,7 +47,7 @@ pub(crate) fn split_caption(text: &str, participants: Participants<'_>) -> Vec<P
             continue;
         }
         let (end, placeholder) = match end {
-            Some(end) => (end + 1, parse_placeholder(inner, participants)),
+            Some(end) => (end + 1, parse_placeholder(inner, scenario)),
             None => (text.len(), Err("unterminated placeholder\nhint: close it with `}`".to_owned())),
         };
         if consumed < open {
@@ -64,24 +70,21 @@ fn is_placeholder(inner: &str) -> bool {
         || inner.split_once(" at ").is_some_and(|(_, time)| time.starts_with(|c: char| c.is_ascii_digit()))
 }
 
-fn parse_placeholder(inner: &str, participants: Participants<'_>) -> Result<Placeholder, String> {
+fn parse_placeholder(inner: &str, scenario: &Scenario) -> Result<Placeholder, String> {
     if let Some((subject, time)) = inner.split_once(" at ") {
         let at = VirtualTime(parse_duration(time.trim())?.0);
         return match subject.trim() {
             "leader" => Ok(Placeholder::Leader { at }),
-            subject => Ok(Placeholder::Holds { node: resolve_node(subject, participants)?, at }),
+            subject => Ok(Placeholder::Holds { node: resolve_node(subject, scenario)?, at }),
         };
     }
     let mut words = inner.split_whitespace();
     let (name, number) = words.next().and_then(|first| first.split_once('#')).unwrap_or_default();
-    let Some(client) = participants.clients.iter().position(|client| client.name == name) else {
-        let hint = suggestion_or_all(name, participants.clients.iter().map(|client| &*client.name));
+    let Some(client) = scenario.clients.iter().position(|client| client.name == name) else {
+        let hint = suggestion_or_all(name, scenario.clients.iter().map(|client| &*client.name));
         return Err(format!("unknown client `{}`{hint}", excerpt(name)));
     };
-    let operation_count = match &participants.clients[client].workload {
-        Workload::Script(operations) => operations.len(),
-        Workload::Generated(generated) => generated.operations as usize,
-    };
+    let operation_count = scenario.clients[client].workload.operations();
     let number = number.parse().ok().filter(|number| (1..=operation_count).contains(number)).ok_or_else(|| {
         format!("invalid operation number for client `{name}`\nhint: use a number from 1 to {operation_count}, as in `{{{name}#1}}`")
     })?;
@@ -100,10 +103,10 @@ fn parse_placeholder(inner: &str, participants: Participants<'_>) -> Result<Plac
     Ok(Placeholder::Operation { client: ClientId::from_index(client), number, fact })
 }
 
-fn resolve_node(name: &str, participants: Participants<'_>) -> Result<NodeId, String> {
-    let index = participants.nodes.iter().position(|node| node == name);
+fn resolve_node(name: &str, scenario: &Scenario) -> Result<NodeId, String> {
+    let index = scenario.cluster.nodes.iter().position(|node| node == name);
     index.map(NodeId::from_index).ok_or_else(|| {
-        let known = participants.nodes.iter().map(|node| &**node).chain(["leader"]);
+        let known = scenario.cluster.nodes.iter().map(|node| &**node).chain(["leader"]);
         format!("unknown node `{}`{}", excerpt(name), suggestion_or_all(name, known))
     })
 }

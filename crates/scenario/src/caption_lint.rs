@@ -13,7 +13,7 @@ use anachron_world::Workload;
 
 use crate::caption::split_caption;
 use crate::json::{self, Node};
-use crate::path::Path;
+
 use crate::{Scenario, ScenarioError, parse_duration};
 
 /// Verbs that introduce the result of an operation.
@@ -28,17 +28,11 @@ pub(crate) fn lint(text: &str, scenario: &Scenario) -> Vec<ScenarioError> {
     let Ok(mut tree) = json::parse(text) else { return Vec::new() };
     crate::canonical::canonicalize(&mut tree);
     let linter = Linter::new(&tree, scenario);
-    let mut captions = vec![(Path::default().field("story"), &scenario.story)];
-    captions.push((Path::default().field("notice"), &scenario.notice));
-    for (index, variant) in scenario.variants.iter().enumerate() {
-        let path = Path::default().field("variants").index(index).field("notice");
-        captions.extend(variant.notice.as_ref().map(|notice| (path, notice)));
-    }
-    let participants = scenario.participants();
+
     let mut errors = Vec::new();
-    for (path, caption) in captions {
+    for (path, caption) in scenario.captions() {
         let (start, path) = tree.locate(&path);
-        for (range, _) in split_caption(caption, participants)
+        for (range, _) in split_caption(caption, scenario)
             .iter()
             .filter(|(_, segment)| matches!(segment, Ok(CaptionSegment::Text(_))))
         {

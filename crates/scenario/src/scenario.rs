@@ -9,7 +9,7 @@ use anachron_world::{
 };
 use serde::{Deserialize, Serialize};
 
-use crate::caption::{Participants, split_caption};
+use crate::caption::split_caption;
 use crate::{Cluster, Model, ScenarioError, ScenarioErrors, Strategy, Variant, WriteError};
 
 /// The maximum number of steps in a run. It is far more than any scenario needs, and takes minutes to reach.
@@ -229,7 +229,7 @@ impl Scenario {
 
     /// Splits a caption into literal text and the placeholders that a run fills in.
     pub fn caption(&self, text: &str) -> Vec<CaptionSegment> {
-        let pieces = split_caption(text, self.participants()).into_iter();
+        let pieces = split_caption(text, self).into_iter();
         pieces
             .map(|(range, piece)| piece.unwrap_or_else(|_| CaptionSegment::Text(text[range].to_owned())))
             .collect()
@@ -246,10 +246,6 @@ impl Scenario {
     #[doc(hidden)]
     pub fn caption_validator(&self) -> impl Fn(&str) -> bool + use<> {
         crate::caption_lint::text_validator(self)
-    }
-
-    pub(crate) fn participants(&self) -> Participants<'_> {
-        Participants { clients: &self.clients, nodes: &self.cluster.nodes }
     }
 
     /// Returns the clients with the variant's node choices applied. A client's new choice also overrides any

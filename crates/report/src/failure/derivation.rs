@@ -105,11 +105,8 @@ pub(super) fn derive<'a>(
         Kind::Invariant(at) => derivation.explain_violation(*at),
         Kind::Guarantee(operations) => derivation.explain_results(operations, conflict),
         Kind::Liveness { nodes, .. } => {
-            let call = trace
-                .events
-                .iter()
-                .find(|event| matches!(event.what, EventKind::Call { id, .. } if Some(id) == request));
-            obstacles = call.map(|call| obstacles::find(phrases, call.time)).unwrap_or_default();
+            obstacles
+                .extend(call_time(trace, request).into_iter().flat_map(|at| obstacles::find(phrases, at)));
             derivation.explain_stall(nodes.clone(), request);
         }
         Kind::Divergence => derivation.explain_divergence(&failure.contents),
@@ -119,6 +116,12 @@ pub(super) fn derive<'a>(
         }
     }
     derivation.finish(&obstacles)
+}
+
+/// Returns when a request was called. A liveness probe is only in the trace, and not in the history.
+pub(super) fn call_time(trace: &TraceIndex<'_>, request: Option<OperationId>) -> Option<VirtualTime> {
+    let is_call = |event: &EventKind| matches!(event, EventKind::Call { id, .. } if Some(*id) == request);
+    Some(trace.events.iter().find(|event| is_call(&event.what))?.time)
 }
 
 impl<'a> Derivation<'a> {

@@ -4,7 +4,7 @@ use anachron_trace::{Event, EventKind, MessageId};
 use anachron_vocabulary::{NodeId, OperationId, Outcome, VirtualTime};
 use serde_json::{Value as Json, json};
 
-use super::derivation::{Derived, Line, derive};
+use super::derivation::{Derived, Line, call_time, derive};
 use super::{Failure, Kind};
 use crate::content::capitalize_word;
 use crate::phrases::Phrases;
@@ -106,16 +106,9 @@ impl FailureTrace {
         };
         let Derived { lines, summary, nodes, focus } = derive(&phrases, failure, request, &conflict, end);
 
-        let is_call =
-            |event: &&Event| matches!(event.what, EventKind::Call { id, .. } if Some(id) == request);
         let at = match failure.kind {
             Kind::Invariant(_) | Kind::Guarantee(_) => end,
-            _ => events
-                .iter()
-                .find(is_call)
-                .map(|call| call.time)
-                .or(lines.last().map(|line| line.at))
-                .unwrap_or(end),
+            _ => call_time(&trace, request).or(lines.last().map(|line| line.at)).unwrap_or(end),
         };
         let from = lines.first().map_or(at, |line| line.at.min(at));
         let to = lines.last().map_or(at, |line| line.at.max(at));

@@ -17,8 +17,12 @@ use crate::suggest::{join_or, suggestion};
 pub(crate) struct Keyword<T>(pub(crate) T);
 
 /// A type with a keyword for each value.
-pub(crate) trait Keywords: Copy {
+pub(crate) trait Keywords: Copy + PartialEq {
     fn keywords() -> Vec<(&'static str, Self)>;
+
+    fn keyword(self) -> &'static str {
+        Self::keywords().into_iter().find(|(_, value)| *value == self).expect("every value has a keyword").0
+    }
 }
 
 impl Keywords for AfterTimeout {

@@ -12,7 +12,7 @@ mod variant;
 
 pub(crate) use client::{Client, KeyChoice, Mix, Operation, Retry, ValuesText, Workload};
 pub(crate) use cluster::{Cluster, CustomRoundTrips, Disk, Network, RoundTrips};
-pub(crate) use keyword::Keyword;
+pub(crate) use keyword::{Keyword, Keywords};
 pub(crate) use latency::LatencyText;
 pub(crate) use unions::{Argument, CountOrNames, Initial, Names, NodeChoice, Scalar};
 pub(crate) use variant::{Available, Expect, OperatorAction, QuantityText, Variant};

@@ -180,6 +180,14 @@ fn check_link_latency(cx: &mut Context<'_>, path: &Path, change: &LinkChange) {
     }
 }
 
+/// Validates a latency that the file gives, and puts it in place of `target`.
+fn override_latency(cx: &mut Context<'_>, path: &Path, target: &mut Distribution, raw: Option<&LatencyText>) {
+    if let Some(LatencyText(latency)) = raw {
+        latency::validate(cx, path, latency);
+        target.clone_from(latency);
+    }
+}
+
 fn resolve_disks(
     cx: &mut Context<'_>,
     path: &Path,
@@ -187,30 +195,17 @@ fn resolve_disks(
     nodes: usize,
     raw: &raw::Disk,
 ) -> Vec<DiskSettings> {
-    let mut with_overrides =
-        |path: &Path, disk: &DiskSettings, write: Option<&LatencyText>, sync: Option<&LatencyText>| {
-            for (field, latency) in [("write", write), ("sync", sync)] {
-                if let Some(LatencyText(latency)) = latency {
-                    latency::validate(cx, &path.field(field), latency);
-                }
-            }
-            DiskSettings {
-                write: distribution(write).unwrap_or_else(|| disk.write.clone()),
-                sync: distribution(sync).unwrap_or_else(|| disk.sync.clone()),
-            }
-        };
-    let common = with_overrides(path, &defaults::disk(), raw.write.as_ref(), raw.sync.as_ref());
-    let per_node: Vec<(&String, DiskSettings)> = raw
-        .nodes
-        .iter()
-        .map(|(name, disk)| {
-            let path = path.field("nodes").field(name);
-            (name, with_overrides(&path, &common, disk.write.as_ref(), disk.sync.as_ref()))
-        })
-        .collect();
-    let mut disks = vec![common; nodes];
-    for (name, disk) in per_node {
-        if let Some(node) = names.node(cx, &path.field("nodes").field(name), name) {
+    let mut common = defaults::disk();
+    override_latency(cx, &path.field("write"), &mut common.write, raw.write.as_ref());
+    override_latency(cx, &path.field("sync"), &mut common.sync, raw.sync.as_ref());
+
+    let mut disks = vec![common.clone(); nodes];
+    for (name, raw) in &raw.nodes {
+        let path = path.field("nodes").field(name);
+        let mut disk = common.clone();
+        override_latency(cx, &path.field("write"), &mut disk.write, raw.write.as_ref());
+        override_latency(cx, &path.field("sync"), &mut disk.sync, raw.sync.as_ref());
+        if let Some(node) = names.node(cx, &path, name) {
             disks[node.index()] = disk;
         }
     }

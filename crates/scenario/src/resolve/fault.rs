@@ -169,22 +169,14 @@ fn start_time(cx: &mut Context<'_>, path: &Path, node: &Node, duration: VirtualD
     let at_path = path.field("at");
     let start = match node.field("at") {
         Some(at) if matches!(at.kind, Kind::Object(_)) => {
-            let Some(LatencyText(at)) = try_decode(cx, &at_path, at) else { return Distribution::ZERO };
-            latency::validate(cx, &at_path, &at);
-            if !matches!(at, Distribution::Constant(_)) {
-                if let Distribution::Uniform { high, .. } = at {
-                    cx.check_before_end(&at_path, VirtualTime(high.0), duration);
-                }
-                return at;
-            }
-            at
+            try_decode(cx, &at_path, at).map(|LatencyText(at)| at)
         }
-        _ => Distribution::Constant(
-            time_field(cx, path, node, "at").unwrap_or(VirtualTime::ZERO).since(VirtualTime::ZERO),
-        ),
+        _ => time_field(cx, path, node, "at").map(|at| Distribution::Constant(at.since(VirtualTime::ZERO))),
     };
-    if let Distribution::Constant(at) = start {
-        cx.check_before_end(&at_path, VirtualTime(at.0), duration);
+    let start = start.unwrap_or(Distribution::ZERO);
+    latency::validate(cx, &at_path, &start);
+    if let Distribution::Constant(latest) | Distribution::Uniform { high: latest, .. } = start {
+        cx.check_before_end(&at_path, VirtualTime(latest.0), duration);
     }
     start
 }

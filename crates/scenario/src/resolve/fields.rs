@@ -34,8 +34,7 @@ impl<'a, 'c> FieldReader<'a, 'c> {
 
     /// Decodes a field. Returns `None` if it is absent or invalid.
     pub(crate) fn optional<T: DeserializeOwned>(&mut self, field: &'static str) -> Option<T> {
-        self.requested.push(field);
-        let node = self.node.field(field)?;
+        let node = self.optional_node(field)?;
         try_decode(self.cx, &self.path.field(field), node)
     }
 

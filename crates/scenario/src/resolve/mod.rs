@@ -33,12 +33,12 @@ use self::names::Names;
 pub(crate) use self::names::{FOLLOWERS, LEADER, REST};
 pub(crate) use self::variant::DEFAULT_SEED;
 use crate::canonical::{VARIANT_FIELDS, canonicalize};
-use crate::caption::{Participants, split_caption};
+use crate::caption::split_caption;
 use crate::extension::{Extension, StoredSupplement};
 use crate::json::{self, Node};
 use crate::path::Path;
 use crate::raw::{self, File};
-use crate::{InPractice, LATEST_ENGINE, Model, Recovery, Scenario, ScenarioError, ScenarioErrors, Variant};
+use crate::{InPractice, LATEST_ENGINE, Model, Recovery, Scenario, ScenarioError, ScenarioErrors};
 
 /// Parses and validates the text of a scenario file. `name` is the file stem, which provides the default ID.
 pub(crate) fn parse(text: &str, name: &str) -> Result<Scenario, ScenarioErrors> {
@@ -71,6 +71,9 @@ pub(crate) fn parse_with_diagnostics(text: &str, name: &str) -> Result<Scenario,
     let Some(file) = file.filter(|_| !has_invalid_declarations(&tree)) else { return Err(diagnostics) };
     let mut cx = Context::new(text, &tree);
     let scenario = resolve_scenario(&mut cx, file, name);
+    if !cx.is_incomplete("clients") {
+        check_captions(&mut cx, &scenario);
+    }
     diagnostics.extend(cx.finish());
     if diagnostics.is_empty() { Ok(scenario) } else { Err(diagnostics) }
 }
@@ -159,7 +162,7 @@ fn resolve_scenario(cx: &mut Context<'_>, file: File, name: &str) -> Scenario {
     check_metadata(cx, &root, &file);
     check_required_fields(cx, &root, &file);
     let id = file.id.unwrap_or_else(|| defaults::id_from_file_stem(name));
-    let (setup_caption, result_caption) = (file.story.unwrap_or_default(), file.notice.unwrap_or_default());
+
     let has_clients = file.clients.is_some();
     let mut clients = file.clients.unwrap_or_default();
     load::add_default_streams(&mut clients);
@@ -204,10 +207,6 @@ fn resolve_scenario(cx: &mut Context<'_>, file: File, name: &str) -> Scenario {
     if let Some(problem) = file.checks.as_ref().and_then(crate::Checks::problem) {
         cx.error(&root.field("checks"), problem);
     }
-    let participants = Participants { clients: &clients, nodes: &cluster.nodes };
-    if !cx.is_incomplete("clients") {
-        check_captions(cx, &root, participants, &setup_caption, &result_caption, &variants);
-    }
 
     Scenario {
         title: file.title.unwrap_or_else(|| id.clone()),
@@ -217,8 +216,8 @@ fn resolve_scenario(cx: &mut Context<'_>, file: File, name: &str) -> Scenario {
         course: file.course,
         theme: file.theme,
         lesson: file.lesson,
-        story: setup_caption,
-        notice: result_caption,
+        story: file.story.unwrap_or_default(),
+        notice: file.notice.unwrap_or_default(),
         why: file.why,
         rule: file.rule,
         cure: file.cure,
@@ -282,22 +281,9 @@ fn resolve_initial(
 }
 
 /// Checks that the placeholders in all captions are valid and refer to existing clients and nodes.
-fn check_captions(
-    cx: &mut Context<'_>,
-    root: &Path,
-    participants: Participants<'_>,
-    setup_caption: &str,
-    result_caption: &str,
-    variants: &[Variant],
-) {
-    let per_variant = variants.iter().enumerate().filter_map(|(index, variant)| {
-        Some((root.field("variants").index(index).field("notice"), variant.notice.as_deref()?))
-    });
-    for (path, text) in [(root.field("story"), setup_caption), (root.field("notice"), result_caption)]
-        .into_iter()
-        .chain(per_variant)
-    {
-        for (range, segment) in split_caption(text, participants) {
+fn check_captions(cx: &mut Context<'_>, scenario: &Scenario) {
+    for (path, text) in scenario.captions() {
+        for (range, segment) in split_caption(text, scenario) {
             if let Err(message) = segment {
                 cx.error_in_string(&path, range.start, message);
             }

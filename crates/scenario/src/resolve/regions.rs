@@ -114,33 +114,30 @@ fn custom_table(
     table: &raw::CustomRoundTrips,
 ) -> RttTable {
     let mut rtts = RttTable::new();
-    let mut check_region = |path: &Path, name: &String| {
-        if !regions.members.contains_key(name) {
-            let hint = suggestion_or_all(name, regions.members.keys().map(|region| &**region));
-            cx.error(path, format!("unknown region `{}`{hint}", excerpt(name)));
-        }
-    };
-    let mut entries = Vec::new();
     for (first, others) in table {
         let path = path.field(first);
-        check_region(&path, first);
+        check_region(cx, &path, regions, first);
         for (second, rtt) in others {
             let path = path.field(second);
-            check_region(&path, second);
-            entries.push((path, pair_key(first, second), rtt.0));
+            check_region(cx, &path, regions, second);
+
+            let is_duplicate = rtts.insert(pair_key(first, second), rtt.0).is_some();
+            if first == second {
+                let message = "a round-trip time requires two different regions\nhint: `cluster.network.latency` applies within a region";
+                cx.error(&path, message);
+            } else if is_duplicate {
+                let message =
+                    "duplicate round-trip time\nhint: specify each pair of regions once, in either direction";
+                cx.error(&path, message);
+            }
         }
-    }
-    for (path, pair, rtt) in entries {
-        if pair.0 == pair.1 {
-            let message = "a round-trip time requires two different regions\nhint: `cluster.network.latency` applies within a region";
-            cx.error(&path, message);
-        } else if rtts.contains_key(&pair) {
-            cx.error(
-                &path,
-                "duplicate round-trip time\nhint: specify each pair of regions once, in either direction",
-            );
-        }
-        rtts.insert(pair, rtt);
     }
     rtts
+}
+
+fn check_region(cx: &mut Context<'_>, path: &Path, regions: &Regions, name: &str) {
+    if !regions.members.contains_key(name) {
+        let hint = suggestion_or_all(name, regions.members.keys().map(|region| &**region));
+        cx.error(path, format!("unknown region `{}`{hint}", excerpt(name)));
+    }
 }

@@ -2,7 +2,8 @@
 
 use anachron_vocabulary::{Clause, Interactive, Key, NodeId, Operation};
 use anachron_world::{
-    ClientPlan, Generated, NodeChoice, OperationKind, Retry, ScriptedOperation, Values, Workload,
+    AfterTimeout, ClientPlan, Generated, NodeChoice, OperationKind, Retry, ScriptedOperation, Values,
+    Workload,
 };
 use serde_json::{Value as Json, json};
 
@@ -10,6 +11,7 @@ use super::Object;
 use super::names::Names;
 use super::quantity::{distribution, duration, scalar, time};
 use crate::extension::{ClientFields, Extension};
+use crate::raw::Keywords as _;
 use crate::resolve::client::{
     DEFAULT_ATTEMPTS, DEFAULT_BACKOFF, DEFAULT_THINK_TIME, DEFAULT_TIMEOUT, can_generate, workload_key,
     zipf_weights,
@@ -135,13 +137,11 @@ pub(crate) fn node_choice(choice: &NodeChoice, names: &Names<'_>) -> Json {
 
 fn retry(retry: &Retry) -> Object {
     let Retry { attempts, backoff, after_timeout, ask_again_for_lock, deadline } = retry;
-    let keywords = anachron_world::AfterTimeout::ALL;
-    let (word, _) =
-        keywords.iter().find(|(_, policy)| policy == after_timeout).expect("every policy has a name");
+
     Object::default()
         .with_unless(*attempts == DEFAULT_ATTEMPTS, "attempts", *attempts)
         .with_unless(*backoff == DEFAULT_BACKOFF, "backoff", distribution(backoff))
-        .with_unless(*after_timeout == anachron_world::AfterTimeout::GiveUp, "after_timeout", *word)
+        .with_unless(*after_timeout == AfterTimeout::GiveUp, "after_timeout", after_timeout.keyword())
         .with_some("ask_again_for_lock", ask_again_for_lock.map(duration))
         .with_some("deadline", deadline.map(duration))
 }

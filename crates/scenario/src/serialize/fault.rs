@@ -3,12 +3,13 @@
 use std::cell::Cell;
 
 use anachron_vocabulary::{Endpoint, NodeId, VirtualTime};
-use anachron_world::{Fault, FaultView, Field, ScheduledFault, UnsyncedTail};
+use anachron_world::{Fault, FaultView, Field, ScheduledFault};
 use serde_json::{Value as Json, json};
 
 use super::names::{FIRST_FOLLOWER_ID, LEADER_ID, Names, REST_ID};
 use super::quantity::{distribution, duration, ratio, signed, time};
 use super::{Object, WriteError};
+use crate::raw::Keywords;
 use crate::resolve::{FOLLOWERS, REST, fill_with_rest};
 
 /// Serializes a fault with its timing and label.
@@ -143,15 +144,10 @@ pub(crate) fn fields(fields: &[(&'static str, Field<'_>)]) -> Object {
             Field::Distribution(value) => object.with(name, distribution(value)),
             Field::Word(word) => object.with(name, word),
             Field::Flag(enabled) => object.with_unless(!enabled, name, enabled),
-            Field::Unsynced(tail) => object.with_some(name, tail.map(unsynced)),
+            Field::Unsynced(tail) => object.with_some(name, tail.map(Keywords::keyword)),
         };
     }
     object
-}
-
-/// Returns the name of a policy for unsynced writes.
-fn unsynced(tail: UnsyncedTail) -> &'static str {
-    UnsyncedTail::ALL.iter().find(|(_, policy)| *policy == tail).expect("every policy has a name").0
 }
 
 /// Reconstructs a fault from its expansion for each possible leader. Uses `followers` or `rest` only if that reproduces more
