@@ -19,7 +19,7 @@ use serde::Deserialize as _;
 
 use crate::html::read_data;
 use axis::Axis;
-use canvas::{Canvas, DIM, INK, LINE_HEIGHT, MARGIN, Text, tone_colour};
+use canvas::{Canvas, DIM, INK, LINE_HEIGHT, MARGIN, Text, WIDTH, tone_colour};
 pub use script::ScriptFigure;
 use view::View;
 
@@ -64,7 +64,7 @@ pub fn timeline_svg(report: &[u8]) -> io::Result<String> {
     figure.draw_faults();
     figure.y = figure.axis.draw(&view, &mut figure.canvas, figure.y + 8.0);
     figure.draw_caption();
-    Ok(figure.canvas.finish(&headline, figure.y + MARGIN))
+    Ok(figure.canvas.finish(&headline, WIDTH, figure.y + MARGIN))
 }
 
 /// A figure that is being drawn from top to bottom.

@@ -4,7 +4,7 @@ use anachron_report::{Style, text};
 
 use crate::html::escape_html;
 
-const WIDTH: f64 = 1000.0;
+pub(super) const WIDTH: f64 = 1000.0;
 pub(super) const MARGIN: f64 = 16.0;
 /// The ends of the time axis.
 pub(super) const LEFT: f64 = 120.0;
@@ -263,11 +263,7 @@ impl Canvas {
             .push(format!(r#"<circle cx="{x:.1}" cy="{y:.1}" r="3.5" fill="{PAPER}" stroke="{colour}"/>"#));
     }
 
-    pub(super) fn finish(self, title: &str, height: f64) -> String {
-        self.finish_with_width(title, WIDTH, height)
-    }
-
-    pub(super) fn finish_with_width(self, title: &str, width: f64, height: f64) -> String {
+    pub(super) fn finish(self, title: &str, width: f64, height: f64) -> String {
         self.finish_zoomed(title, [width, height], 1.0)
     }
 

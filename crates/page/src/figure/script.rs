@@ -155,7 +155,7 @@ impl ScriptFigure {
             y = canvas.paragraph(area, y + 4.0, Text::plain(remark, DIM));
         }
         let title = if self.title.is_empty() { status } else { &self.title };
-        canvas.finish_with_width(title, best.width() + 2.0 * MARGIN, y + MARGIN)
+        canvas.finish(title, best.width() + 2.0 * MARGIN, y + MARGIN)
     }
 }
 
@@ -247,7 +247,7 @@ impl<'a> Columns<'a> {
         const PADDING: f64 = 4.0;
         let mut canvas = Canvas::default();
         self.draw(&mut canvas, [PADDING, PADDING]);
-        canvas.finish_with_width(title, self.width() + 2.0 * PADDING, self.height() + 2.0 * PADDING)
+        canvas.finish(title, self.width() + 2.0 * PADDING, self.height() + 2.0 * PADDING)
     }
 }
 

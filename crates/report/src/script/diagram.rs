@@ -11,6 +11,7 @@ mod history;
 mod stage;
 
 use anachron_node::{Datum, Property};
+use anachron_sorted::SortedSet;
 use anachron_trace::{Endpoint, Loss};
 use anachron_vocabulary::{ClientId, Value, VirtualTime};
 use anachron_world::script::{Script, StepAction};
@@ -205,10 +206,8 @@ fn state(phrases: &Phrases<'_>, at: VirtualTime) -> Frame {
     let faults = phrases.trace.faults.iter();
     let active = faults.filter(|fault| fault.at <= at && fault.until.is_none_or(|until| at < until));
     let links = active.flat_map(|fault| fault.down_links);
-    let mut down_links: Vec<_> =
+    let lanes: SortedSet<_> =
         links.map(|(from, to)| (clients + from.index(), clients + to.index())).collect();
-    anachron_sorted::ascending(&mut down_links);
-    down_links.dedup();
 
     // Without terms, a role that every node has says nothing.
     let mut table = StateTable::new(phrases, at, MAX_INDICES);
@@ -222,7 +221,7 @@ fn state(phrases: &Phrases<'_>, at: VirtualTime) -> Frame {
     }
 
     let changes = vec![Vec::new(); conditions.len()];
-    Frame { changes, conditions, down_links, table, ..Frame::default() }
+    Frame { changes, conditions, down_links: Vec::from_iter(lanes), table, ..Frame::default() }
 }
 
 impl<'a> Interval<'a> {

@@ -2,7 +2,7 @@
 
 use anachron_node::{Datum, Property, StepFact};
 use anachron_trace::EventKind;
-use anachron_vocabulary::NodeId;
+
 use anachron_world::script::StepAction;
 
 use super::Interval;
@@ -12,15 +12,13 @@ use crate::trace_index::Step;
 impl<'a> Interval<'a> {
     /// Returns each expiry, grant and rejected token, in order. Renewals are left out.
     pub(super) fn lease_events(&self) -> Vec<Act<'a>> {
-        let mut acts = Vec::new();
-        for input in self.inputs() {
-            let Some(node) = input.node() else { continue };
-            acts.extend(self.lease_events_of(node, input).into_iter().map(|action| Act { input, action }));
-        }
-        acts
+        let acts_in =
+            |input| self.lease_events_of(input).into_iter().map(move |action| Act { input, action });
+        self.inputs().iter().flat_map(acts_in).collect()
     }
 
-    fn lease_events_of(&self, node: NodeId, input: &Step<'a>) -> Vec<Action<'a>> {
+    fn lease_events_of(&self, input: &Step<'a>) -> Vec<Action<'a>> {
+        let Some(node) = input.node() else { return Vec::new() };
         let mut events = Vec::new();
         if input.facts().any(|fact| matches!(fact, StepFact::LockExpired(..))) {
             events.push(Action::FindsLeaseExpired);

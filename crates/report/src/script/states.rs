@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use anachron_history::Record;
 use anachron_node::{Clock, Datum, Naming as _, Property, Version};
-use anachron_sorted::SortedMap;
+use anachron_sorted::{SortedMap, SortedSet};
 use anachron_vocabulary::{NodeId, Operation, Value, VirtualTime};
 
 use crate::phrases::{Phrases, clock_noun};
@@ -204,9 +204,7 @@ impl StateTable {
             Property::Entry(index) | Property::Accepted(index) => Some(*index),
             _ => None,
         });
-        let mut indices: Vec<u64> = indices.collect();
-        anachron_sorted::ascending(&mut indices);
-        indices.dedup();
+        let mut indices = Vec::from_iter(indices.collect::<SortedSet<u64>>());
         indices.drain(..indices.len().saturating_sub(max_indices));
 
         let nodes = phrases.trace.nodes().zip(&facts).map(|(node, facts)| {
