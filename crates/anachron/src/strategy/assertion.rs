@@ -28,7 +28,7 @@ const GENERATOR_VARIABLE: &str = "ANACHRON_GENERATOR";
 const MAX_SHRINK_RUNS: u64 = 8_000;
 const MAX_SHRINK_TIME: Duration = Duration::from_secs(30);
 
-/// The interval at which a running case checks for an interrupt and for its timeout.
+/// The interval at which the watchdog checks for an interrupt and for its timeout.
 const POLL_INTERVAL: Duration = Duration::from_millis(20);
 
 impl Campaign {
@@ -225,8 +225,8 @@ impl Campaign {
         let timed_out = &AtomicBool::new(false);
         let shrinker =
             Shrinker { prepare, is_slow: false, settings, interrupted: timed_out, observe: &|_, _| {} };
-        let shrink = || shrinker.shrink_case(scenario, variant, seed, Some(*requirements));
-        let shrunk = with_watchdog(timed_out, &AtomicBool::new(false), MAX_SHRINK_TIME, shrink).ok()?;
+        let work = || shrinker.shrink_case(scenario, variant, seed, Some(*requirements));
+        let shrunk = with_watchdog(timed_out, &AtomicBool::new(false), MAX_SHRINK_TIME, work).ok()?;
         Some((self.prepare(&shrunk.scenario, &shrunk.scenario.variants[0]).ok()?, shrunk))
     }
 }

@@ -173,6 +173,7 @@ struct Function {
 /// Parses the functions of a vDSO, an ELF image whose tables are on its first page.
 fn parse_functions(image: &[u8]) -> Option<Vec<Function>> {
     let read_u64 = |offset: u64| u64_at(image, offset as usize);
+    // `e_phnum` has 16 bits.
     let (headers, count) = (read_u64(32)?, read_u64(56)? & 0xffff);
     let is_dynamic = |header: &u64| read_u64(*header).is_some_and(|kind| kind & 0xffff_ffff == 2);
     let dynamic = read_u64((0..count).map(|index| headers + 56 * index).find(is_dynamic)? + 8)?;

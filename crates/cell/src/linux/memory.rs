@@ -85,9 +85,8 @@ pub(crate) enum Resolution {
 
 /// Reads a `timespec` or `timeval` and converts it to nanoseconds.
 pub(crate) fn read_time(thread: u32, address: u64, resolution: Resolution) -> Result<u64, Errno> {
-    let time = u128::from_ne_bytes(read(thread, address)?);
-    let seconds = time as u64;
-    let rest = (time >> 64) as u64;
+    let bytes: [u8; 16] = read(thread, address)?;
+    let [seconds, rest] = [0, 1].map(|field| u64::from_ne_bytes(bytes.as_chunks().0[field]));
     // Linux accepts more than a million microseconds in some calls.
     let is_too_large = matches!(resolution, Resolution::Nanoseconds) && rest >= SECOND;
     if seconds.cast_signed() < 0 || rest.cast_signed() < 0 || is_too_large {

@@ -213,19 +213,31 @@ impl PrecedenceGraph {
                 if came_from.contains_key(&target) {
                     continue;
                 }
-                if target == goal {
-                    let back =
-                        std::iter::successors(Some(node), |node| (*node != start).then(|| came_from[node]));
-                    let mut path: Vec<Point> =
-                        [goal].into_iter().chain(back).map(|node| self.graph[node]).collect();
-                    path.reverse();
-                    return Some(path);
-                }
                 came_from.insert(target, node);
+                if target == goal {
+                    return Some(self.reconstruct_path(&came_from, start, goal));
+                }
                 queue.push_back(target);
             }
         }
         None
+    }
+
+    fn reconstruct_path(
+        &self,
+        came_from: &SortedMap<NodeIndex, NodeIndex>,
+        start: NodeIndex,
+        goal: NodeIndex,
+    ) -> Vec<Point> {
+        let mut path = vec![self.graph[goal]];
+        let mut node = came_from[&goal];
+        while node != start {
+            path.push(self.graph[node]);
+            node = came_from[&node];
+        }
+        path.push(self.graph[start]);
+        path.reverse();
+        path
     }
 
     /// Returns the shortest cycle, without repeating its first point. Ties go to the cycle with the most

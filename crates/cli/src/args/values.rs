@@ -312,14 +312,16 @@ pub(super) fn parse_seed_count(text: &str) -> Result<u64, String> {
 pub(super) fn parse_seeds(text: &str) -> Result<Seeds, String> {
     let invalid = || "expected a seed or a range, such as `42`, `0..1000` or `0..=999`".to_owned();
     let number = |text: &str| parse_integer(text).map_err(|_| invalid());
-    let (first, last) = match (text.split_once("..="), text.split_once("..")) {
-        (Some(inclusive), _) => inclusive,
-        (None, Some((first, end))) => return Ok(Seeds { first: number(first)?, end: number(end)? }),
-        (None, None) => (text, text),
-    };
-    let first = number(first)?;
-    let end =
-        number(last)?.checked_add(1).ok_or_else(|| format!("seeds must not exceed {}", u64::MAX - 1))?;
+    if let Some((first, last)) = text.split_once("..=") {
+        let (first, last) = (number(first)?, number(last)?);
+        let end = last.checked_add(1).ok_or_else(|| format!("seeds must not exceed {}", u64::MAX - 1))?;
+        return Ok(Seeds { first, end });
+    }
+    if let Some((first, end)) = text.split_once("..") {
+        return Ok(Seeds { first: number(first)?, end: number(end)? });
+    }
+    let first = number(text)?;
+    let end = first.checked_add(1).ok_or_else(|| format!("seeds must not exceed {}", u64::MAX - 1))?;
     Ok(Seeds { first, end })
 }
 

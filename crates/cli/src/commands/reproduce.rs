@@ -114,7 +114,9 @@ fn rerun_published(args: &ReproduceArgs, output: &mut Output) -> Result<Exit, Cl
         return Err(CliError::usage("none of the selected experiments has a plot")
             .with_hint("select `saturation`, `metastable` or `availability`"));
     }
-    args.plots.as_deref().map_or(Ok(()), create_directory)?;
+    if let Some(directory) = &args.plots {
+        create_directory(directory)?;
+    }
     let start = Instant::now();
     let mut reproducer = Reproducer::new(crate::strategies(), args.budget.limits());
     let mut measurements = Vec::new();

@@ -76,6 +76,7 @@ fn event_fields(names: &dyn Naming, kind: &EventKind) -> (&'static str, Json) {
             ("call", fields)
         }
         EventKind::Return { client, id, outcome } => {
+            // The result does not depend on the operation.
             let (_, ret) = argument_and_result(&Operation::Read, outcome);
             let fields = json!({
                 "client": names.client(*client),
