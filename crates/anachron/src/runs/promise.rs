@@ -18,8 +18,9 @@ impl Report<'_> {
         // The catalogue knows the protocol under its built-in name.
         let protocol = Strategy { name: declared.built_in_name()?.to_owned(), ..strategy.clone() };
         let entry = source.strategies.iter().find(|entry| entry.name == strategy.name)?;
-        let example =
-            nearest_violation(entry, &protocol).map(|run| format!(": see `{} run {run}`", source.executable));
+        // The sentence of a script also goes on its slides, where a command is of no use.
+        let nearest = if source.scenario.has_steps() { None } else { nearest_violation(entry, &protocol) };
+        let example = nearest.map(|run| format!(": see `{} run {run}`", source.executable));
         Some(format!(
             "With these options, {} does not promise it{}.",
             strategy.name,

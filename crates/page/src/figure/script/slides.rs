@@ -49,13 +49,9 @@ struct Slide {
 }
 
 impl Slide {
-    /// Adds a paragraph in the words of a lecture, which has no backticks and no pointer to a shell command.
+    /// Adds a paragraph in the words of a lecture, which has no backticks.
     fn say(&mut self, sentence: &str, style: Text<'static>) {
-        let mut text = sentence.to_owned();
-        if let Some((before, rest)) = sentence.split_once(": see `anachron ") {
-            text = format!("{before}{}", rest.split_once('`').map_or("", |(_, after)| after));
-        }
-        self.sentences.push((text.replace('`', ""), style));
+        self.sentences.push((sentence.replace('`', ""), style));
     }
 }
 
