@@ -11,8 +11,7 @@ pub(super) mod events;
 mod literals;
 
 use anachron_trace::{Event, EventKind, EventView};
-use anachron_vocabulary::Endpoint;
-use anachron_vocabulary::NodeId;
+use anachron_vocabulary::{Endpoint, NodeId};
 
 use super::clients::{OperationSet, outcome_name};
 use super::observed::{MeasuredOperation, Observed};

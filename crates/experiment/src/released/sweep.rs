@@ -81,6 +81,7 @@ impl Summary {
         let is_undecided = outcome.decision == VerdictKind::Undecided;
         let has_diverged = outcome.converged == Some(false);
         let is_stuck = outcome.progressed == Some(false);
+        let anomaly = if is_violation { outcome.kind } else { None };
 
         let mut troubles = BTreeMap::new();
         for failure in &outcome.troubles {
@@ -106,7 +107,7 @@ impl Summary {
             first_diverged: has_diverged.then_some(seed),
             first_stuck: is_stuck.then_some(seed),
             smallest_core: is_violation.then_some(outcome.core),
-            kinds: outcome.kind.into_iter().filter(|_| is_violation).map(|kind| (kind, (1, seed))).collect(),
+            kinds: anomaly.into_iter().map(|kind| (kind, (1, seed))).collect(),
             same_run: SameRun::All(outcome.fingerprint),
             interrupted: false,
         }

@@ -20,7 +20,8 @@ function editableFields(scenario: ScenarioSource, session: EditSession, view: Vi
   };
   const isEditable = ({ path }: Field): boolean => {
     const value = scenario.valueAt(path, session.edits);
-    return value !== undefined && [value].flat().every((item) => typeof item !== "object");
+    if (value === undefined || value === null) return false;
+    return [value].flat().every((item) => typeof item !== "object");
   };
   const operations = list("clients").flatMap((_, client) =>
     list(`clients/${client}/operations`).map((_, index) => ({

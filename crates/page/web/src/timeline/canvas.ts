@@ -81,7 +81,8 @@ export class TimelineCanvas {
     const shown = { visible: this.visible, selected: viewport.operation, hiddenFaults: this.hiddenFaults };
     const hasCycle = this.cycleEdges.length > 0;
     const plainSizes = vertical ? VERTICAL : HORIZONTAL;
-    const sizes = hasCycle ? (vertical ? VERTICAL_WITH_CYCLE : HORIZONTAL_WITH_CYCLE) : plainSizes;
+    const cycleSizes = vertical ? VERTICAL_WITH_CYCLE : HORIZONTAL_WITH_CYCLE;
+    const sizes = hasCycle ? cycleSizes : plainSizes;
     const clientsWidth = width - VERTICAL_GUTTER - view.nodes.length * NODE_COLUMN_WIDTH;
     const columns = Math.floor(clientsWidth / (view.threads ? THREAD_COLUMN_WIDTH : CLIENT_COLUMN_WIDTH));
     const maxLanes = vertical ? (options.maxClientColumns ?? Math.max(3, columns)) : undefined;

@@ -89,7 +89,7 @@ impl InSync {
         matches!(&self.0, Role::Replica(member) if member.is_leader())
     }
 
-    /// Returns the log and its high watermark, for checking invariants. Returns `None` on the controller.
+    /// Returns the log and its commit index, for checking invariants. Returns `None` on the controller.
     pub fn log(&self) -> Option<(&Log, Index)> {
         match &self.0 {
             Role::Controller(_) => None,
