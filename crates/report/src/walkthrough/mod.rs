@@ -60,7 +60,7 @@ pub const MAX_SENTENCE_WORDS: usize = 14;
 const MAX_OPERATIONS: usize = 24;
 
 /// One step of a walkthrough.
-#[derive(Clone, PartialEq, Eq, Debug)]
+#[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct WalkthroughStep {
     /// The kind of step, such as `answer` (a response), `fault` or `leader`.
     pub kind: &'static str,

@@ -9,7 +9,7 @@
 //! order.
 
 use anachron_checker::{
-    Counterexample, Object, ObjectState, OperationForm, Specification as _, Start, Verdict,
+    Counterexample, Object, ObjectState, OperationForm, Specification as _, Start, SubhistoryVerdict, Verdict,
 };
 use anachron_history::{Record, Timestamp};
 use anachron_vocabulary::{Key, Operation, OperationId, Outcome, Reply, Value};
@@ -88,25 +88,28 @@ pub(super) fn candidate_orders(input: &ReportInput<'_>, phrases: &Phrases<'_>) -
 
 /// Returns a linearization of each linearizable object, skipping orders that are empty or too long.
 fn valid_orders(input: &ReportInput<'_>, phrases: &Phrases<'_>) -> CandidateOrders {
-    let linearized = input.judgement.parts.iter().filter_map(|subhistory| {
+    let rows = input.judgement.parts.iter().filter_map(|subhistory| {
         let Verdict::Linearizable(order) = &subhistory.verdict else { return None };
-        let initial = subhistory
-            .initial
-            .as_ref()
-            .map_or(input.options.initial_of(subhistory.key), |inferred| &inferred.value);
-        (!order.0.is_empty() && order.0.len() <= MAX_LENGTH).then_some((subhistory.key, &order.0, initial))
-    });
-    let rows = linearized.filter_map(|(key, order, initial)| {
-        let object = Object { model: input.options.model, initial: initial.clone() };
+        if order.0.is_empty() || order.0.len() > MAX_LENGTH {
+            return None;
+        }
+        let object = checked_object(input, subhistory);
         let mut state = object.initial();
-        let steps = order.iter().map(|&id| {
+        let steps = order.0.iter().map(|&id| {
             let entry = make_entry(input, id, OperationForm::AsItWas);
             state = object.step(&state, &entry.operation, entry.reply.as_ref())?;
-            Some(phrases.order_step(id, key, &state))
+            Some(phrases.order_step(id, subhistory.key, &state))
         });
         Some(CandidateOrder { steps: steps.collect::<Option<_>>()?, breaks: false, fits: Vec::new() })
     });
     CandidateOrders { rows: rows.collect(), total: None, write_order_count: None }
+}
+
+/// Returns the object against which a subhistory was checked.
+fn checked_object(input: &ReportInput<'_>, subhistory: &SubhistoryVerdict) -> Object {
+    let inferred = subhistory.initial.as_ref().map(|inferred| &inferred.value);
+    let initial = inferred.unwrap_or(input.options.initial_of(subhistory.key)).clone();
+    Object { model: input.options.model, initial }
 }
 
 /// Creates the entry for an operation. If the counterexample treats the operation as a blind write, the entry
@@ -141,15 +144,11 @@ fn collect_entries(input: &ReportInput<'_>, key: Key, counterexample: &Counterex
     let relevant = history.iter().filter(|(_, record)| {
         record.key == key && record.outcome != Outcome::Failed && was_called_in_time(record)
     });
-    relevant
-        .map(|(id, record)| {
-            make_entry(
-                input,
-                id,
-                if has_returned(record) { OperationForm::AsItWas } else { OperationForm::AsUnknown },
-            )
-        })
-        .collect()
+    let entries = relevant.map(|(id, record)| {
+        let form = if has_returned(record) { OperationForm::AsItWas } else { OperationForm::AsUnknown };
+        make_entry(input, id, form)
+    });
+    entries.collect()
 }
 
 /// Returns the orders of a counterexample, each up to its first invalid operation, or `None` if there are too
@@ -165,12 +164,7 @@ fn invalid_orders(
         return None;
     }
     let subhistory = input.judgement.parts.iter().find(|subhistory| subhistory.key == key)?;
-    let initial = subhistory
-        .initial
-        .as_ref()
-        .map_or(input.options.initial_of(subhistory.key), |inferred| &inferred.value)
-        .clone();
-    let object = Object { model: input.options.model, initial };
+    let object = checked_object(input, subhistory);
     // Omit read-only operations with unknown outcomes.
     entries.retain(|entry| entry.returned.is_some() || !is_observer(&object, entry));
     let mut search = Search { object: &object, phrases, key, rows: Vec::new(), budget: SEARCH_BUDGET };

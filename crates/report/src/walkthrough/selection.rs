@@ -436,11 +436,7 @@ fn fault_steps(trace: &TraceIndex<'_>) -> Vec<DraftStep> {
         }
         let loses_write = trace.lost_everywhere(&nodes, at).is_some()
             || nodes.iter().any(|&node| trace.write_lost_in_crash(node, at).is_some());
-        let weight = match nodes.iter().any(|&node| trace.acts_after(node, at)) {
-            _ if loses_write => 8,
-            true => 8,
-            false => 3,
-        };
+        let weight = if loses_write || nodes.iter().any(|&node| trace.acts_after(node, at)) { 8 } else { 3 };
         steps.push(DraftStep::new(at, weight, StepKind::Restart(nodes)));
     }
     steps

@@ -56,18 +56,8 @@ pub(super) fn walkthrough(
 }
 
 fn step(kind: &'static str, [from, to]: [VirtualTime; 2], frame: &Frame) -> WalkthroughStep {
-    WalkthroughStep {
-        kind,
-        at: to,
-        from,
-        to,
-        sentence: vec![Span::plain(&frame.line)],
-        operations: Vec::new(),
-        nodes: Vec::new(),
-        votes: Vec::new(),
-        messages: Vec::new(),
-        missing: Vec::new(),
-    }
+    let sentence = vec![Span::plain(&frame.line)];
+    WalkthroughStep { kind, at: to, from, to, sentence, ..WalkthroughStep::default() }
 }
 
 /// Returns the latest acknowledged writes that some replica lacks.
