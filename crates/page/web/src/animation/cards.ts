@@ -2,7 +2,7 @@
 
 import { at, type NodeState, type WalkthroughStep } from "../data";
 import { svgEl } from "../dom";
-import type { Layout, CenteredBox } from "./layout";
+import type { CenteredBox } from "./layout";
 import { drawLog, logHeight } from "./log";
 import { drawCross, drawPath, truncateText, drawText, measureText, type Group } from "./shapes";
 import { isDown, isLeader, isPaused, type Operation, type Run } from "./run";
@@ -222,14 +222,11 @@ function operationStatus(
 export function drawClientCard(
   index: number,
   time: number,
+  box: CenteredBox,
   run: Run,
-  { clients, narrow }: Layout,
   showsAnomaly: boolean,
+  narrow: boolean,
 ): Group {
-  const box = at(
-    [clients.get(index)].filter((candidate) => candidate !== undefined),
-    0,
-  );
   const size = narrow ? 15 : run.clients.length > 5 ? 19 : 24;
   const started = run.operations.filter((operation) => operation.client === index && operation.call <= time);
   const isAnomalous = (operation: Operation): boolean => showsAnomaly && operation.tone === "got";

@@ -1,10 +1,8 @@
 // The line between the two sides of a partition, in a ring of nodes.
 
 import { at } from "../data";
-import { midpoint, type CenteredBox, type Layout } from "./layout";
+import { midpoint, type CenteredBox, type Layout, type Point } from "./layout";
 import type { Barrier } from "./messages";
-
-type Point = [number, number];
 
 const mean = (points: Point[]): Point => [
   points.reduce((sum, [x]) => sum + x, 0) / points.length,

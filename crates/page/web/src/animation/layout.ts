@@ -4,8 +4,10 @@
 import { at, type Fault } from "../data";
 import { segmentIntersectsBox } from "../timeline/message-lines";
 import { nodeIndex, type Run } from "./run";
-import { scriptLayout } from "./script-layout";
+import { byIndex, scriptLayout } from "./script-layout";
 import { measureText } from "./shapes";
+
+export type Point = [number, number];
 
 /** A box whose `x` and `y` are its centre. */
 export interface CenteredBox {
@@ -39,6 +41,8 @@ export const needsNarrowLayout = (width: number, height = Infinity): boolean =>
 
 /** The largest cluster whose node cards have room for a log. */
 export const MAX_NODES_WITH_LOGS = 5;
+
+const EMPTY_BOX: CenteredBox = { x: 0, y: 0, width: 0, height: 0 };
 
 /** The width reserved for a client's operations, next to its name. */
 const CLIENT_TEXT_WIDTH = 176;
@@ -95,11 +99,9 @@ const NARROW_NODE_POSITIONS: Record<number, [number, number][]> = {
 
 /** Returns whether a client's request reaches a node while a fault lasts. */
 const receivesRequest = (run: Run, node: number, { from, to }: Fault): boolean =>
-  run.walkthrough.messages.some(([index]) => {
-    const message = run.message(index);
-    if (message === undefined || message.lost || message.from < 0) return false;
-    return nodeIndex(message.to) === node && from <= message.ended && message.ended < (to ?? Infinity);
-  });
+  [...run.messages.values()]
+    .filter((message) => !message.lost && message.from >= 0 && nodeIndex(message.to) === node)
+    .some(({ ended }) => from <= ended && ended < (to ?? Infinity));
 
 /**
  * Orders the nodes so that the nodes on each side of the first partition are adjacent. In a three-node
@@ -146,7 +148,7 @@ function nodeCardSize(count: number, narrow: boolean): [number, number] {
 function compactLayout(run: Run): Layout | undefined {
   const count = run.nodes.length;
   if (count < 2 || count > 3 || run.clients.length > 4) return undefined;
-  const positions =
+  const positions: Point[] =
     count === 2
       ? [
           [70, 230],
@@ -157,23 +159,18 @@ function compactLayout(run: Run): Layout | undefined {
           [70, 272],
           [320, 272],
         ];
-  const box = ([x = 0, y = 0]: number[], width: number, height: number): CenteredBox => ({
-    x,
-    y,
-    width,
-    height,
-  });
+  const cards = positions.map(([x, y]) => ({ x, y, width: 132, height: 104 }));
   const share = 390 / run.clients.length;
   const clientBox = (index: number): CenteredBox =>
     count === 2
-      ? box([share * (index + 0.5), 30], share - 8, 60)
-      : box([index % 2 === 0 ? 52 : 338, index < 2 ? 24 : 96], 100, 60);
+      ? { x: share * (index + 0.5), y: 30, width: share - 8, height: 60 }
+      : { x: index % 2 === 0 ? 52 : 338, y: index < 2 ? 24 : 96, width: 100, height: 60 };
   return {
     narrow: true,
     width: 390,
     height: 344,
     messageBottom: 344,
-    nodes: new Map(run.nodes.map((node, index) => [node, box(at(positions, index), 132, 104)])),
+    nodes: byIndex(run.nodes, cards),
     clients: new Map(run.clients.map((client, index) => [client, clientBox(index)])),
     labelSize: 13,
   };
@@ -189,12 +186,7 @@ export function computeLayout(run: Run, narrow: boolean): Layout {
     run.isLive && count === 2 && !narrow
       ? SIDE_BY_SIDE
       : ((narrow ? NARROW_NODE_POSITIONS : NODE_POSITIONS)[count] ?? ringPositions(count, narrow));
-  const nodes = new Map(
-    nodeOrder(run).map((node, index): [number, CenteredBox] => [
-      node,
-      { x: positions[index]?.[0] ?? 0, y: positions[index]?.[1] ?? 0, width, height },
-    ]),
-  );
+  const cards = positions.map(([x, y]) => ({ x, y, width, height }));
   const clients = new Map<number, CenteredBox>();
   run.clients.forEach((client, index) => {
     const fraction = (index + 0.5) / run.clients.length;
@@ -216,7 +208,7 @@ export function computeLayout(run: Run, narrow: boolean): Layout {
     // The playground draws a button on the bottom edge of each card.
     height: (narrow ? 476 : 460) + (run.isLive ? 20 : 0),
     messageBottom: narrow ? 480 : 440,
-    nodes,
+    nodes: byIndex(nodeOrder(run), cards),
     clients,
     labelSize: narrow ? 14 : count > 5 ? 16 : 20,
   };
@@ -231,12 +223,13 @@ export interface Route {
   waypoints?: [number, number][];
 }
 
+const segmentLengths = (points: Point[]): number[] =>
+  points.slice(1).map(([x, y], index) => Math.hypot(x - at(points, index)[0], y - at(points, index)[1]));
+
 /** Returns the polyline of the first `fraction` of a route. */
 export function routePrefix({ x1, y1, x2, y2, waypoints = [] }: Route, fraction: number): [number, number][] {
   const points: [number, number][] = [[x1, y1], ...waypoints, [x2, y2]];
-  const lengths = points
-    .slice(1)
-    .map(([x, y], index) => Math.hypot(x - at(points, index)[0], y - at(points, index)[1]));
+  const lengths = segmentLengths(points);
   let remaining = fraction * lengths.reduce((sum, length) => sum + length, 0);
   const prefix = points.slice(0, 1);
   for (const [index, length] of lengths.entries()) {
@@ -254,7 +247,6 @@ export function routePrefix({ x1, y1, x2, y2, waypoints = [] }: Route, fraction:
  * that is impossible.
  */
 function avoidBoxes(route: Route, boxes: CenteredBox[], margin: number, bottom: number): Route {
-  type Point = [number, number];
   const isClear = (a: Point, b: Point): boolean =>
     boxes.every(
       ({ x, y, width, height }) =>
@@ -265,10 +257,8 @@ function avoidBoxes(route: Route, boxes: CenteredBox[], margin: number, bottom: 
           height: height + 10,
         }),
     );
-  const [start, end]: [Point, Point] = [
-    [route.x1, route.y1],
-    [route.x2, route.y2],
-  ];
+  const start: Point = [route.x1, route.y1];
+  const end: Point = [route.x2, route.y2];
   if (isClear(start, end)) return route;
   const corners = boxes
     .flatMap(({ x, y, width, height }) =>
@@ -277,10 +267,8 @@ function avoidBoxes(route: Route, boxes: CenteredBox[], margin: number, bottom: 
       ),
     )
     .filter(([, y]) => y <= bottom);
-  const [fromStart, toEnd] = [
-    corners.filter((corner) => isClear(start, corner)),
-    corners.filter((corner) => isClear(corner, end)),
-  ];
+  const fromStart = corners.filter((corner) => isClear(start, corner));
+  const toEnd = corners.filter((corner) => isClear(corner, end));
   const routes = [
     ...fromStart.filter((corner) => toEnd.includes(corner)).map((corner) => [corner]),
     ...fromStart.flatMap((corner) =>
@@ -288,11 +276,7 @@ function avoidBoxes(route: Route, boxes: CenteredBox[], margin: number, bottom: 
     ),
   ];
   const length = (waypoints: Point[]): number =>
-    [...waypoints, end].reduce(
-      (sum, [x, y], index) =>
-        sum + Math.hypot(x - (waypoints[index - 1] ?? start)[0], y - (waypoints[index - 1] ?? start)[1]),
-      0,
-    );
+    segmentLengths([start, ...waypoints, end]).reduce((sum, segment) => sum + segment, 0);
   const [waypoints] = routes.sort((a, b) => length(a) - length(b));
   return waypoints === undefined ? route : { ...route, waypoints };
 }
@@ -313,16 +297,9 @@ export function routeMessage(
   from: number,
   to: number,
 ): Route {
-  const boxOf = (endpoint: number): CenteredBox =>
-    (endpoint < 0 ? nodes.get(nodeIndex(endpoint)) : clients.get(endpoint)) ?? {
-      x: 0,
-      y: 0,
-      width: 0,
-      height: 0,
-    };
   // A client's messages attach next to its list of operations.
   const port = (endpoint: number): CenteredBox => {
-    const box = boxOf(endpoint);
+    const box = (endpoint < 0 ? nodes.get(nodeIndex(endpoint)) : clients.get(endpoint)) ?? EMPTY_BOX;
     if (endpoint < 0) return box;
     return narrow
       ? { x: box.x, y: box.y + 50, width: 0, height: 0 }

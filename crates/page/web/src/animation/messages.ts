@@ -5,7 +5,7 @@ import type { Fault } from "../data";
 import { svgEl } from "../dom";
 import { routePrefix, midpoint, routeMessage, type Layout, type CenteredBox, type Route } from "./layout";
 import { drawArrowhead, drawLabel, measureLabel, drawPath, type Group } from "./shapes";
-import { nodeIndex, type Message, type Run } from "./run";
+import { cutsLink, nodeIndex, type Message, type Run } from "./run";
 
 /** A bar across one link, or across several links that one fault takes down. */
 export interface Barrier {
@@ -29,7 +29,7 @@ export function layOutBarriers(fault: Fault, run: Run, layout: Layout): Barrier[
       : undefined;
   if (line !== undefined) return line;
   const downLinks = (fault.cuts ?? []).filter(([a, b]) => nodes.has(a) && nodes.has(b));
-  const links = downLinks.filter(([a, b]) => a < b || !downLinks.some(([c, d]) => c === b && d === a));
+  const links = downLinks.filter(([a, b]) => a < b || !cutsLink(fault, b, a));
   // In the playground, a barrier must extend beyond the link's button.
   const halfLength = (narrow ? 20 : 30) * (run.isLive ? 1.9 : 1);
   const linkBarrier = ([from, to]: [number, number]): Barrier => {
@@ -163,9 +163,8 @@ export class AnimatedMessage {
 
 /** Returns the first time after a message's delivery at which a fault takes its link down, or `Infinity`. */
 function nextCut({ from, to, ended, lost }: Message, run: Run): number {
-  const cutsLink = (fault: Fault): boolean =>
-    fault.from > ended && fault.cuts?.some(([a, b]) => a === nodeIndex(from) && b === nodeIndex(to)) === true;
-  return lost ? Infinity : Math.min(...run.view.faults.filter(cutsLink).map((fault) => fault.from));
+  const cuts = run.view.faults.filter((fault) => cutsLink(fault, nodeIndex(from), nodeIndex(to)));
+  return lost ? Infinity : Math.min(...cuts.map((fault) => fault.from).filter((time) => time > ended));
 }
 
 /** Creates the animations for a step's messages. */

@@ -116,6 +116,12 @@ export class MiniTimeline {
     return this.rows.get(endpoint) ?? 0;
   }
 
+  /** Adds a label that is centred on `y`, and appears once the playhead reaches `from`. */
+  private deferLabel(text: string, x: number, y: number, className: string, from: number): void {
+    const style = { size: this.fontSize, bold: true, class: className };
+    this.deferred.push({ element: drawText(x, y + this.fontSize * 0.36, text, style), from });
+  }
+
   private drawNames(start: number): SVGTextElement[] {
     const { view, clients } = this.run;
     const drawName = (label: string, endpoint: number): SVGTextElement =>
@@ -180,15 +186,8 @@ export class MiniTimeline {
           candidates.find((candidate) => from + 9 + measureText(candidate, this.fontSize) < to) ??
           (isLeader(state) ? state[1] : "");
         const end = from + 6 + measureText(label, this.fontSize);
-        if (label !== "" && end < to - 3)
-          this.deferred.push({
-            element: drawText(from + 6, y + this.fontSize * 0.36, label, {
-              size: this.fontSize,
-              bold: true,
-              class: isLeader(state) ? "inside lead" : "inside",
-            }),
-            from: end,
-          });
+        const className = isLeader(state) ? "inside lead" : "inside";
+        if (label !== "" && end < to - 3) this.deferLabel(label, from + 6, y, className, end);
       });
     }
     return elements;
@@ -230,21 +229,17 @@ export class MiniTimeline {
   }
 
   private drawMessages(): SVGElement[] {
-    const { messages } = this.run.view;
-    return this.run.walkthrough.messages.flatMap(([index]) => {
-      const [from, to] = [at(messages.from, index), at(messages.to, index)];
+    return [...this.run.messages.values()].flatMap(({ from, to, sent, ended, lost, droppedBy }) => {
       if (!this.rows.has(from) || !this.rows.has(to)) return [];
-      const lost = messages.lost[index] === true;
       const direction = Math.sign(this.rowY(to) - this.rowY(from));
       const inset = (endpoint: number): number =>
         nodeIndex(endpoint) < 0 ? Math.min(8, this.clientRowHeight / 2) : this.nodeRowHeight * 0.31;
       const [y1, y2] = [this.rowY(from) + direction * inset(from), this.rowY(to) - direction * inset(to)];
-      const arrived = messages.arrived[index] ?? this.run.end;
-      const fault = this.run.message(index)?.droppedBy;
-      const barrier = fault === undefined ? undefined : this.barrierY(fault);
+      const arrived = isFinite(ended) ? ended : this.run.end;
+      const barrier = droppedBy === undefined ? undefined : this.barrierY(droppedBy);
       const isBetween = barrier !== undefined && (barrier - y1) * (barrier - y2) < 0;
       const fraction = !lost ? 1 : isBetween ? (barrier - y1) / (y2 - y1) : 0.8;
-      const [x1, x2] = [this.axis.position(at(messages.sent, index)), this.axis.position(arrived)];
+      const [x1, x2] = [this.axis.position(sent), this.axis.position(arrived)];
       const [x, y] = [x1 + (x2 - x1) * fraction, y1 + (y2 - y1) * fraction];
       if (lost && arrived <= this.run.end)
         this.deferred.push({ element: drawCross(x, y, 3.8, "small"), from: x });
@@ -280,14 +275,7 @@ export class MiniTimeline {
             : "";
       const className = `done ${read ? "read" : ""} ${rank < 0 ? "pale" : tone}`;
       if (label !== "" && end <= this.run.end)
-        this.deferred.push({
-          element: drawText(x + width + 5, y + this.fontSize * 0.36, label, {
-            size: this.fontSize,
-            bold: true,
-            class: rank < 0 ? "pale" : tone,
-          }),
-          from: to,
-        });
+        this.deferLabel(label, x + width + 5, y, rank < 0 ? "pale" : tone, to);
       if (hasLabel)
         this.deferred.push({
           element: drawText(x + width / 2, y + 3.5, opLabel(rank), {

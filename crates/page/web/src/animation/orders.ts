@@ -22,6 +22,15 @@ const ANOMALY_CLASS = "got";
 /** The font size below which a label is split into two lines instead. */
 const MIN_LINE_SIZE = 16;
 
+/** An operation's drawing, with the operation's position in its order as `step`. */
+export interface OrderElement {
+  element: Group;
+  step: number;
+}
+
+/** Returns the number of steps in the longest order. */
+const longest = (orders: CandidateOrder[]): number => Math.max(...orders.map(({ steps }) => steps.length), 1);
+
 /** Splits a text at the space that is closest to its middle. */
 function splitEvenly(text: string): string[] {
   const distance = (index: number): number => Math.abs(index - text.length / 2);
@@ -48,12 +57,9 @@ function drawStepCard(
     Math.max(Math.min(maxSize, (maxSize * maxWidth) / Math.max(measureText(content, maxSize), 1)), 11);
   const lines =
     measureText(label, MIN_LINE_SIZE) > width - 20 && labelHeight > 44 ? splitEvenly(label) : [label];
-  const [labelSize, stateSize] = [
-    Math.min(
-      ...lines.map((line) => fitFontSize(line, width - 14, lines.length > 1 ? Math.min(size, 18) : size)),
-    ),
-    fitFontSize(state, width - 12, size * 0.82),
-  ];
+  const maxLabelSize = lines.length > 1 ? Math.min(size, 18) : size;
+  const labelSize = Math.min(...lines.map((line) => fitFontSize(line, width - 14, maxLabelSize)));
+  const stateSize = fitFontSize(state, width - 12, size * 0.82);
   const group = svgEl(
     "g",
     { class: `card ${isInvalid ? ANOMALY_CLASS : read ? "read" : ""}` },
@@ -66,8 +72,6 @@ function drawStepCard(
         { size: labelSize, anchor: "middle", bold: true },
       ),
     ),
-  );
-  group.append(
     svgEl("rect", {
       x,
       y: y + labelHeight + 5,
@@ -88,53 +92,34 @@ function drawStepCard(
   return group;
 }
 
-/**
- * Draws the first few orders as rows, or as columns on narrow screens. Returns one element per operation,
- * with the operation's position in its order as `step`.
- */
-export function drawCandidateOrders(run: Run, narrow: boolean): { element: Group; step: number }[] {
+/** Draws the first few orders as rows, or as columns on narrow screens. */
+export function drawCandidateOrders(run: Run, narrow: boolean): OrderElement[] {
   const orders = run.walkthrough.orders.slice(0, narrow ? 2 : MAX_ORDERS);
-  const elements: { element: Group; step: number }[] = [];
-  const maxSteps = Math.max(...orders.map((order) => order.steps.length), 1);
-  orders.forEach((order, index) =>
-    elements.push(
-      ...(narrow
-        ? drawOrderColumn(order, index, orders.length, maxSteps, run)
-        : drawOrderRow(order, index, orders.length, maxSteps, run)),
-    ),
-  );
-  return elements;
+  const drawOrder = narrow ? drawOrderColumn : drawOrderRow;
+  return orders.flatMap((_, index) => drawOrder(orders, index, run));
 }
 
 /** Returns the part of a scene that `drawCandidateOrders` uses. */
 export function ordersViewBox({ walkthrough: { orders } }: Run, narrow: boolean): string {
-  const maxSteps = Math.max(...orders.map((order) => order.steps.length));
-  if (narrow) return `0 70 390 ${Math.min(104 * maxSteps, 392)}`;
+  if (narrow) return `0 70 390 ${Math.min(104 * longest(orders), 392)}`;
   return orders.length === 1 ? "290 112 1280 192" : "290 0 1280 410";
 }
 
-function drawOrderRow(
-  order: CandidateOrder,
-  index: number,
-  orderCount: number,
-  maxSteps: number,
-  run: Run,
-): { element: Group; step: number }[] {
+function drawOrderRow(orders: CandidateOrder[], index: number, run: Run): OrderElement[] {
+  const order = at(orders, index);
+  const maxSteps = longest(orders);
   const [left, right] = [330, 1196];
   const gap = maxSteps > 4 ? 26 : maxSteps > 3 ? 40 : 84;
   const width = Math.min((right - left - gap * (maxSteps - 1)) / maxSteps, 280);
-  const height = orderCount === 1 ? 132 : orderCount === 2 ? 108 : 84;
-  const y = (404 / orderCount) * (index + 0.5) - height / 2 - 16;
+  const height = orders.length === 1 ? 132 : orders.length === 2 ? 108 : 84;
+  const y = (404 / orders.length) * (index + 0.5) - height / 2 - 16;
   const size = maxSteps > 5 ? 17 : maxSteps > 3 ? 21 : 27;
   const x = (step: number): number => left + step * (width + gap);
   return order.steps.map((step, position) => {
     const isLast = position === order.steps.length - 1;
     const isInvalid = order.breaks && isLast;
-    const element = svgEl(
-      "g",
-      {},
-      drawStepCard(step, { x: x(position), y, width, height }, run, isInvalid, size),
-    );
+    const card = drawStepCard(step, { x: x(position), y, width, height }, run, isInvalid, size);
+    const element = svgEl("g", {}, card);
     const centerY = y + height * 0.3;
     if (position > 0)
       element.append(
@@ -171,8 +156,6 @@ function drawOrderRow(
         `route ${ANOMALY_CLASS}`,
       ),
       drawArrowhead(to, bottom, 0, -1, ANOMALY_CLASS),
-    );
-    element.append(
       svgEl("rect", {
         x: centre - labelWidth / 2,
         y: bottom + 14,
@@ -186,32 +169,20 @@ function drawOrderRow(
   });
 }
 
-function drawOrderColumn(
-  order: CandidateOrder,
-  index: number,
-  orderCount: number,
-  maxSteps: number,
-  run: Run,
-): { element: Group; step: number }[] {
-  const columnWidth = 366 / orderCount;
-  const width = orderCount === 1 ? 250 : columnWidth - 26;
+function drawOrderColumn(orders: CandidateOrder[], index: number, run: Run): OrderElement[] {
+  const order = at(orders, index);
+  const maxSteps = longest(orders);
+  const columnWidth = 366 / orders.length;
+  const width = orders.length === 1 ? 250 : columnWidth - 26;
   const rowHeight = Math.min(104, 392 / maxSteps);
   const [x, height] = [12 + index * columnWidth, rowHeight * 0.8];
+  const size = Math.min(18, rowHeight * 0.22);
   const y = (position: number): number => 80 + position * rowHeight;
   return order.steps.map((step, position) => {
     const isLast = position === order.steps.length - 1;
     const isInvalid = order.breaks && isLast;
-    const element = svgEl(
-      "g",
-      {},
-      drawStepCard(
-        step,
-        { x, y: y(position), width, height },
-        run,
-        isInvalid,
-        Math.min(18, rowHeight * 0.22),
-      ),
-    );
+    const card = drawStepCard(step, { x, y: y(position), width, height }, run, isInvalid, size);
+    const element = svgEl("g", {}, card);
     if (position > 0)
       element.append(drawArrowhead(x + width / 2, y(position) - 1, 0, 1, isInvalid ? ANOMALY_CLASS : ""));
     const centerY = y(position) + height * 0.3;
@@ -228,18 +199,11 @@ function drawOrderColumn(
         drawPath(`M${x + width + 3} ${from}h7q8 0 8 -8V${to + 8}q0 -8 -8 -8h-3`, `route ${ANOMALY_CLASS}`),
         drawArrowhead(x + width + 3, to, -1, 0, ANOMALY_CLASS),
       );
-      if (orderCount === 1)
+      const style = { size: 14, bold: true, class: ANOMALY_CLASS };
+      if (orders.length === 1)
         element.append(
-          drawText(x + width + 26, (from + to) / 2, "valid only", {
-            size: 14,
-            bold: true,
-            class: ANOMALY_CLASS,
-          }),
-          drawText(x + width + 26, (from + to) / 2 + 17, "here", {
-            size: 14,
-            bold: true,
-            class: ANOMALY_CLASS,
-          }),
+          drawText(x + width + 26, (from + to) / 2, "valid only", style),
+          drawText(x + width + 26, (from + to) / 2 + 17, "here", style),
         );
     }
     return { element, step: position };

@@ -3,6 +3,7 @@
 import type { View } from "../data";
 import { saveFigure } from "../report/save-figure";
 import { clearWidthCache, htmlEl } from "../dom";
+import { button } from "../playground/controls";
 import { MiniTimeline } from "./mini-timeline";
 import { fitCaption, renderCaption } from "./caption";
 import { computeLayout, NARROW_BREAKPOINT, needsNarrowLayout, type Layout } from "./layout";
@@ -29,6 +30,11 @@ export interface PlayerHost {
   actions?: HTMLElement[];
   /** The element that fills the screen, if that is more than the player. */
   screen?: HTMLElement;
+}
+
+/** Returns a button that shows `symbol`, and has `name` as its accessible name. */
+function control(symbol: string, name: string, onClick: () => void, className = ""): HTMLButtonElement {
+  return Object.assign(button(symbol, onClick, className), { ariaLabel: name, title: name });
 }
 
 export class Player {
@@ -59,44 +65,41 @@ export class Player {
     stepIndex = 0,
     width = NARROW_BREAKPOINT,
   ) {
-    this.run = Player.createRun(view);
+    if (view.stage === undefined || view.stage === null) throw new Error("this view has no walkthrough");
+    this.run = new Run(view, view.stage);
     const narrow = needsNarrowLayout(width);
     this.layout = computeLayout(this.run, narrow);
     this.timeline = this.createTimeline();
-    const button = (symbol: string, name: string, onClick: () => void, className = ""): HTMLButtonElement => {
-      const element = htmlEl(
-        "button",
-        { type: "button", class: className, "aria-label": name, title: name },
-        symbol,
-      );
-      element.addEventListener("click", onClick);
-      return element;
-    };
     this.buttons = {
-      back: button("◂", "Previous step (←)", () => this.goTo(this.stepIndex - 1)),
-      next: button("▸", "Next step (→)", () => this.forward(), "next"),
-      play: button("Play", "Play or pause (Space)", () => this.togglePlay()),
-      whatIf: button(
+      back: control("◂", "Previous step (←)", () => this.goTo(this.stepIndex - 1)),
+      next: control("▸", "Next step (→)", () => this.forward(), "next"),
+      play: control("Play", "Play or pause (Space)", () => this.togglePlay()),
+      whatIf: control(
         "What if…",
         "What if… Take over from this step in the playground (w)",
         () => this.openPlayground(),
         "box",
       ),
-      variant: button(
+      variant: control(
         "Next variant",
         `Next variant: ${host.nextVariant?.name ?? ""}`,
         () => host.nextVariant?.open(),
         "box next-variant",
       ),
     };
-    const fullscreen = button("Full screen", "Full screen (f)", () => this.toggleFullscreen(), "full-screen");
+    const fullscreen = control(
+      "Full screen",
+      "Full screen (f)",
+      () => this.toggleFullscreen(),
+      "full-screen",
+    );
     const saveStep = (): void =>
       void saveFigure(`step-${this.stepIndex + (this.run.isScript ? 0 : 1)}.svg`, this.caption.textContent, [
         ...this.canvas.querySelectorAll<SVGSVGElement>(":scope > svg"),
       ]);
-    const save = button("Save SVG", "Save SVG of this step", saveStep, "save-step");
+    const save = control("Save SVG", "Save SVG of this step", saveStep, "save-step");
     const close =
-      host.close === undefined ? [] : [button("Close", "Close the walkthrough (Esc)", host.close)];
+      host.close === undefined ? [] : [control("Close", "Close the walkthrough (Esc)", host.close)];
     const toolbar = htmlEl(
       "nav",
       { "aria-label": "Walkthrough controls" },
@@ -138,11 +141,6 @@ export class Player {
       signal: this.abortController.signal,
     });
     this.goTo(stepIndex);
-  }
-
-  private static createRun(view: View): Run {
-    if (view.stage === undefined || view.stage === null) throw new Error("this view has no walkthrough");
-    return new Run(view, view.stage);
   }
 
   private createTimeline(): MiniTimeline | undefined {

@@ -53,6 +53,10 @@ export const isLeader = (state: NodeState): boolean => (state[3] & 1) !== 0;
 /** Converts a message endpoint to a node index. The result is negative for a client. */
 export const nodeIndex = (endpoint: number): number => -1 - endpoint;
 
+/** Returns whether a fault takes down the link from one node to another. */
+export const cutsLink = ({ cuts = [] }: Fault, from: number, to: number): boolean =>
+  cuts.some(([a, b]) => a === from && b === to);
+
 /** Times a script's messages within their step, so that each link shows one after the other. A label lists those that it replaces. */
 function inTurn(messages: Message[], { from, to }: WalkthroughStep): Message[] {
   const timed = messages.map((message) => ({
@@ -88,7 +92,8 @@ export class Run {
   readonly showsTerms: boolean;
   /** Whether logs show which entries are on disk. True if a node crashes with an unsynced entry. */
   readonly showsDisks: boolean;
-  private readonly messages = new Map<number, Message>();
+  /** The messages that the walkthrough draws, by their index in the view. */
+  readonly messages = new Map<number, Message>();
 
   constructor(
     readonly view: View,
@@ -102,16 +107,10 @@ export class Run {
     this.showsDisks = states.some((state) => isDown(state) && (state[7]?.unsynced.length ?? 0) > 0);
     const { operations, messages, numbered, tones } = view;
     for (const [index, text] of walkthrough.messages) {
-      const [from, to, ended] = [
-        at(messages.from, index),
-        at(messages.to, index),
-        messages.arrived[index] ?? Infinity,
-      ];
+      const from = at(messages.from, index);
+      const to = at(messages.to, index);
+      const ended = messages.arrived[index] ?? Infinity;
       const lost = messages.lost[index] === true;
-      const dropsMessage = ({ cuts, from: faultStart, to: faultEnd }: Fault): boolean =>
-        faultStart <= ended &&
-        ended < (faultEnd ?? Infinity) &&
-        cuts?.some(([a, b]) => a === nodeIndex(from) && b === nodeIndex(to)) === true;
       this.messages.set(index, {
         index,
         from,
@@ -120,7 +119,7 @@ export class Run {
         ended,
         lost,
         text,
-        droppedBy: lost ? view.faults.find(dropsMessage) : undefined,
+        droppedBy: lost ? this.cutAt(nodeIndex(from), nodeIndex(to), ended) : undefined,
       });
     }
     const hasSeveralKeys = new Set(walkthrough.operations.map((index) => at(operations.key, index))).size > 1;
@@ -220,21 +219,15 @@ export class Run {
       );
     const isDrawn = (endpoint: number): boolean =>
       endpoint >= 0 ? this.clients.includes(endpoint) : this.nodes.includes(nodeIndex(endpoint));
-    if (this.isScript)
-      return inTurn(
-        messages.filter(({ from, to }) => from !== to && isDrawn(from) && isDrawn(to)),
-        step,
-      );
+    // A message from a node to itself has no route.
+    const drawn = messages.filter(({ from, to }) => from !== to && isDrawn(from) && isDrawn(to));
+    if (this.isScript) return inTurn(drawn, step);
     // Prefer a message that has arrived to one that is still in flight.
     const rank = ({ sent, ended }: Message): number => (ended <= step.to ? sent : -1 - sent);
     const outranks = (a: Message, b: Message): boolean => (rank(a) - rank(b) || a.index - b.index) > 0;
-    return messages.filter(
+    return drawn.filter(
       (message) =>
-        // A message from a node to itself has no route.
-        message.from !== message.to &&
-        isDrawn(message.from) &&
-        isDrawn(message.to) &&
-        !messages.some(
+        !drawn.some(
           (other) => other.from === message.from && other.to === message.to && outranks(other, message),
         ),
     );
@@ -253,6 +246,11 @@ export class Run {
     return this.view.faults.filter(
       ({ from, to, cuts }) => (cuts?.length ?? 0) > 0 && from <= time && time < (to ?? Infinity),
     );
+  }
+
+  /** Returns the fault that has taken down the link from one node to another at `time`, if any. */
+  cutAt(from: number, to: number, time: number): Fault | undefined {
+    return this.linkFaultsAt(time).find((fault) => cutsLink(fault, from, to));
   }
 
   /** Returns the acknowledged writes that some node is missing at a step, as `"<key index> <value>"`. */

@@ -14,10 +14,10 @@ import {
 } from "./messages";
 import { drawLegend, orderEntries, stepEntries, type Entry } from "./legend";
 import { drawSignals } from "./signals";
-import { drawCandidateOrders, drawExplanation, ordersViewBox } from "./orders";
+import { drawCandidateOrders, drawExplanation, ordersViewBox, type OrderElement } from "./orders";
 import { drawPath, type Group } from "./shapes";
 import { type Layout } from "./layout";
-import { isLeader, type Run } from "./run";
+import { cutsLink, isLeader, type Message, type Run } from "./run";
 
 /** Returns the hatch patterns for barriers. A document needs only one copy. */
 export function hatchPatterns(): SVGDefsElement {
@@ -36,6 +36,18 @@ const MAX_LINKS = 15;
 const ease = (progress: number): number =>
   progress < 0.5 ? 2 * progress * progress : 1 - (2 - 2 * progress) ** 2 / 2;
 
+/** Returns the highlight of a message that carries an anomalous result, or a write that some node is missing. */
+function messageTone(run: Run, stepIndex: number, { index, to, ended, text }: Message): string {
+  const operation = run.operations.findLast(({ client, end }) => client === to && end <= ended);
+  if (operation !== undefined && at(run.steps, stepIndex).kind === "wrong-answer")
+    return run.showsAnomaly(stepIndex) && operation.tone === "got" ? "got" : "";
+
+  const value = at(run.view.messages.value, index);
+  if (value < 0 || text === "rejected") return "";
+  const suffix = ` ${(run.view.texts[value] ?? "").split("=").at(-1) ?? ""}`;
+  return [...run.missingWrites(stepIndex)].some((write) => write.endsWith(suffix)) ? "want" : "";
+}
+
 export class Scene {
   readonly svg: SVGSVGElement;
   readonly legend: Entry[];
@@ -46,7 +58,7 @@ export class Scene {
   private readonly labelPositions: Map<number, [number, number]>;
   private readonly barriers: { fault: Fault; segments: Barrier[]; group: Group; startsInStep: boolean }[] =
     [];
-  private readonly orderElements: { element: Group; step: number }[];
+  private readonly orderElements: OrderElement[];
   private readonly cacheKeys: Map<string, string>;
   private readonly showsOrders: boolean;
 
@@ -66,31 +78,8 @@ export class Scene {
     this.showsOrders = step.kind === "orders" && (run.view.unanswered ?? []).length === 0;
     const { width, height, nodes, narrow } = layout;
     const showsAnomaly = run.showsAnomaly(stepIndex);
-    const toneOf = (index: number): string =>
-      showsAnomaly &&
-      run.operations.some((operation) => operation.index === index && operation.tone === "got")
-        ? "got"
-        : "";
-    const { messages } = run.view;
-    this.messages = animateMessages(
-      this.showsOrders ? [] : run.stepMessages(stepIndex),
-      run,
-      layout,
-      (message) => {
-        const value = at(messages.value, message.index);
-        const carriesMissingWrite =
-          value >= 0 &&
-          message.text !== "rejected" &&
-          [...run.missingWrites(stepIndex)].some((write) =>
-            write.endsWith(` ${(run.view.texts[value] ?? "").split("=").at(-1) ?? ""}`),
-          );
-        const operation =
-          step.kind === "wrong-answer" && message.to >= 0
-            ? run.operations.findLast(({ client, end }) => client === message.to && end <= message.ended)
-            : undefined;
-        return operation === undefined ? (carriesMissingWrite ? "want" : "") : toneOf(operation.index);
-      },
-    );
+    const messages = this.showsOrders ? [] : run.stepMessages(stepIndex);
+    this.messages = animateMessages(messages, run, layout, (message) => messageTone(run, stepIndex, message));
     const activeFaults = this.showsOrders ? [] : run.linkFaultsAt(step.to);
     for (const fault of activeFaults)
       this.barriers.push({
@@ -117,15 +106,15 @@ export class Scene {
       layout,
       step.to,
     );
-    const isCut = (from: number, to: number): boolean =>
-      activeFaults.some(({ cuts }) => cuts?.some(([a, b]) => a === from && b === to) === true);
     const linkLines = run.nodes.flatMap((node, index) =>
       run.nodes.slice(index + 1).flatMap((other) => {
         const [a, b] = [nodes.get(node), nodes.get(other)];
         if (a === undefined || b === undefined) return [];
         // During a partial partition, the links that still work matter as much as those that do not.
-        const status =
-          isCut(node, other) || isCut(other, node) ? "cut" : activeFaults.length > 0 ? "intact" : "";
+        const isCut = activeFaults.some(
+          (fault) => cutsLink(fault, node, other) || cutsLink(fault, other, node),
+        );
+        const status = isCut ? "cut" : activeFaults.length > 0 ? "intact" : "";
         return [drawPath(`M${a.x} ${a.y}L${b.x} ${b.y}`, `link ${status}`)];
       }),
     );
@@ -147,13 +136,7 @@ export class Scene {
     const isCropped = run.isScript && this.orderElements.length > 0;
     if (this.showsOrders && this.orderElements.length === 0 && showsAnomaly)
       this.orderElements.push({ element: drawExplanation(run, narrow), step: 0 });
-    this.legend = this.showsOrders
-      ? orderEntries(run)
-      : stepEntries(
-          run,
-          stepIndex,
-          this.messages.map(({ message }) => message),
-        );
+    this.legend = this.showsOrders ? orderEntries(run) : stepEntries(run, stepIndex, messages);
     this.svg = svgEl(
       "svg",
       {
@@ -214,11 +197,11 @@ export class Scene {
           );
       }
     }
-    for (const index of run.clients) {
+    for (const [index, box] of layout.clients) {
       const operations = run.operations.filter((operation) => operation.client === index);
       const key = `${operations.filter(({ call }) => call <= time).length} ${operations.filter(({ end }) => end <= time).length} ${showsAnomaly}`;
       this.updateCard(this.clientCards, `client ${index}`, key, () =>
-        drawClientCard(index, time, run, layout, showsAnomaly),
+        drawClientCard(index, time, box, run, showsAnomaly, layout.narrow),
       );
     }
   }

@@ -1,9 +1,7 @@
 // Layout of a script's stage. It has no timeline below it, so the cards are large enough for whole logs.
 
-import type { CenteredBox, Layout } from "./layout";
+import type { CenteredBox, Layout, Point } from "./layout";
 import type { Run } from "./run";
-
-type Point = [number, number];
 
 const WIDE = { width: 1280, height: 540 };
 const NARROW_WIDTH = 390;
@@ -128,7 +126,8 @@ function narrowLayout(run: Run): Layout {
   };
 }
 
-function byIndex(indices: number[], boxes: CenteredBox[]): Map<number, CenteredBox> {
+/** Gives each node or client the box at its position in the list. */
+export function byIndex(indices: number[], boxes: CenteredBox[]): Map<number, CenteredBox> {
   return new Map(boxes.map((box, position) => [indices[position] ?? position, box]));
 }
 

@@ -42,7 +42,6 @@ export function nodeLines(run: Run, node: number, time: number): string[] {
 
 export function linkLines(run: Run, one: number, other: number, time: number): string[] {
   const waiting = inFlight(run, time).map(([from, to]) => [nodeIndex(from), nodeIndex(to)]);
-  const cuts = run.linkFaultsAt(time).flatMap((fault) => fault.cuts ?? []);
   const lines: string[] = [];
   const oneWayCuts: string[] = [];
 
@@ -52,7 +51,7 @@ export function linkLines(run: Run, one: number, other: number, time: number): s
   ] as const) {
     const link = `${nodeName(run, from)} to ${nodeName(run, to)}`;
     if (waiting.some(([a, b]) => a === from && b === to)) lines.push(`deliver ${link}`, `drop ${link}`);
-    if (!cuts.some(([a, b]) => a === from && b === to)) oneWayCuts.push(`cut ${link}`);
+    if (run.cutAt(from, to, time) === undefined) oneWayCuts.push(`cut ${link}`);
   }
 
   const bothWays = oneWayCuts.length === 2 ? `cut ${nodeName(run, one)} ${nodeName(run, other)}` : "heal";
