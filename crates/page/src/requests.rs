@@ -158,7 +158,7 @@ pub fn handle_request(request: &[u8]) -> Result<Vec<u8>, String> {
         Request::Script(params) => script::request::run(&params)?,
         Request::Offers(params) => script::request::try_offers(&params),
         Request::Check(params) => CheckedHistory::new(&params)?.view(params.origin.as_deref()),
-        Request::CheckVerdict(params) => CheckedHistory::new(&params)?.verdict(),
+        Request::CheckVerdict(params) => CheckedHistory::new(&params)?.with_input(|input| verdict(&input)),
         Request::Order(OrderParams { subject: Subject::Run(params), order }) => {
             let prepared = PreparedRun::new(&params)?;
             let run = prepared.experiment.run_unobserved(prepared.seed, &AtomicBool::new(false));
@@ -248,6 +248,33 @@ impl PreparedRun {
             .map_err(|_| format!("the seed must be an integer from 0 to {}", u64::MAX))?;
         Ok(Self { scenario, variant, experiment, seed })
     }
+
+    /// Runs and checks the variant. Fails if the run is too large for the browser.
+    pub(crate) fn finish(self, detail: Detail) -> Result<FinishedRun, String> {
+        let assessed = assess(&self.experiment, self.seed, detail);
+        check_step_limit(assessed.result.run.step_limit_reached)?;
+        Ok(FinishedRun { prepared: self, assessed })
+    }
+}
+
+/// A variant that has been run and checked.
+pub(crate) struct FinishedRun {
+    pub(crate) prepared: PreparedRun,
+    pub(crate) assessed: AssessedRun,
+}
+
+impl FinishedRun {
+    pub(crate) fn scenario_run(&self) -> ScenarioRun<'_> {
+        ScenarioRun {
+            scenario: &self.prepared.scenario,
+            variant: &self.prepared.variant,
+            options: &self.prepared.experiment.options,
+            trial: &self.assessed.result,
+            events: &self.assessed.observed.trace.events,
+            explanation: self.assessed.explanation.as_ref(),
+            original: None,
+        }
+    }
 }
 
 pub(crate) fn check_step_limit(limit_reached: bool) -> Result<(), String> {
@@ -261,27 +288,23 @@ pub(crate) fn check_step_limit(limit_reached: bool) -> Result<(), String> {
 }
 
 fn run_view(params: &RunParams) -> Result<Json, String> {
-    let PreparedRun { scenario, variant, experiment, seed } = &PreparedRun::new(params)?;
-    let AssessedRun { result, assessment, explanation, observed, .. } =
-        assess(experiment, *seed, Detail::Trace);
-    check_step_limit(result.run.step_limit_reached)?;
-    let run = ScenarioRun {
-        scenario,
-        variant,
-        options: &experiment.options,
-        trial: &result,
-        events: &observed.trace.events,
-        explanation: explanation.as_ref(),
-        original: None,
-    };
-    let nodes = node_names(&scenario.cluster);
+    let finished = PreparedRun::new(params)?.finish(Detail::Trace)?;
+    let experiment = &finished.prepared.experiment;
+    let run = finished.scenario_run();
+    let nodes = node_names(&run.scenario.cluster);
     // The scenario's description of the result applies only to the unedited run.
     let mut view = View { summary: String::new(), ..run.view(&nodes, String::new()) };
     let mut coverage = run.coverage_without_captions();
     coverage.cause = run.cause(&view.telling, experiment, true, Style::default());
-    coverage.note = run.coverage_note(&observed.account);
+    coverage.note = run.coverage_note(&finished.assessed.observed.account);
     if let Some(requirements) = &experiment.requirements {
-        grid::show_guarantee(&run, &requirements.mode, &assessment, &mut view, &mut coverage);
+        grid::show_guarantee(
+            &run,
+            &requirements.mode,
+            &finished.assessed.assessment,
+            &mut view,
+            &mut coverage,
+        );
     } else if !params.assess && coverage.failure.take_if(|failure| failure.time().is_none()).is_some() {
         // Edits often make a cluster unavailable on purpose, so only an invariant violation replaces the verdict.
         view.ruling = None;
@@ -291,20 +314,9 @@ fn run_view(params: &RunParams) -> Result<Json, String> {
 }
 
 fn run_verdict(params: &RunParams) -> Result<Json, String> {
-    let PreparedRun { experiment, seed, .. } = &PreparedRun::new(params)?;
-    let AssessedRun { result, explanation, .. } = assess(experiment, *seed, Detail::Verdict);
-    check_step_limit(result.run.step_limit_reached)?;
-    let input = ReportInput {
-        history: &result.run.history,
-        events: &[],
-        nodes: &[],
-        options: &experiment.options,
-        judgement: result.verdict(),
-        explanation: explanation.as_ref(),
-        beside: &[],
-    };
-    let mut response = verdict(&input);
-    response["fingerprint"] = result.run.fingerprint.to_string().into();
+    let finished = PreparedRun::new(params)?.finish(Detail::Verdict)?;
+    let mut response = verdict(&finished.scenario_run().report_input(&[]));
+    response["fingerprint"] = finished.assessed.result.run.fingerprint.to_string().into();
     Ok(response)
 }
 
@@ -376,10 +388,6 @@ impl CheckedHistory {
             let origin = origin.and_then(|origin| origin.parse().ok());
             json!({ "engine": ENGINE, "view": data::view(&view, &Coverage::default(), origin) })
         })
-    }
-
-    fn verdict(&self) -> Json {
-        self.with_input(|input| verdict(&input))
     }
 }
 
@@ -517,5 +525,40 @@ mod tests {
         assert_eq!(run("")["verdict"], "✗ NOT LINEARIZABLE: stale read");
         assert_eq!(run("raft")["verdict"], "✓ LINEARIZABLE");
         assert!(run("raft")["text"].to_string().contains("Step 1 stays open"));
+    }
+
+    /// Returns the response to a script under a strategy.
+    fn run_script(text: &str, strategy: &str) -> Json {
+        let request = json!({ "do": "script", "text": text, "strategy": strategy }).to_string();
+        serde_json::from_slice(&handle_request(request.as_bytes()).expect("a valid script")).expect("JSON")
+    }
+
+    /// Returns the words of a response's text, without its line breaks.
+    fn unwrapped_text(response: &Json) -> String {
+        response["text"].as_str().expect("a text").split_whitespace().collect::<Vec<_>>().join(" ")
+    }
+
+    #[test]
+    fn fix_says_what_the_script_does_to_unfinished_writes() {
+        let concurrent = include_str!("../../../scenarios/steps/lecture-4-concurrent-writes.steps");
+        let text = unwrapped_text(&run_script(concurrent, "abd"));
+        assert!(text.contains("In step 2, `reaching` holds back"), "{text}");
+        assert!(text.contains("abandons the operation to start step 4."), "{text}");
+
+        // This client starts no further operation.
+        let failover = include_str!("../../../scenarios/steps/lecture-7-failover.steps");
+        let text = unwrapped_text(&run_script(failover, "raft"));
+        assert!(text.contains("In step 2, `reaching` holds back the nodes' messages."), "{text}");
+    }
+
+    #[test]
+    fn only_a_fix_may_ignore_a_clock_without_a_warning() {
+        let skew = include_str!("../../../scenarios/steps/lecture-5-clock-skew.steps");
+        let fixed = run_script(skew, "abd");
+        assert_eq!(fixed["verdict"], "✓ LINEARIZABLE");
+        assert!(unwrapped_text(&fixed).contains("The skew of step 1 has no effect"), "{}", fixed["text"]);
+
+        let idle = run_script("clock n1 +5s\nA writes X=1\nB reads X", "abd");
+        assert_eq!(idle["verdict"], "✓ LINEARIZABLE, BUT SEE STEP 1, with 1 warning");
     }
 }

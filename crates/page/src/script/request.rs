@@ -5,21 +5,20 @@
 //! ```
 
 use anachron_checker::VerdictKind;
-use anachron_checker::explain::Explanation;
-use anachron_experiment::assess::AssessedRun;
 use anachron_experiment::strategy::{Declared, built_in_strategies};
-use anachron_experiment::{Coverage, Experiment, RunResult};
+use anachron_experiment::{Coverage, Experiment};
 use anachron_report::Style;
 use anachron_report::notice::{Account, Level};
 use anachron_report::script::{add_findings, qualification, steps_text};
 use anachron_report::text::paragraph;
 use anachron_scenario::{Scenario, ScenarioError, Script, Strategy, Variant};
-use anachron_trace::{Event, StepProblem};
+use anachron_trace::StepProblem;
 use serde::Deserialize;
 use serde_json::{Value as Json, json};
 
+use super::fix::Fix;
 use crate::data::violation_headline;
-use crate::requests::{Detail, MAX_NODES, MAX_STEPS, assess, check_step_limit};
+use crate::requests::{Detail, FinishedRun, MAX_NODES, MAX_STEPS, PreparedRun};
 use crate::{Page, ScenarioRun, View, node_names, notices};
 
 #[derive(Deserialize)]
@@ -41,61 +40,25 @@ pub(crate) struct OffersParams {
     step: usize,
 }
 
-/// A script's run under one strategy.
-struct FinishedRun {
-    variant: Variant,
-    experiment: Experiment,
-    result: RunResult,
-    events: Vec<Event>,
-    account: Coverage,
-    explanation: Option<Explanation>,
-}
-
-impl FinishedRun {
-    /// Runs a variant of the scenario that `text` contains.
-    fn new(scenario: &Scenario, mut variant: Variant, text: &str) -> Result<Self, String> {
-        let has_own_strategy = variant.strategy == scenario.variants[0].strategy;
-        if let Some(resolved) =
-            Experiment::resolve_strategy(built_in_strategies(), &variant.strategy, scenario)
-        {
-            variant.strategy = resolved;
-        }
-        let mut experiment = Experiment::new(scenario, &variant).map_err(|error| {
-            let at_step = Declared::locate_string_list(scenario, text).filter(|_| error.fields().is_empty());
-            describe(
-                &at_step
-                    .unwrap_or_else(|| ScenarioError::in_variant(text, 0, &error.fields(), error.message())),
-            )
-        })?;
-        experiment.world.step_limit = MAX_STEPS;
-        if !has_own_strategy {
-            experiment.waive_stated_outcomes();
-        }
-
-        let AssessedRun { result, explanation, observed, .. } =
-            assess(&experiment, variant.seed, Detail::Trace);
-        check_step_limit(result.run.step_limit_reached)?;
-        Ok(Self {
-            variant,
-            experiment,
-            result,
-            events: observed.trace.events,
-            account: observed.account,
-            explanation,
-        })
+/// Runs the script that `text` contains under the named strategy, or under its own if the name is empty.
+fn run_under(strategy: &str, scenario: &Scenario, text: &str) -> Result<FinishedRun, String> {
+    let own = &scenario.variants[0];
+    let mut variant = if strategy.is_empty() { own.clone() } else { variant_named(strategy) };
+    let has_own_strategy = variant.strategy == own.strategy;
+    if let Some(resolved) = Experiment::resolve_strategy(built_in_strategies(), &variant.strategy, scenario) {
+        variant.strategy = resolved;
     }
-
-    fn scenario_run<'a>(&'a self, scenario: &'a Scenario) -> ScenarioRun<'a> {
-        ScenarioRun {
-            scenario,
-            variant: &self.variant,
-            options: &self.experiment.options,
-            trial: &self.result,
-            events: &self.events,
-            explanation: self.explanation.as_ref(),
-            original: None,
-        }
+    let mut experiment = Experiment::new(scenario, &variant).map_err(|error| {
+        let at_step = Declared::locate_string_list(scenario, text).filter(|_| error.fields().is_empty());
+        describe(
+            &at_step.unwrap_or_else(|| ScenarioError::in_variant(text, 0, &error.fields(), error.message())),
+        )
+    })?;
+    experiment.world.step_limit = MAX_STEPS;
+    if !has_own_strategy {
+        experiment.waive_stated_outcomes();
     }
+    PreparedRun { scenario: scenario.clone(), seed: variant.seed, variant, experiment }.finish(Detail::Trace)
 }
 
 fn describe(error: &ScenarioError) -> String {
@@ -125,13 +88,12 @@ pub(crate) fn try_offers(OffersParams { texts, strategy, step }: &OffersParams) 
 
 fn has_effect(text: &str, strategy: &str, step: usize) -> Result<bool, String> {
     let (scenario, script) = parse(text)?;
-    let variant = if strategy.is_empty() { scenario.variants[0].clone() } else { variant_named(strategy) };
-    let run = FinishedRun::new(&scenario, variant, text)?;
+    let account = run_under(strategy, &scenario, text)?.assessed.observed.account;
 
     // A fault that no later step notices yet is still of use, because the user may add such a step next.
     let added = script.steps.get(step.wrapping_sub(1)).ok_or("the script has no such step")?;
     let starts_fault = scenario.faults.iter().any(|fault| fault.at == added.at);
-    let is_idle = run.account.step_findings().iter().any(|finding| {
+    let is_idle = account.step_findings().iter().any(|finding| {
         finding.step == step && matches!(finding.problem, StepProblem::Unstated { is_idle: true, .. })
     });
     Ok(starts_fault || !is_idle)
@@ -141,11 +103,7 @@ fn has_effect(text: &str, strategy: &str, step: usize) -> Result<bool, String> {
 fn find_fix(run: &ScenarioRun<'_>, text: &str) -> Option<&'static str> {
     run.explanation?;
     ScenarioRun::SUGGESTED_STRATEGIES.into_iter().find(|name| {
-        FinishedRun::new(run.scenario, variant_named(name), text).is_ok_and(|other| {
-            other.result.verdict_kind() == VerdictKind::Linearizable
-                && other.result.failures().is_empty()
-                && run.is_served_by(&other.result.run.history)
-        })
+        run_under(name, run.scenario, text).is_ok_and(|other| run.is_fixed_by(&other.assessed.result))
     })
 }
 
@@ -158,52 +116,54 @@ fn usable_strategies(scenario: &Scenario) -> Vec<&'static str> {
 /// Returns what each step did, and the run's report.
 pub(crate) fn run(ScriptParams { text, strategy, width }: &ScriptParams) -> Result<Json, String> {
     let (scenario, script) = &parse(text)?;
-    let original = FinishedRun::new(scenario, scenario.variants[0].clone(), text)?;
-    let other = (!strategy.is_empty())
-        .then(|| FinishedRun::new(scenario, variant_named(strategy), text))
-        .transpose()?;
+    let original = run_under("", scenario, text)?;
+    let other = (!strategy.is_empty()).then(|| run_under(strategy, scenario, text)).transpose()?;
     let shown = other.as_ref().unwrap_or(&original);
 
-    let (run, nodes) = (shown.scenario_run(scenario), node_names(&scenario.cluster));
+    let run = shown.scenario_run();
+    let experiment = &shown.prepared.experiment;
+    let observed = &shown.assessed.observed.account;
+    let nodes = node_names(&scenario.cluster);
     let style = Style { width: width.unwrap_or(80).clamp(Style::MIN_WIDTH, 100), ..Style::default() };
     let view = View { summary: String::new(), ..run.view(&nodes, String::new()) };
     let mut coverage = run.coverage_without_captions();
-    coverage.cause = run.cause(&view.telling, &shown.experiment, true, Style::default());
-    let mut accounts = run.step_accounts(&shown.experiment, script, style);
-    add_findings(&mut accounts, script, shown.account.step_findings(), None, style);
+    coverage.cause = run.cause(&view.telling, experiment, true, Style::default());
+    let mut accounts = run.step_accounts(experiment, script, style);
+    add_findings(&mut accounts, script, observed.step_findings(), None, style);
+    let fix = Fix::new(&original.scenario_run(), &shown.assessed, script, &accounts);
     let mut script_figure = run.script_figure(script, &accounts);
-    script_figure.withdraw_captions(shown.account.step_findings());
+    script_figure.withdraw_captions(observed.step_findings());
+    if !fix.takeaway.is_empty() {
+        // The script's comments do not describe a fix, so the verdict's caption is the only one.
+        script_figure.captions = vec![String::new(); script.steps.len() + 1];
+        script_figure.captions.push(fix.takeaway);
+    }
     coverage.script = Some(script_figure);
 
     let mut sections =
         vec![steps_text(&accounts, style) + &run.cause_text(script, coverage.cause.as_ref(), style)];
     let mut remarks = String::new();
-    if shown.variant.strategy != original.variant.strategy {
-        let original = (&original.scenario_run(scenario), &original.experiment);
-        remarks += &run.comparison_text(&shown.experiment, original, script, style);
-        let entry = built_in_strategies().iter().find(|entry| entry.name == shown.variant.strategy.name);
-        remarks.extend(entry.map(|entry| {
-            paragraph("", &format!("The strategy is now {} ({}).", entry.name, entry.summary), style)
-        }));
+    let mut sentences = fix.details;
+    let name = &run.variant.strategy.name;
+    if run.variant.strategy != original.prepared.variant.strategy {
+        let original = (&original.scenario_run(), &original.prepared.experiment);
+        remarks = run.comparison_text(experiment, original, script, style);
+        let entry = built_in_strategies().iter().find(|entry| entry.name == name);
+        sentences.extend(entry.map(|entry| format!("The strategy is now {name} ({}).", entry.summary)));
     }
-    let has_passed = shown.result.verdict_kind() == VerdictKind::Linearizable && coverage.failure.is_none();
-    let declared = shown.experiment.strategy.declared();
-    if has_passed && declared.promises_linearizability(scenario, &shown.variant) == Some(false) {
-        let name = &shown.variant.strategy.name;
-        remarks +=
-            &paragraph("", &format!("With these options, {name} does not promise linearizability."), style);
+    let has_passed = run.trial.verdict_kind() == VerdictKind::Linearizable && coverage.failure.is_none();
+    if has_passed
+        && experiment.strategy.declared().promises_linearizability(scenario, run.variant) == Some(false)
+    {
+        sentences.push(format!(
+            "This run is linearizable, but {name} with these options does not guarantee that every run is."
+        ));
     }
+    remarks.extend(sentences.iter().map(|sentence| paragraph("", sentence, style)));
 
     // The figure takes its caption from the paragraph that starts with the verdict.
-    let doubt = qualification(&shown.account.warned_steps());
+    let (doubt, account) = doubts(observed, &fix.ignored_clocks);
     let (mut verdict, finding) = verdict(&run, &view, script, doubt.as_deref());
-    let warnings = shown.account.warnings();
-    let notices = warnings
-        .iter()
-        .map(|warning| notices::of_coverage(&shown.account, warning, Level::Warning))
-        .collect();
-    let mut account = Account::default();
-    account.notices = notices;
     if has_passed {
         verdict += &account.warning_clause();
     }
@@ -221,6 +181,22 @@ pub(crate) fn run(ScriptParams { text, strategy, width }: &ScriptParams) -> Resu
         "fix": find_fix(&run, text),
         "strategies": usable_strategies(scenario),
     }))
+}
+
+/// Returns the remark that qualifies a pass, and the run's warnings. Both omit the steps that are `intended` to have no effect.
+fn doubts(observed: &Coverage, intended: &[usize]) -> (Option<String>, Account) {
+    let mut steps = observed.warned_steps();
+    steps.retain(|step| !intended.contains(step));
+    let mut warnings = observed.warnings();
+    for omitted in observed.step_warnings().filter(|warning| intended.contains(&warning.step)) {
+        warnings.retain(|warning| *warning != omitted.describe());
+    }
+
+    let mut account = Account::default();
+    account
+        .notices
+        .extend(warnings.iter().map(|warning| notices::of_coverage(observed, warning, Level::Warning)));
+    (qualification(&steps), account)
 }
 
 /// Returns the verdict, and a sentence that says what is wrong, if anything is. `doubt` qualifies a pass.

@@ -185,8 +185,10 @@ test("the verdicts lead through the lecture, and each violation has a cause and 
       assert.ok(y + height <= 768, script);
       await page.click(".fix");
       await settle(page);
-      assert.match(await page.textContent(".caption"), /^✓ LINEARIZABLE/);
-      assert.equal(await page.locator(".lesson").count(), 0);
+      assert.equal(await page.textContent(".caption"), "✓ LINEARIZABLE");
+      assert.match(await page.textContent(".lesson"), /^The fix: /);
+      const struck = await page.locator(".line-numbers .outdated span").allTextContents();
+      assert.deepEqual(struck, script.match(/^(#|strategy) .*/gm));
       fixed++;
     }
     await page.getByRole("button", { name: "Next example" }).click();
@@ -194,6 +196,29 @@ test("the verdicts lead through the lecture, and each violation has a cause and 
   }
   assert.equal(await page.inputValue("select[name=example]"), "Quorums");
   assert.equal(fixed, 7);
+  await close();
+});
+
+test("a fix says why the result that went wrong is now correct", async () => {
+  const { page, close } = await openPage();
+  for (const [example, takeaway] of [
+    ["Failover", /no client is told that step 2 has succeeded\. .* correct that step 5 returns 5\.$/],
+    ["Concurrent writes", /no client is told that step 1 or step 2 has succeeded/],
+    ["Clock skew", /step 4, whose result was the violation, now returns 2\.$/],
+  ]) {
+    await page.selectOption("select[name=example]", example);
+    await settle(page);
+    await goToStep(page, Infinity);
+    await page.click(".fix");
+    await settle(page);
+    assert.match(await page.textContent(".lesson"), takeaway);
+  }
+
+  // Raft passes by refusing the read, which fixes nothing.
+  await page.selectOption("select[name=strategy]", "raft");
+  await settle(page);
+  await goToStep(page, Infinity);
+  assert.equal(await page.locator(".lesson").count(), 0);
   await close();
 });
 
@@ -244,6 +269,9 @@ test("an edit withdraws the example's captions from its line on, but not the use
     "Mine.",
     "promote n2",
   ]);
+  const struck = await page.locator(".line-numbers .outdated span").allTextContents();
+  assert.equal(struck[0], "# n1 crashes with the only copy of X=10.");
+  assert.ok(!struck.includes("# Mine."));
   await close();
 });
 

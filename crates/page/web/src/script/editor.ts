@@ -12,7 +12,14 @@ import { Drafts, isDraft, type Draft } from "./drafts";
 import { LineNumbers } from "./line-numbers";
 import { renderNotation } from "./notation";
 import { ResultPane, type Outcome } from "./result-pane";
-import { insertLine, linePositions, replaceStrategy, stepAtLine, withoutStaleComments } from "./text";
+import {
+  insertLine,
+  linePositions,
+  outdatedLines,
+  replaceStrategy,
+  stepAtLine,
+  withoutStaleComments,
+} from "./text";
 
 export const LINK_PREFIX = "#script=";
 /** Chat and mail programs truncate links to much longer scripts. */
@@ -38,6 +45,9 @@ export interface EditorOptions {
 
 /** The step to show after a change: a given one, one that was just added, or the one at the caret. */
 type Destination = { step: number; isAdded?: boolean } | "caret";
+
+/** A run as the simulator returns it. The figure holds its view. */
+type ScriptResponse = Omit<Outcome, "view" | "script"> & { figure: string };
 
 const messageOf = (error: unknown): string => (error instanceof Error ? error.message : String(error));
 
@@ -118,6 +128,7 @@ export class ScriptEditor {
       ...this.options.header,
       htmlEl("div", { class: "choices" }, ...examples, htmlEl("label", {}, "Strategy", this.strategy)),
       htmlEl("div", { class: "lines" }, this.text),
+      htmlEl("p", { class: "outdated-note dim" }, "Struck-out lines do not apply to this run."),
       this.problem,
       htmlEl("p", { class: "buttons" }, this.undo, this.redo, this.share, this.save),
       renderNotation(),
@@ -269,11 +280,7 @@ export class ScriptEditor {
 
     // See `crates/page/src/script/request.rs`.
     const params = { do: "script", ...this.drafts.current, text, width };
-    const response = await this.wasm.request<Omit<Outcome, "view" | "script"> & { figure: string }>(
-      TAG,
-      params,
-      true,
-    );
+    const response = await this.wasm.request<ScriptResponse>(TAG, params, true);
     if (response === undefined) return undefined;
 
     const data = new DOMParser().parseFromString(response.figure, "text/html").querySelector("script");
@@ -290,6 +297,7 @@ export class ScriptEditor {
     // A scenario in JSON may have steps too, but not as lines of this text.
     const hasLines = !/^\s*\{/m.test(text);
     this.source = hasLines ? source : undefined;
+    if (hasLines) this.lineNumbers.strikeOut(outdatedLines(text, source));
 
     const caretLine = text.slice(0, this.text.selectionStart).split("\n").length - 1;
     const { step, isAdded = false } =
@@ -309,14 +317,9 @@ export class ScriptEditor {
   private renderActions({ fix }: Outcome): HTMLElement[] {
     const actions = [];
     if (fix !== null) {
+      const label = `Fix it: run the same steps under ${fix}`;
       const fixed = { ...this.drafts.current, strategy: fix };
-      actions.push(
-        button(
-          `Fix it: run the same steps under ${fix}`,
-          () => this.change(fixed, { step: Infinity }),
-          "box fix",
-        ),
-      );
+      actions.push(button(label, () => this.change(fixed, { step: Infinity }), "box fix"));
     }
     const next = this.example.value === "" ? undefined : this.example.options[this.example.selectedIndex + 1];
     if (next !== undefined)

@@ -1,4 +1,4 @@
-// Numbers the lines of a text area. Each number has a hidden copy of its line behind the text, and so wraps to the same height.
+// Numbers the lines of a text area. Each number has a hidden copy of its line on top of the text, and so wraps to the same height.
 
 import { htmlEl } from "../dom";
 
@@ -19,6 +19,11 @@ export class LineNumbers {
     });
     this.gutter.replaceChildren(...rows);
     this.gutter.scrollTop = this.text.scrollTop;
+  }
+
+  /** Strikes out the lines at zero-based positions, until the next update. */
+  strikeOut(positions: number[]): void {
+    for (const position of positions) this.gutter.children[position]?.classList.add("outdated");
   }
 
   /** Marks the line at a zero-based position as the current one, and scrolls to it unless the user is typing. */

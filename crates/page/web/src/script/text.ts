@@ -39,6 +39,17 @@ export function stepAtLine(text: string, source: ScriptSource, position: number)
   return source.steps.findLastIndex((line) => line <= index) + (isCaption ? 2 : 1);
 }
 
+/** Returns the positions of the comments and settings that do not apply to the run that `source` describes. */
+export function outdatedLines(text: string, { lines, replacement, strategyLines }: ScriptSource): number[] {
+  const typed = text.split("\n");
+  return linePositions(text).filter((position, index) => {
+    const line = typed[position] ?? "";
+    if (replacement.length > 0) return isComment(line) || strategyLines.includes(index);
+    // `withoutStaleComments` has emptied it.
+    return lines[index] === "#" && line.trim() !== "#";
+  });
+}
+
 /** Returns a script without the results that it states. */
 export const withoutOutcomes = (text: string): string =>
   text.replaceAll(/^expect .*\n?|: (returns .*|is (acknowledged|granted|elected))$/gm, "");
