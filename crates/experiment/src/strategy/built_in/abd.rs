@@ -3,12 +3,11 @@
 use anachron_replication::abd::{Abd, Config, InjectedBug};
 use anachron_scenario::Model;
 
-use super::RESEND;
+use super::rows;
 use super::strategy::description::Need::{Feature, NoBug};
 use super::strategy::description::needs::READ;
 use super::strategy::description::{
-    DataType, Description, Need, OptionRow, Promises, Remedy, Routing, Rule, Situation, Subject, ValueType,
-    option_docs,
+    DataType, Description, Need, OptionRow, Promises, Remedy, Routing, Rule, Situation, Subject, option_docs,
 };
 use super::strategy::mode::{Convergence, Mode, PaperCost, RequiredLinks, Retries};
 use super::strategy::{BuiltIn, OptionError, Options, Strategy, StrategyEntry};
@@ -33,13 +32,8 @@ pub(super) const ENTRY: StrategyEntry = StrategyEntry {
     configure: |options| DESCRIPTION.configure(options, configure),
 };
 
-const OPTIONS: &[OptionRow] = &[OptionRow::new(
-    "resend_interval",
-    ValueType::Duration,
-    "how long a coordinator waits for a majority before it resends its request",
-)
-.default("100ms")
-.drawn_since(1, RESEND)];
+const OPTIONS: &[OptionRow] =
+    &[rows::resend_interval("how long a coordinator waits for a majority before it resends its request")];
 
 static DESCRIPTION: Description = Description::new(ENTRY, OPTIONS, promises)
     .tagline("Linearizable registers using majorities and write-back")

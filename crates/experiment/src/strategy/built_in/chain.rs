@@ -2,13 +2,13 @@
 
 use anachron_replication::chain::{Chain, Config, InjectedBug, Reads};
 
+use super::rows;
 use super::strategy::description::needs::READ;
 use super::strategy::description::{
-    Description, OptionRow, Promises, Purpose, Roles, Rule, Situation, Subject, ValueType, option_docs,
+    Description, OptionRow, Promises, Roles, Rule, Situation, Subject, ValueType, option_docs,
 };
 use super::strategy::mode::{Formula, Mode, NodePosition, PaperCost, RequestTargets, RequiredLinks};
 use super::strategy::{BugDoc, BuiltIn, OptionError, Options, Strategy, StrategyEntry};
-use super::{HEARTBEAT, RESEND, SUSPICION_TIMEOUT};
 
 pub(super) const CHAIN: StrategyEntry = StrategyEntry {
     name: "chain",
@@ -88,30 +88,12 @@ const OPTIONS: &[OptionRow] = &[
          eventually recover from any crash",
     )
     .if_unset("the last node"),
-    OptionRow::new(
-        "heartbeat_interval",
-        ValueType::Duration,
-        "how often a node sends a heartbeat to the master",
-    )
-    .default("50ms")
-    .drawn_since(1, HEARTBEAT)
-    .purpose(Purpose::Heartbeat),
-    OptionRow::new(
+    rows::heartbeat_interval("how often a node sends a heartbeat to the master"),
+    rows::suspicion_timeout(
         "suspicion_timeout",
-        ValueType::Duration,
         "how long the master waits for a heartbeat before it removes a member from the chain",
-    )
-    .values("a duration longer than the heartbeat interval")
-    .default("300ms")
-    .drawn_since(1, SUSPICION_TIMEOUT)
-    .purpose(Purpose::SuspicionTimeout),
-    OptionRow::new(
-        "resend_interval",
-        ValueType::Duration,
-        "how long a node waits for a response before it resends a message",
-    )
-    .default("100ms")
-    .drawn_since(1, RESEND),
+    ),
+    rows::resend_interval("how long a node waits for a response before it resends a message"),
 ];
 
 fn all_bugs() -> Vec<BugDoc> {

@@ -10,11 +10,9 @@ use super::strategy::description::needs::READ;
 use super::strategy::description::{
     Description, OptionRow, Promises, Purpose, Roles, Rule, Subject, Survives, ValueType, option_docs,
 };
-use super::strategy::mode::{
-    Consistency, Formula, Level, Mode, NodePosition, PaperCost, RequestTargets, RequiredLinks,
-};
+use super::strategy::mode::{Consistency, Formula, Level, Mode, PaperCost, RequiredLinks};
 use super::strategy::{BuiltIn, OptionError, Options, Strategy, StrategyEntry};
-use super::{BATCH_SIZE, DURABILITY, HEARTBEAT, LEADER_CHANGE, RESEND, RETRY, SUSPICION_TIMEOUT};
+use super::{DURABILITY, FOLLOWER_READS, LEADER_CHANGE, RESEND, RETRY, rows};
 
 pub(super) const ENTRY: StrategyEntry = StrategyEntry {
     name: "in-sync-replicas",
@@ -80,23 +78,11 @@ const OPTIONS: &[OptionRow] = &[
         .if_unset("the first such node")
         .drawn_since(1, Node)
         .purpose(Purpose::InitialLeader),
-    OptionRow::new(
-        "heartbeat_interval",
-        ValueType::Duration,
-        "how often a replica sends a heartbeat to the controller",
-    )
-    .default("50ms")
-    .drawn_since(1, HEARTBEAT)
-    .purpose(Purpose::Heartbeat),
-    OptionRow::new(
+    rows::heartbeat_interval("how often a replica sends a heartbeat to the controller"),
+    rows::suspicion_timeout(
         "session_timeout",
-        ValueType::Duration,
         "how long the controller waits for a heartbeat before it considers a replica failed",
-    )
-    .values("a duration longer than the heartbeat interval")
-    .default("300ms")
-    .drawn_since(1, SUSPICION_TIMEOUT)
-    .purpose(Purpose::SuspicionTimeout),
+    ),
     OptionRow::new(
         "fetch_interval",
         ValueType::Duration,
@@ -104,14 +90,7 @@ const OPTIONS: &[OptionRow] = &[
     )
     .default("100ms")
     .drawn_since(1, RESEND),
-    OptionRow::new(
-        "entries_per_message",
-        ValueType::Number(1, 1_000_000),
-        "maximum number of log entries per message",
-    )
-    .default("64")
-    .drawn_since(1, BATCH_SIZE)
-    .purpose(Purpose::BatchSize),
+    rows::ENTRIES_PER_MESSAGE,
     OptionRow::new("sessions", ValueType::Flag, "whether retries with the same request ID are deduplicated")
         .default("true"),
 ];
@@ -170,7 +149,7 @@ const MODES: &[Mode] = &[
         name: "in-sync-any-reads",
         options: r#"{"reads": "any"}"#,
         promise: Consistency::weaker(Level::Eventual, 1, AnomalyKind::StaleRead),
-        asks: RequestTargets { write: NodePosition::First, read: NodePosition::Second },
+        asks: FOLLOWER_READS,
         ..IN_SYNC_MODE
     },
 ];

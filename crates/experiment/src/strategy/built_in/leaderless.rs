@@ -24,7 +24,7 @@ use super::strategy::description::{
 };
 use super::strategy::mode::{Consistency, Formula, Level, Mode, PaperCost, Retries};
 use super::strategy::{BuiltIn, OptionError, Options, Strategy, StrategyEntry};
-use super::{RESEND, data_type_of_siblings};
+use super::{RESEND, data_type_of_siblings, rows};
 
 pub(super) const ENTRY: StrategyEntry = StrategyEntry {
     name: "leaderless",
@@ -52,21 +52,110 @@ pub(super) const LAMPORT: StrategyEntry = StrategyEntry {
 };
 
 const OPTIONS: &[OptionRow] = &[
-    VERSIONS,
-    CONTEXT,
-    SIBLINGS,
-    REPLICAS,
-    R,
-    W,
-    QUORUMS,
-    HINT_AFTER,
-    HANDOFF_INTERVAL,
-    READ_REPAIR,
-    GOSSIP_INTERVAL,
-    ANTI_ENTROPY,
-    TOMBSTONE_GRACE,
-    RESEND_INTERVAL,
-    REQUEST_TIMEOUT,
+    OptionRow::new(
+        "versions",
+        ValueType::Choice(&[
+            "lamport",
+            "wall-clock",
+            "hybrid",
+            "version-vector",
+            "server-vector",
+            "client-vector",
+            "dotted",
+        ]),
+        "how versions are ordered: by timestamp (last write wins), or by a per-node, per-client or \
+             dotted version vector that keeps concurrent writes as siblings; server-vector is a per-node vector \
+             that also keeps the values which a client has not read",
+    )
+    .default("dotted"),
+    OptionRow::new("context", ValueType::Choice(&["coordinator", "client", "carried"]), "which versions a write supersedes when version vectors are used: all versions stored by its \
+             coordinator, those that the client has read through that coordinator, or those of its last read at any \
+             node, whose context it carries as in Dynamo").default("coordinator").drawn_since(1, OneOf(&["client", "carried"])),
+    OptionRow::new(
+        "siblings",
+        ValueType::Choice(&["all", "one", "union"]),
+        "how a read resolves siblings: return all of them, one of them, or their set union; with \
+             \"union\", each key is a set that supports add and remove",
+    )
+    .default("all")
+    .purpose(Purpose::Siblings),
+    OptionRow::new("n", ValueType::NodeCount, "number of replicas of each key")
+        .if_unset("all nodes")
+        .drawn_since(1, NodeCount)
+        .purpose(Purpose::Replicas),
+    OptionRow::new(
+        "r",
+        ValueType::Quorum,
+        "read quorum: the number of responses that a read waits for, including the coordinator's; the \
+             request goes to all replicas of the key, but to none if the coordinator's copy is enough, unless read_repair is all-replicas",
+    )
+    .default("1"),
+    OptionRow::new(
+        "w",
+        ValueType::Quorum,
+        "write quorum: the number of replicas, including the coordinator, that must store a write \
+             before it is acknowledged",
+    )
+    .default("1"),
+    OptionRow::new(
+        "quorums",
+        ValueType::Choice(&["strict", "sloppy"]),
+        "whether fallback replicas, which replace unreachable preferred replicas, count towards r and w",
+    )
+    .default("strict")
+    .drawn_since(1, OneOf(&["sloppy"]))
+    .drawn_after("hint_after"),
+    OptionRow::new("hint_after", ValueType::Duration, "how long a coordinator waits for a preferred replica before it sends the write to a fallback replica as a hint").if_unset("never").drawn_since(1, Millis(10, 80)),
+    OptionRow::new(
+        "handoff_interval",
+        ValueType::Duration,
+        "how often a node tries to deliver its stored hints",
+    )
+    .default("100ms")
+    .drawn_since(1, RESEND),
+    OptionRow::new(
+        "read_repair",
+        ValueType::Choice(&["never", "background", "all-replicas", "blocking"]),
+        "background: a read sends the newest version to those replicas in its quorum that returned an \
+             older one; all-replicas: also to those that respond later, as in Dynamo; \
+             blocking: a read sends it to every replica not known to have it, and returns once w \
+             replicas are known to have it",
+    )
+    .default("never")
+    .drawn_since(1, OneOf(&["never", "background", "all-replicas", "blocking"]))
+    .purpose(Purpose::ReadRepair),
+    OptionRow::new(
+        "gossip_interval",
+        ValueType::Duration,
+        "how often a node runs anti-entropy with a random peer",
+    )
+    .if_unset("never")
+    .drawn_since(1, Optional(&Millis(50, 100)))
+    .purpose(Purpose::GossipInterval),
+    OptionRow::new(
+        "anti_entropy",
+        ValueType::Choice(&["everything", "merkle-trees"]),
+        "how anti-entropy compares replicas: by sending all data, or by exchanging Merkle tree hashes \
+             and sending only the differences",
+    )
+    .default("everything")
+    .drawn_since(1, OneOf(&["everything", "merkle-trees"])),
+    OptionRow::new(
+        "tombstone_grace",
+        ValueType::Duration,
+        "minimum time for which a tombstone is kept before the replicas agree to purge it",
+    )
+    .values("a duration longer than the maximum message delay")
+    .if_unset("forever")
+    .drawn_since(1, Millis(100, 400)),
+    rows::resend_interval("how long a coordinator waits for a quorum before it resends its request"),
+    OptionRow::new(
+        "request_timeout",
+        ValueType::Duration,
+        "how long a coordinator waits for a quorum before it reports an unknown outcome to the client",
+    )
+    .if_unset("never")
+    .drawn_since(1, Millis(200, 800)),
 ];
 
 /// The options that do not depend on the versioning scheme.
@@ -401,141 +490,8 @@ const DELETE: Need = Feature {
     remedy: |_| Remedy::Edit("give a client a `delete` operation of the `key-value` model".to_owned()),
 };
 
-const VERSIONS: OptionRow = OptionRow::new(
-    "versions",
-    ValueType::Choice(&[
-        "lamport",
-        "wall-clock",
-        "hybrid",
-        "version-vector",
-        "server-vector",
-        "client-vector",
-        "dotted",
-    ]),
-    "how versions are ordered: by timestamp (last write wins), or by a per-node, per-client or \
-         dotted version vector that keeps concurrent writes as siblings; server-vector is a per-node vector \
-         that also keeps the values which a client has not read",
-)
-.default("dotted");
-
-const CONTEXT: OptionRow = OptionRow::new("context", ValueType::Choice(&["coordinator", "client", "carried"]), "which versions a write supersedes when version vectors are used: all versions stored by its \
-         coordinator, those that the client has read through that coordinator, or those of its last read at any \
-         node, whose context it carries as in Dynamo").default("coordinator").drawn_since(1, OneOf(&["client", "carried"]));
-
-const SIBLINGS: OptionRow = OptionRow::new(
-    "siblings",
-    ValueType::Choice(&["all", "one", "union"]),
-    "how a read resolves siblings: return all of them, one of them, or their set union; with \
-         \"union\", each key is a set that supports add and remove",
-)
-.default("all")
-.purpose(Purpose::Siblings);
-
-const REPLICAS: OptionRow = OptionRow::new("n", ValueType::NodeCount, "number of replicas of each key")
-    .if_unset("all nodes")
-    .drawn_since(1, NodeCount)
-    .purpose(Purpose::Replicas);
-
-const R: OptionRow = OptionRow::new(
-    "r",
-    ValueType::Quorum,
-    "read quorum: the number of responses that a read waits for, including the coordinator's; the \
-         request goes to all replicas of the key, but to none if the coordinator's copy is enough, unless read_repair is all-replicas",
-)
-.default("1");
-
-const W: OptionRow = OptionRow::new(
-    "w",
-    ValueType::Quorum,
-    "write quorum: the number of replicas, including the coordinator, that must store a write \
-         before it is acknowledged",
-)
-.default("1");
-
-const QUORUMS: OptionRow = OptionRow::new(
-    "quorums",
-    ValueType::Choice(&["strict", "sloppy"]),
-    "whether fallback replicas, which replace unreachable preferred replicas, count towards r and w",
-)
-.default("strict")
-.drawn_since(1, OneOf(&["sloppy"]))
-.drawn_after("hint_after");
-
-const HINT_AFTER: OptionRow = OptionRow::new("hint_after", ValueType::Duration, "how long a coordinator waits for a preferred replica before it sends the write to a fallback replica as a hint").if_unset("never").drawn_since(1, Millis(10, 80));
-
-const HANDOFF_INTERVAL: OptionRow = OptionRow::new(
-    "handoff_interval",
-    ValueType::Duration,
-    "how often a node tries to deliver its stored hints",
-)
-.default("100ms")
-.drawn_since(1, RESEND);
-
-const READ_REPAIR: OptionRow = OptionRow::new(
-    "read_repair",
-    ValueType::Choice(&["never", "background", "all-replicas", "blocking"]),
-    "background: a read sends the newest version to those replicas in its quorum that returned an \
-         older one; all-replicas: also to those that respond later, as in Dynamo; \
-         blocking: a read sends it to every replica not known to have it, and returns once w \
-         replicas are known to have it",
-)
-.default("never")
-.drawn_since(1, OneOf(&["never", "background", "all-replicas", "blocking"]))
-.purpose(Purpose::ReadRepair);
-
-const GOSSIP_INTERVAL: OptionRow = OptionRow::new(
-    "gossip_interval",
-    ValueType::Duration,
-    "how often a node runs anti-entropy with a random peer",
-)
-.if_unset("never")
-.drawn_since(1, Optional(&Millis(50, 100)))
-.purpose(Purpose::GossipInterval);
-
-const ANTI_ENTROPY: OptionRow = OptionRow::new(
-    "anti_entropy",
-    ValueType::Choice(&["everything", "merkle-trees"]),
-    "how anti-entropy compares replicas: by sending all data, or by exchanging Merkle tree hashes \
-         and sending only the differences",
-)
-.default("everything")
-.drawn_since(1, OneOf(&["everything", "merkle-trees"]));
-
-const TOMBSTONE_GRACE: OptionRow = OptionRow::new(
-    "tombstone_grace",
-    ValueType::Duration,
-    "minimum time for which a tombstone is kept before the replicas agree to purge it",
-)
-.values("a duration longer than the maximum message delay")
-.if_unset("forever")
-.drawn_since(1, Millis(100, 400));
-
-const RESEND_INTERVAL: OptionRow = OptionRow::new(
-    "resend_interval",
-    ValueType::Duration,
-    "how long a coordinator waits for a quorum before it resends its request",
-)
-.default("100ms")
-.drawn_since(1, RESEND);
-
-const REQUEST_TIMEOUT: OptionRow = OptionRow::new(
-    "request_timeout",
-    ValueType::Duration,
-    "how long a coordinator waits for a quorum before it reports an unknown outcome to the client",
-)
-.if_unset("never")
-.drawn_since(1, Millis(200, 800));
-
-/// The versioning scheme.
-#[derive(Clone, Copy, PartialEq, Eq)]
-enum Versioning {
-    Lamport,
-    WallClock,
-    Hybrid,
-    VersionVector,
-    ClientVector,
-    Dotted,
-}
+/// Builds the strategy for one kind of versions.
+type Build = fn(Config, Extension) -> Box<dyn Strategy>;
 
 const LAMPORT_MODES: &[Mode] = &[
     Mode { name: "lamport-one", options: r#"{"r": 1, "w": 1, "gossip_interval": "100ms"}"#, ..QUORUM_ONE },
@@ -582,39 +538,38 @@ const QUORUM_MAJORITY: Mode =
     Mode { write: PaperCost::ROUND, read: PaperCost::ROUND, difference: None, ..QUORUM_ONE };
 
 fn configure(options: &Options<'_>) -> Result<Box<dyn Strategy>, OptionError> {
-    let schemes = [
-        ("lamport", Versioning::Lamport),
-        ("wall-clock", Versioning::WallClock),
-        ("hybrid", Versioning::Hybrid),
-        ("version-vector", Versioning::VersionVector),
-        ("server-vector", Versioning::VersionVector),
-        ("client-vector", Versioning::ClientVector),
-        ("dotted", Versioning::Dotted),
+    let schemes: [(&str, Build); 7] = [
+        ("lamport", build::<Leaderless<LastWriterWins<LamportClock>>>),
+        ("wall-clock", build::<Leaderless<LastWriterWins<WallClock>>>),
+        ("hybrid", build::<Leaderless<LastWriterWins<HybridClock>>>),
+        ("version-vector", build::<Leaderless<VectorVersions>>),
+        ("server-vector", build::<Leaderless<VectorVersions>>),
+        ("client-vector", build::<Leaderless<VectorVersions>>),
+        ("dotted", build::<Leaderless<DottedVersions>>),
     ];
-    let versioning = options.select("versions", &schemes)?;
+    let scheme = options.select("versions", &schemes)?;
     let contexts = [
         ("coordinator", Replaces::WhatTheCoordinatorHolds),
         ("client", Replaces::WhatTheClientRead),
         ("carried", Replaces::WhatTheClientRead),
     ];
     let read_policies = [("all", ReadPolicy::All), ("one", ReadPolicy::One), ("union", ReadPolicy::Union)];
-    let actors = if versioning == Versioning::ClientVector { Actors::Clients } else { Actors::Nodes };
+    let actors = if options.is("versions", "client-vector") { Actors::Clients } else { Actors::Nodes };
     let config = Config {
         replaces: options.select("context", &contexts)?,
         reading: options.select("siblings", &read_policies)?,
         actors,
         ..common_config(options)?
     };
-    Ok(build_strategy(versioning, config, options))
+    build_strategy(scheme, config, options)
 }
 
 fn configure_lamport(options: &Options<'_>) -> Result<Box<dyn Strategy>, OptionError> {
-    Ok(build_strategy(Versioning::Lamport, common_config(options)?, options))
+    build_strategy(build::<Leaderless<LastWriterWins<LamportClock>>>, common_config(options)?, options)
 }
 
 /// Parses the options that do not depend on the versioning scheme.
 fn common_config(options: &Options<'_>) -> Result<Config, OptionError> {
-    let defaults = Config::default();
     let to_u16 = |count| u16::try_from(count).expect("at most the size of a cluster");
     let replicas = options.value::<Option<usize>>("n")?;
     let quorum = |name| options.quorum(name, replicas.unwrap_or(options.nodes()));
@@ -643,14 +598,18 @@ fn common_config(options: &Options<'_>) -> Result<Config, OptionError> {
         initial_value: options.initial(),
         own_initial: options.initial_values().own,
         weakenings: options.injected_bugs().filter_map(InjectedBug::from_name).collect(),
-        ..defaults
+        ..Config::default()
     };
     config.check(options.nodes()).map_err(|message| options.error("options", message))?;
     Ok(config)
 }
 
-fn build_strategy(versioning: Versioning, config: Config, options: &Options<'_>) -> Box<dyn Strategy> {
-    let has_vectors = !matches!(versioning, Versioning::Lamport | Versioning::Hybrid | Versioning::WallClock);
+fn build_strategy(
+    scheme: Build,
+    config: Config,
+    options: &Options<'_>,
+) -> Result<Box<dyn Strategy>, OptionError> {
+    let has_vectors = matches!(supersession(options)?, Supersession::Causal(..));
     let extension = Extension {
         clients_carry_context: has_vectors && options.is("context", "carried"),
         repairs_late_responses: options.is("read_repair", "all-replicas"),
@@ -662,17 +621,9 @@ fn build_strategy(versioning: Versioning, config: Config, options: &Options<'_>)
             .collect(),
     };
     // This injected bug replaces the logical clock with the wall clock.
-    let uses_wall_clock = config.weakenings.contains(InjectedBug::WallClock);
-    let build = match versioning {
-        Versioning::Lamport if !uses_wall_clock => build::<Leaderless<LastWriterWins<LamportClock>>>,
-        Versioning::Hybrid if !uses_wall_clock => build::<Leaderless<LastWriterWins<HybridClock>>>,
-        Versioning::Lamport | Versioning::Hybrid | Versioning::WallClock => {
-            build::<Leaderless<LastWriterWins<WallClock>>>
-        }
-        Versioning::VersionVector | Versioning::ClientVector => build::<Leaderless<VectorVersions>>,
-        Versioning::Dotted => build::<Leaderless<DottedVersions>>,
-    };
-    build(config, extension)
+    let uses_wall_clock = !has_vectors && config.weakenings.contains(InjectedBug::WallClock);
+    let scheme = if uses_wall_clock { build::<Leaderless<LastWriterWins<WallClock>>> } else { scheme };
+    Ok(scheme(config, extension))
 }
 
 fn build<R>(config: Config, extension: Extension) -> Box<dyn Strategy>

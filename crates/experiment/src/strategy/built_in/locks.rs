@@ -17,6 +17,7 @@ use anachron_scenario::Model;
 use anachron_simulators::Simulated;
 use anachron_vocabulary::{NodeId, VirtualDuration};
 
+use super::rows;
 use super::strategy::description::Need::{Is, NoBug};
 use super::strategy::description::Range::Millis;
 use super::strategy::description::needs::RESTART;
@@ -26,7 +27,6 @@ use super::strategy::description::{
 };
 use super::strategy::mode::{Cluster, Consistency, Crashes, Formula, Level, Mode, Object, PaperCost};
 use super::strategy::{BugDoc, BuiltIn, OptionError, Options, Strategy, StrategyEntry};
-use super::{ELECTION_TIMEOUT, HEARTBEAT, RANDOMIZED_TIMEOUT};
 
 /// The default number of nodes that are not lock servers.
 const OTHER_NODES: u8 = 3;
@@ -40,23 +40,12 @@ const LOCK_NODES: OptionRow = OptionRow::new(
 .if_unset("all but the last three")
 .purpose(Purpose::LockServers);
 
-const ELECTION: OptionRow = OptionRow::new(
-    "election_timeout",
-    ValueType::DurationRange,
+const ELECTION: OptionRow = rows::election_timeout(
     "the range of the lock servers' election timeout; protocols with a fixed timeout use the lower bound",
-)
-.default(RANDOMIZED_TIMEOUT)
-.drawn_since(1, ELECTION_TIMEOUT)
-.purpose(Purpose::ElectionTimeout);
+);
 
-const HEARTBEAT_INTERVAL: OptionRow = OptionRow::new(
-    "heartbeat_interval",
-    ValueType::Duration,
-    "how often the leader of the lock servers sends heartbeats",
-)
-.default("50ms")
-.drawn_since(1, HEARTBEAT)
-.purpose(Purpose::Heartbeat);
+const HEARTBEAT_INTERVAL: OptionRow =
+    rows::heartbeat_interval("how often the leader of the lock servers sends heartbeats");
 
 const TTL: OptionRow =
     OptionRow::new("ttl", ValueType::Duration, "how long a lock remains valid unless it is renewed")
@@ -269,11 +258,7 @@ const LEASE_MODE: Mode = Mode {
 };
 
 const REDLOCK_MODES: &[Mode] = &[
-    Mode {
-        name: "redlock-empty",
-        promise: Consistency::weaker(Level::OnTime, 37, AnomalyKind::LostAppend),
-        ..REDLOCK_MODE
-    },
+    Mode { name: "redlock-empty", ..REDLOCK_MODE },
     Mode {
         name: "redlock-persisted",
         options: r#"{"lock_nodes": $nodes, "ttl": "150ms", "work_time": "30ms", "retry_delay": "100ms", "restart": "persisted"}"#,

@@ -24,12 +24,14 @@ mod locks;
 mod multi_leader;
 mod multi_paxos;
 mod raft;
+mod rows;
 mod single_leader;
 mod total_order;
 mod transactions;
 mod viewstamped;
 
 use super::strategy::description::{DataType, Need, Range, Remedy, Situation, needs};
+use super::strategy::mode::{Formula, Mode, NodePosition, PaperCost, RequestTargets};
 use super::strategy::{self, StrategyEntry};
 
 /// The headings of the modes that order writes by a logical clock.
@@ -92,4 +94,17 @@ const RETRY: Need = Need::Feature {
 fn data_type_of_siblings(strategy: &anachron_scenario::Strategy) -> DataType {
     let is_union = strategy.options.get("siblings").is_some_and(|policy| policy == "union");
     if is_union { DataType::Sets } else { DataType::Registers }
+}
+
+/// The cost of one round trip to the followers, followed by a commit message to each.
+const ROUND_AND_COMMIT_COST: PaperCost =
+    PaperCost { messages: Formula::ROUND_AND_COMMIT, delays: Formula::TWO };
+
+/// Writes go to the first node, and reads to one of its followers.
+const FOLLOWER_READS: RequestTargets =
+    RequestTargets { write: NodePosition::First, read: NodePosition::Second };
+
+/// Returns `mode` with reads that a follower serves from its own state.
+const fn with_local_reads(mode: Mode) -> Mode {
+    Mode { asks: FOLLOWER_READS, read: PaperCost::LOCAL, ..mode }
 }

@@ -6,6 +6,7 @@ use anachron_replication::common::{
 };
 use anachron_replication::multi_leader::{Config, Conflicts, Delivery, InjectedBug, MultiLeader, Topology};
 use anachron_scenario::Model;
+use anachron_simulators::Simulated;
 use anachron_vocabulary::NodeId;
 
 use super::strategy::description::Need::Is;
@@ -17,7 +18,7 @@ use super::strategy::description::{
 };
 use super::strategy::mode::{Consistency, Formula, Level, Mode, PaperCost, Retries};
 use super::strategy::{BuiltIn, OptionError, Options, Strategy, StrategyEntry};
-use super::{RESEND, data_type_of_siblings};
+use super::{data_type_of_siblings, rows};
 
 pub(super) const ENTRY: StrategyEntry = StrategyEntry {
     name: "multi-leader",
@@ -63,13 +64,9 @@ const OPTIONS: &[OptionRow] = &[
     )
     .default("arrival")
     .drawn_since(1, OneOf(&["arrival", "fifo", "causal"])),
-    OptionRow::new(
-        "resend_interval",
-        ValueType::Duration,
+    rows::resend_interval(
         "how long a leader waits for an acknowledgement before it resends updates to a neighbour",
-    )
-    .default("100ms")
-    .drawn_since(1, RESEND),
+    ),
 ];
 
 static DESCRIPTION: Description = Description::new(ENTRY, OPTIONS, promises)
@@ -150,23 +147,8 @@ const PREREQUISITES: &[Rule] = &[
     (&["vv-actor-reuse"], &[RESTART]),
 ];
 
-/// How conflicting writes to a key are resolved.
-#[derive(Clone, Copy)]
-enum ConflictRule {
-    Lamport,
-    WallClock,
-    Hybrid,
-    VersionVector,
-    Dotted,
-    LastApplied,
-}
-
-#[derive(Clone, Copy)]
-enum TopologyKind {
-    AllToAll,
-    Star,
-    Circle,
-}
+/// Builds the strategy for one kind of versions.
+type Build = fn(Config) -> Box<dyn Strategy>;
 
 const MODES: &[Mode] = &[
     Mode { name: "multi-leader-lamport", options: r#"{"conflicts": "lamport"}"#, ..MULTI_LEADER_MODE },
@@ -201,36 +183,30 @@ const MULTI_LEADER_MODE: Mode = Mode {
 };
 
 fn configure(options: &Options<'_>) -> Result<Box<dyn Strategy>, OptionError> {
-    let rules = [
-        ("lamport", ConflictRule::Lamport),
-        ("wall-clock", ConflictRule::WallClock),
-        ("hybrid", ConflictRule::Hybrid),
-        ("version-vector", ConflictRule::VersionVector),
-        ("dotted", ConflictRule::Dotted),
-        ("last-applied", ConflictRule::LastApplied),
+    let wall_clock: Build = build::<MultiLeader<LastWriterWins<WallClock>>>;
+    // This injected bug replaces the logical clock with the wall clock.
+    let mut bugs = options.injected_bugs().filter_map(InjectedBug::from_name);
+    let replacement = bugs.any(|bug| bug == InjectedBug::WallClock).then_some(wall_clock);
+    let rules: [(&str, Build); 6] = [
+        ("lamport", replacement.unwrap_or(build::<MultiLeader<LastWriterWins<LamportClock>>>)),
+        ("wall-clock", wall_clock),
+        ("hybrid", replacement.unwrap_or(build::<MultiLeader<LastWriterWins<HybridClock>>>)),
+        ("version-vector", build::<MultiLeader<VectorVersions>>),
+        ("dotted", build::<MultiLeader<DottedVersions>>),
+        ("last-applied", build::<MultiLeader<LastWriterWins<LamportClock>>>),
     ];
     let rule = options.select("conflicts", &rules)?;
     let read_policies = [("all", ReadPolicy::All), ("one", ReadPolicy::One), ("union", ReadPolicy::Union)];
-    let topologies = [
-        ("all-to-all", TopologyKind::AllToAll),
-        ("star", TopologyKind::Star),
-        ("circle", TopologyKind::Circle),
-    ];
     // Only a star has a hub, so any other topology ignores an invalid one.
-    let hub = options.node("hub");
-    let topology = match options.select("topology", &topologies)? {
-        TopologyKind::AllToAll => Topology::AllToAll,
-        TopologyKind::Star => Topology::Star { hub: hub?.unwrap_or(NodeId(0)) },
-        TopologyKind::Circle => Topology::Circle,
-    };
+    let hub = if options.is("topology", "star") { options.node("hub")? } else { None };
+    let star = Topology::Star { hub: hub.unwrap_or(NodeId(0)) };
+    let topologies = [("all-to-all", Topology::AllToAll), ("star", star), ("circle", Topology::Circle)];
     let orders = [("arrival", Delivery::Arrival), ("fifo", Delivery::Fifo), ("causal", Delivery::Causal)];
+    let is_undetected = options.is("conflicts", "last-applied");
     let config = Config {
-        topology,
+        topology: options.select("topology", &topologies)?,
         delivery: options.select("delivery", &orders)?,
-        conflicts: match rule {
-            ConflictRule::LastApplied => Conflicts::LastApplied,
-            _ => Conflicts::Resolved,
-        },
+        conflicts: if is_undetected { Conflicts::LastApplied } else { Conflicts::Resolved },
         reading: options.select("siblings", &read_policies)?,
         resend_interval: options.value("resend_interval")?,
         initial_value: options.initial(),
@@ -238,20 +214,9 @@ fn configure(options: &Options<'_>) -> Result<Box<dyn Strategy>, OptionError> {
         weakenings: options.injected_bugs().filter_map(InjectedBug::from_name).collect(),
     };
     config.check(options.nodes()).map_err(|message| options.error("options", message))?;
-    // This injected bug replaces the logical clock with the wall clock.
-    let uses_wall_clock = config.weakenings.contains(InjectedBug::WallClock);
-    Ok(match rule {
-        ConflictRule::Lamport | ConflictRule::Hybrid if uses_wall_clock => wall_clock_strategy(config),
-        ConflictRule::Lamport | ConflictRule::LastApplied => {
-            Box::new(BuiltIn::<MultiLeader<LastWriterWins<LamportClock>>>(config))
-        }
-        ConflictRule::WallClock => wall_clock_strategy(config),
-        ConflictRule::Hybrid => Box::new(BuiltIn::<MultiLeader<LastWriterWins<HybridClock>>>(config)),
-        ConflictRule::VersionVector => Box::new(BuiltIn::<MultiLeader<VectorVersions>>(config)),
-        ConflictRule::Dotted => Box::new(BuiltIn::<MultiLeader<DottedVersions>>(config)),
-    })
+    Ok(rule(config))
 }
 
-fn wall_clock_strategy(config: Config) -> Box<dyn Strategy> {
-    Box::new(BuiltIn::<MultiLeader<LastWriterWins<WallClock>>>(config))
+fn build<R: Simulated<Config = Config> + 'static>(config: Config) -> Box<dyn Strategy> {
+    Box::new(BuiltIn::<R>(config))
 }

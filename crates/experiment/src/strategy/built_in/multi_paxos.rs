@@ -9,12 +9,10 @@ use super::strategy::description::needs::READ;
 use super::strategy::description::{
     Description, Drill, OptionRow, Promises, Purpose, Rule, Subject, ValueType, option_docs,
 };
-use super::strategy::mode::{
-    Consistency, Formula, Level, Mode, NodePosition, PaperCost, RequestTargets, RequiredLinks,
-};
+use super::strategy::mode::{Consistency, Level, Mode, RequiredLinks};
 use super::strategy::{BuiltIn, OptionError, Options, Strategy, StrategyEntry};
 use super::{
-    BATCH_SIZE, ELECTION_TIMEOUT, FIRST_CANDIDATE, FLAG, HEARTBEAT, LEADER_CHANGE, RANDOMIZED_TIMEOUT, RETRY,
+    BATCH_SIZE, FIRST_CANDIDATE, LEADER_CHANGE, RETRY, ROUND_AND_COMMIT_COST, rows, with_local_reads,
 };
 
 pub(super) const ENTRY: StrategyEntry = StrategyEntry {
@@ -28,9 +26,7 @@ pub(super) const ENTRY: StrategyEntry = StrategyEntry {
             name: "multi-paxos-local",
             options: r#"{"reads": "local", "initial_leader": "n1"}"#,
             promise: Consistency::weaker(Level::Eventual, 1, AnomalyKind::StaleRead),
-            asks: RequestTargets { write: NodePosition::First, read: NodePosition::Second },
-            read: PaperCost::LOCAL,
-            ..MODE
+            ..with_local_reads(MODE)
         },
     ],
     weakenings: || bug_docs!(InjectedBug::ALL.iter()),
@@ -38,15 +34,36 @@ pub(super) const ENTRY: StrategyEntry = StrategyEntry {
 };
 
 const OPTIONS: &[OptionRow] = &[
-        OptionRow::new("reads", ValueType::Choice(&["log", "local"]), "how reads are served: through the log, or from any node's local state (not linearizable)").default("log"),
-        OptionRow::new("election_timeout", ValueType::DurationRange, "the range of the randomized timeout after which a node that has not heard from a leader starts phase 1").default(RANDOMIZED_TIMEOUT).drawn_since(1, ELECTION_TIMEOUT).purpose(Purpose::ElectionTimeout),
-        OptionRow::new("heartbeat_interval", ValueType::Duration, "how often the leader sends heartbeats and resends unacknowledged messages").default("50ms").drawn_since(1, HEARTBEAT).purpose(Purpose::Heartbeat),
-        OptionRow::new("check_quorum", ValueType::Flag, "whether a node runs a pre-vote before phase 1 and a leader steps down when it loses \
+    OptionRow::new(
+        "reads",
+        ValueType::Choice(&["log", "local"]),
+        "how reads are served: through the log, or from any node's local state (not linearizable)",
+    )
+    .default("log"),
+    rows::election_timeout(
+        "the range of the randomized timeout after which a node that has not heard from a leader starts phase 1",
+    ),
+    rows::heartbeat_interval("how often the leader sends heartbeats and resends unacknowledged messages"),
+    rows::check_quorum(
+        "whether a node runs a pre-vote before phase 1 and a leader steps down when it loses \
          contact with a majority; if disabled, a single failed link can block progress until it \
-         recovers").default("true").drawn_since(1, FLAG).purpose(Purpose::QuorumCheck),
-        OptionRow::new("initial_leader", ValueType::Node, "a node that starts phase 1 immediately on its first boot").drawn_since(1, FIRST_CANDIDATE).purpose(Purpose::InitialLeader),
-        OptionRow::new("decisions_per_message", ValueType::Number(1, 1_000_000), "maximum number of decisions per catch-up message").default("64").drawn_since(1, BATCH_SIZE),
-    ];
+         recovers",
+    ),
+    OptionRow::new(
+        "initial_leader",
+        ValueType::Node,
+        "a node that starts phase 1 immediately on its first boot",
+    )
+    .drawn_since(1, FIRST_CANDIDATE)
+    .purpose(Purpose::InitialLeader),
+    OptionRow::new(
+        "decisions_per_message",
+        ValueType::Number(1, 1_000_000),
+        "maximum number of decisions per catch-up message",
+    )
+    .default("64")
+    .drawn_since(1, BATCH_SIZE),
+];
 
 static DESCRIPTION: Description = Description::new(ENTRY, OPTIONS, promises)
     .tagline("A stable leader runs Paxos for each slot of a log")
@@ -76,12 +93,10 @@ const MODE: Mode = Mode {
     source: "van Renesse and Altinbuken 2015, section 3: phase 2, then the decision; Lamport 2001, section 3",
     keeps_commits: true,
     goes_on: Some(RequiredLinks::Hub),
-    write: COMMAND_COST,
-    read: COMMAND_COST,
+    write: ROUND_AND_COMMIT_COST,
+    read: ROUND_AND_COMMIT_COST,
     ..Mode::BASE
 };
-
-const COMMAND_COST: PaperCost = PaperCost { messages: Formula::ROUND_AND_COMMIT, delays: Formula::TWO };
 
 fn configure(options: &Options<'_>) -> Result<Box<dyn Strategy>, OptionError> {
     let (election_timeout_min, election_timeout_max) = options.value("election_timeout")?;

@@ -14,14 +14,9 @@ use super::strategy::description::{
     Description, Drill, Duties, FeatureDraw, Need, OptionRow, Promises, Purpose, Remedy, Rule, Situation,
     Subject, ValueType, option_docs,
 };
-use super::strategy::mode::{
-    Clocks, Consistency, Formula, Level, Mode, NodePosition, PaperCost, RequestTargets, RequiredLinks,
-};
+use super::strategy::mode::{Clocks, Consistency, Formula, Level, Mode, PaperCost, RequiredLinks};
 use super::strategy::{BuiltIn, OptionError, Options, Strategy, StrategyEntry};
-use super::{
-    BATCH_SIZE, ELECTION_TIMEOUT, FIRST_CANDIDATE, FLAG, HEARTBEAT, LEADER_CHANGE, PEER, RANDOMIZED_TIMEOUT,
-    RETRY,
-};
+use super::{FIRST_CANDIDATE, FLAG, FOLLOWER_READS, LEADER_CHANGE, PEER, RETRY, rows, with_local_reads};
 
 pub(super) const ENTRY: StrategyEntry = StrategyEntry {
     name: "raft",
@@ -34,20 +29,12 @@ pub(super) const ENTRY: StrategyEntry = StrategyEntry {
 };
 
 // `transactions` passes these options on to its log.
-pub(super) const ELECTION: OptionRow = OptionRow::new(
-    "election_timeout",
-    ValueType::DurationRange,
+pub(super) const ELECTION: OptionRow = rows::election_timeout(
     "the range of the randomized timeout after which a node that has not heard from a \
          leader starts an election",
-)
-.default(RANDOMIZED_TIMEOUT)
-.drawn_since(1, ELECTION_TIMEOUT)
-.purpose(Purpose::ElectionTimeout);
+);
 pub(super) const HEARTBEAT_INTERVAL: OptionRow =
-    OptionRow::new("heartbeat_interval", ValueType::Duration, "how often an idle leader sends heartbeats")
-        .default("50ms")
-        .drawn_since(1, HEARTBEAT)
-        .purpose(Purpose::Heartbeat);
+    rows::heartbeat_interval("how often an idle leader sends heartbeats");
 pub(super) const INITIAL_LEADER: OptionRow = OptionRow::new(
     "initial_leader",
     ValueType::Node,
@@ -74,16 +61,11 @@ const OPTIONS: &[OptionRow] = &[
     )
     .default("true")
     .drawn_since(1, FLAG),
-    OptionRow::new(
-        "check_quorum",
-        ValueType::Flag,
+    rows::check_quorum(
         "whether a leader steps down when it loses contact with a majority, and nodes ignore \
          vote requests while they have a live leader; if disabled, a leader that can send but not \
          receive blocks progress until its links recover",
-    )
-    .default("true")
-    .drawn_since(1, FLAG)
-    .purpose(Purpose::QuorumCheck),
+    ),
     OptionRow::new(
         "clock_drift_bound_ppm",
         ValueType::Number(0, 999_999),
@@ -115,14 +97,7 @@ const OPTIONS: &[OptionRow] = &[
     )
     .purpose(Purpose::Learners),
     INITIAL_LEADER,
-    OptionRow::new(
-        "entries_per_message",
-        ValueType::Number(1, 1_000_000),
-        "maximum number of log entries per message",
-    )
-    .default("64")
-    .drawn_since(1, BATCH_SIZE)
-    .purpose(Purpose::BatchSize),
+    rows::ENTRIES_PER_MESSAGE,
     OptionRow::new(
         "pipelining",
         ValueType::Flag,
@@ -403,7 +378,7 @@ const MODES: &[Mode] = &[
     Mode {
         name: "raft-follower-read-index",
         options: r#"{"reads": "follower-read-index", "snapshot_after": 3, "entries_per_message": 2, "initial_leader": "n1"}"#,
-        asks: RequestTargets { write: NodePosition::First, read: NodePosition::Second },
+        asks: FOLLOWER_READS,
         read: PaperCost { messages: Formula::ROUND_AND_FORWARD, delays: Formula::FOUR },
         ..MODE
     },
@@ -418,9 +393,7 @@ const MODES: &[Mode] = &[
         name: "raft-local",
         options: r#"{"reads": "local", "initial_leader": "n1"}"#,
         promise: Consistency::weaker(Level::Eventual, 0, AnomalyKind::StaleRead),
-        asks: RequestTargets { write: NodePosition::First, read: NodePosition::Second },
-        read: PaperCost::LOCAL,
-        ..MODE
+        ..with_local_reads(MODE)
     },
 ];
 

@@ -15,11 +15,9 @@ use super::strategy::description::{
     Description, Drill, Need, OptionRow, Promises, Purpose, Rule, Rules, Subject, Survives, ValueType,
     option_docs,
 };
-use super::strategy::mode::{
-    Consistency, Formula, Level, Mode, NodePosition, PaperCost, RequestTargets, RequiredLinks,
-};
+use super::strategy::mode::{Consistency, Formula, Level, Mode, PaperCost, RequiredLinks};
 use super::strategy::{BuiltIn, OptionError, Options, Strategy, StrategyEntry};
-use super::{BATCH_SIZE, DURABILITY, FLAG, HEARTBEAT, LEADER_CHANGE, RESEND, RETRY};
+use super::{DURABILITY, FLAG, FOLLOWER_READS, HEARTBEAT, LEADER_CHANGE, RETRY, rows};
 
 pub(super) const ENTRY: StrategyEntry = StrategyEntry {
     name: "single-leader",
@@ -48,8 +46,8 @@ const OPTIONS: &[OptionRow] = &[
          reapplies them on top of the new leader's log").default("truncate").drawn_since(1, OneOf(&["truncate", "merge"])),
         OptionRow::new("initial_leader", ValueType::Node, "the initial leader").if_unset("n1").drawn_since(1, Node).purpose(Purpose::InitialLeader),
         OptionRow::new("sessions", ValueType::Flag, "whether retries with the same request ID are deduplicated").default("true"),
-        OptionRow::new("resend_interval", ValueType::Duration, "how long the leader waits for an acknowledgement before it resends entries").default("100ms").drawn_since(1, RESEND),
-        OptionRow::new("entries_per_message", ValueType::Number(1, 1_000_000), "maximum number of log entries per message").default("64").drawn_since(1, BATCH_SIZE).purpose(Purpose::BatchSize),
+        rows::resend_interval("how long the leader waits for an acknowledgement before it resends entries"),
+        rows::ENTRIES_PER_MESSAGE,
         // Only an injected bug reads this option, so it is not drawn.
 OptionRow::new("fallback_timeout", ValueType::Duration, "how long the leader waits for its followers when the bug sl-semisync-timeout-fallback is injected").default("1s"),
     ];
@@ -222,7 +220,7 @@ const MODES: &[Mode] = &[
         goes_on: Some(RequiredLinks::All),
         options: r#"{"replication": "synchronous", "failover": "automatic", "reads": "any"}"#,
         promise: Consistency::weaker(Level::Eventual, 3, AnomalyKind::FlipFlop),
-        asks: RequestTargets { write: NodePosition::First, read: NodePosition::Second },
+        asks: FOLLOWER_READS,
         ..MODE
     },
     // Without heartbeats, only retransmission repairs a follower.

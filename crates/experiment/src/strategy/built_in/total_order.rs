@@ -13,11 +13,9 @@ use super::strategy::description::needs::READ;
 use super::strategy::description::{
     Description, OptionRow, Promises, Purpose, Rule, Situation, Subject, Survives, ValueType, option_docs,
 };
-use super::strategy::mode::{
-    Consistency, Formula, Level, Mode, NodePosition, PaperCost, RequestTargets, RequiredLinks,
-};
+use super::strategy::mode::{Consistency, Formula, Level, Mode, PaperCost, RequiredLinks};
 use super::strategy::{BuiltIn, OptionError, Options, Strategy, StrategyEntry};
-use super::{FLAG, HEARTBEAT, PEER, SUSPICION_TIMEOUT};
+use super::{HEARTBEAT, PEER, ROUND_AND_COMMIT_COST, rows, with_local_reads};
 
 pub(super) const ENTRY: StrategyEntry = StrategyEntry {
     name: "total-order",
@@ -60,26 +58,17 @@ const OPTIONS: &[OptionRow] = &[
     )
     .default("automatic")
     .purpose(Purpose::Failover),
-    OptionRow::new(
+    rows::suspicion_timeout(
         "suspicion_timeout",
-        ValueType::Duration,
         "how long a node with pending requests waits for the sequencer before it suspects a \
          failure; with a consensus protocol, the minimum election timeout",
     )
-    .values("a duration longer than the resend interval")
-    .default("300ms")
-    .drawn_since(1, SUSPICION_TIMEOUT)
-    .purpose(Purpose::SuspicionTimeout),
-    OptionRow::new(
-        "check_quorum",
-        ValueType::Flag,
+    .values("a duration longer than the resend interval"),
+    rows::check_quorum(
         "whether replacing the sequencer requires a majority to suspect it; if disabled, a \
          single failed link can cause repeated failovers; consensus protocols always require a \
          majority",
-    )
-    .default("true")
-    .drawn_since(1, FLAG)
-    .purpose(Purpose::QuorumCheck),
+    ),
     OptionRow::new(
         "resend_interval",
         ValueType::Duration,
@@ -192,27 +181,21 @@ const MODES: &[Mode] = &[
         name: "total-order-local-reads",
         options: r#"{"reads": "local"}"#,
         promise: Consistency::weaker(Level::Sequential, 0, AnomalyKind::StaleRead),
-        asks: RequestTargets { write: NodePosition::First, read: NodePosition::Second },
-        read: PaperCost::LOCAL,
-        ..SEQUENCER
+        ..with_local_reads(SEQUENCER)
     },
     Mode { name: "total-order-raft", ..RAFT },
     Mode {
         name: "total-order-raft-local-reads",
         options: r#"{"protocol": "raft", "reads": "local"}"#,
         promise: Consistency::weaker(Level::Sequential, 0, AnomalyKind::StaleRead),
-        asks: RequestTargets { write: NodePosition::First, read: NodePosition::Second },
-        read: PaperCost::LOCAL,
-        ..RAFT
+        ..with_local_reads(RAFT)
     },
     Mode { name: "total-order-multi-paxos", ..MULTI_PAXOS },
     Mode {
         name: "total-order-multi-paxos-local-reads",
         options: r#"{"protocol": "multi-paxos", "reads": "local"}"#,
         promise: Consistency::weaker(Level::Sequential, 0, AnomalyKind::StaleRead),
-        asks: RequestTargets { write: NodePosition::First, read: NodePosition::Second },
-        read: PaperCost::LOCAL,
-        ..MULTI_PAXOS
+        ..with_local_reads(MULTI_PAXOS)
     },
 ];
 
@@ -244,8 +227,6 @@ const SEQUENCER: Mode = Mode {
     ..Mode::BASE
 };
 
-const ROUND_AND_COMMIT_COST: PaperCost =
-    PaperCost { messages: Formula::ROUND_AND_COMMIT, delays: Formula::TWO };
 const LAMPORT_COST: PaperCost = PaperCost { messages: Formula::ALL_TO_ALL, delays: Formula::TWO };
 
 fn configure(options: &Options<'_>) -> Result<Box<dyn Strategy>, OptionError> {

@@ -9,11 +9,9 @@ use super::strategy::description::Need::{Any, Feature, Is};
 use super::strategy::description::{
     DataType, Description, Need, OptionRow, Promises, Remedy, Rule, Subject, ValueType, option_docs,
 };
-use super::strategy::mode::{
-    Consistency, Level, Mode, NodePosition, PaperCost, RequestTargets, RequiredLinks,
-};
+use super::strategy::mode::{Consistency, Level, Mode, RequiredLinks};
 use super::strategy::{BuiltIn, OptionError, Options, Strategy, StrategyEntry};
-use super::{LEADER_CHANGE, raft};
+use super::{LEADER_CHANGE, raft, with_local_reads};
 
 pub(super) const ENTRY: StrategyEntry = StrategyEntry {
     name: "transactions",
@@ -27,9 +25,7 @@ pub(super) const ENTRY: StrategyEntry = StrategyEntry {
             name: "transactions-local-snapshots",
             options: r#"{"validate": "writes", "snapshots": "local", "initial_leader": "n1"}"#,
             promise: Consistency::weaker(Level::Eventual, 0, AnomalyKind::StaleRead),
-            asks: RequestTargets { write: NodePosition::First, read: NodePosition::Second },
-            read: PaperCost::LOCAL,
-            ..MODE
+            ..with_local_reads(MODE)
         },
     ],
     weakenings: Vec::new,

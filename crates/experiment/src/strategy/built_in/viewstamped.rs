@@ -7,11 +7,9 @@ use super::strategy::description::needs::READ;
 use super::strategy::description::{
     Description, OptionRow, Promises, Purpose, Rule, Subject, Survives, ValueType, option_docs,
 };
-use super::strategy::mode::{
-    Consistency, Crashes, Level, Mode, NodePosition, PaperCost, RequestTargets, RequiredLinks,
-};
+use super::strategy::mode::{Consistency, Crashes, Level, Mode, RequiredLinks};
 use super::strategy::{BuiltIn, OptionError, Options, Strategy, StrategyEntry};
-use super::{ELECTION_TIMEOUT, FLAG, HEARTBEAT, LEADER_CHANGE, RANDOMIZED_TIMEOUT, RETRY};
+use super::{ELECTION_TIMEOUT, LEADER_CHANGE, RANDOMIZED_TIMEOUT, RETRY, rows, with_local_reads};
 
 pub(super) const ENTRY: StrategyEntry = StrategyEntry {
     name: "viewstamped",
@@ -25,9 +23,7 @@ pub(super) const ENTRY: StrategyEntry = StrategyEntry {
             name: "viewstamped-local",
             options: r#"{"reads": "local"}"#,
             promise: Consistency::weaker(Level::Eventual, 0, AnomalyKind::StaleRead),
-            asks: RequestTargets { write: NodePosition::First, read: NodePosition::Second },
-            read: PaperCost::LOCAL,
-            ..MODE
+            ..with_local_reads(MODE)
         },
     ],
     weakenings: || bug_docs!(InjectedBug::ALL.iter()),
@@ -50,24 +46,12 @@ const OPTIONS: &[OptionRow] = &[
     .default(RANDOMIZED_TIMEOUT)
     .drawn_since(1, ELECTION_TIMEOUT)
     .purpose(Purpose::ViewChangeTimeout),
-    OptionRow::new(
-        "heartbeat_interval",
-        ValueType::Duration,
-        "how often the primary sends heartbeats and resends unacknowledged messages",
-    )
-    .default("50ms")
-    .drawn_since(1, HEARTBEAT)
-    .purpose(Purpose::Heartbeat),
-    OptionRow::new(
-        "check_quorum",
-        ValueType::Flag,
+    rows::heartbeat_interval("how often the primary sends heartbeats and resends unacknowledged messages"),
+    rows::check_quorum(
         "whether a replica runs a pre-vote before a view change and a primary steps down when \
          it loses contact with a majority; if disabled, a single failed link can block progress \
          until it recovers",
-    )
-    .default("true")
-    .drawn_since(1, FLAG)
-    .purpose(Purpose::QuorumCheck),
+    ),
 ];
 
 static DESCRIPTION: Description = Description::new(ENTRY, OPTIONS, promises)
@@ -76,10 +60,9 @@ static DESCRIPTION: Description = Description::new(ENTRY, OPTIONS, promises)
     .situations(&[LEADER_CHANGE]);
 
 fn promises(subject: Subject<'_>) -> Promises {
-    let consensus = Promises::state_machine(subject.is("reads", "log"))
+    let mut promises = Promises::state_machine(subject.is("reads", "log"))
         .with_elections(subject.nodes(), subject.is("check_quorum", "true"));
 
-    let mut promises = consensus;
     promises.writes_survive = Survives::MinorityCrashes;
     promises
 }
