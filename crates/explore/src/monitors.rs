@@ -28,6 +28,7 @@ use crate::table::PairMap;
 const MONITOR_BYTES: usize = 2_500;
 
 /// The monitors that a search has reached, and the transitions between them. Monitor 0 has observed nothing.
+#[derive(Default)]
 pub(crate) struct Monitors {
     /// Whether a running node's commit index must never decrease.
     pub(crate) monotonic_commits: bool,
@@ -44,15 +45,7 @@ pub(crate) struct Monitors {
 
 impl Monitors {
     pub(crate) fn new(nodes: usize) -> Self {
-        Self {
-            monotonic_commits: false,
-            has_obligations: false,
-            checks: vec![(InvariantMonitor::default(), Successors::new(nodes))],
-            monitor_ids: IdMap::default(),
-            observations: Vec::new(),
-            observation_ids: IdMap::default(),
-            transitions: PairMap::default(),
-        }
+        Self { checks: vec![(InvariantMonitor::default(), Successors::new(nodes))], ..Self::default() }
     }
 
     pub(crate) fn bytes(&self) -> usize {

@@ -15,6 +15,7 @@ const MAX_SUBJECT_LENGTH: usize = 400;
 
 /// An observer that produces an [`Investigation`].
 #[doc(hidden)]
+#[derive(Default)]
 pub struct Investigator {
     /// The invariant whose first violation is sought, until it has been found.
     invariant: Option<&'static str>,
@@ -32,14 +33,12 @@ impl Investigator {
     /// only if it sees the run from the start.
     pub fn new(invariant: Option<&'static str>, traced: Option<(VirtualTime, VirtualTime)>) -> Self {
         let since = traced.map_or(VirtualTime::ZERO, |(since, _)| since);
+        let invariant = invariant.filter(|_| since == VirtualTime::ZERO);
         Self {
-            invariant: invariant.filter(|_| since == VirtualTime::ZERO),
-            monitor: InvariantMonitor::default(),
+            invariant,
             since,
-            now: VirtualTime::ZERO,
-            step: 0,
-            claims: Vec::new(),
             result: Investigation { traced, ..Investigation::default() },
+            ..Self::default()
         }
     }
 

@@ -30,10 +30,6 @@ pub(super) struct ShadowLog {
 }
 
 impl ShadowLog {
-    pub(super) const fn new() -> Self {
-        Self { base: 0, terms: Vec::new(), durable: 0, configurations: Vec::new(), needs_full_scan: false }
-    }
-
     /// Returns the last index.
     pub(super) fn last_index(&self) -> u64 {
         self.base + (self.terms.len() as u64).saturating_sub(1)

@@ -4,6 +4,7 @@
 
 use std::collections::BTreeMap;
 use std::hash::{Hash, Hasher};
+use std::sync::LazyLock;
 
 use anachron_node::{AuditedBallot, Claim, Voters};
 use anachron_sorted::{SortedMap, SortedSet};
@@ -184,8 +185,8 @@ impl ClusterState {
     }
 
     pub(super) fn node(&self, node: NodeId) -> &NodeState {
-        static EMPTY: NodeState = NodeState::empty();
-        self.nodes.get(node.index()).unwrap_or(&EMPTY)
+        static EMPTY: LazyLock<NodeState> = LazyLock::new(NodeState::default);
+        self.nodes.get(node.index()).unwrap_or_else(|| &EMPTY)
     }
 
     #[inline]
@@ -332,24 +333,6 @@ impl ClusterState {
 }
 
 impl NodeState {
-    const fn empty() -> Self {
-        Self {
-            term: 0,
-            is_leader: false,
-            reported_commit: 0,
-            log: ShadowLog::new(),
-            commit_index: 0,
-            match_index: Vec::new(),
-            match_digest: 0,
-            highest_ballot: None,
-            acknowledged: SortedMap::new(),
-            promised_term: 0,
-            promised_before_crash: 0,
-            applied: 0,
-            applied_before_crash: 0,
-        }
-    }
-
     /// Clears the volatile state after a crash. Durable state is kept.
     pub(super) fn crash(&mut self) {
         (self.is_leader, self.reported_commit, self.commit_index) = (false, 0, 0);

@@ -7,7 +7,7 @@ use std::time::Instant;
 use anachron_check_runner::runs::first_violation;
 use anachron_checker::explain::{AnomalyKind, classify};
 use anachron_checker::levels::{Level, State};
-use anachron_checker::{Budget, CheckOptions, Guarantee, HistoryVerdict, VerdictKind};
+use anachron_checker::{Budget, Guarantee, HistoryVerdict, VerdictKind};
 use anachron_history::{History, Record};
 use anachron_sim::{Environment, FinalState, Run};
 use anachron_vocabulary::{Key, Value};
@@ -109,24 +109,34 @@ struct Simulation<'a> {
 }
 
 impl Simulation<'_> {
+    /// Checks a history against one level weaker than linearizability.
+    fn check_level(&self, level: Level, result: &RunResult) -> State {
+        let Self { experiment, limits, interrupted, .. } = *self;
+        let deadline = limits.time.and_then(|time| Instant::now().checked_add(time));
+        let mut stop = || {
+            deadline.is_some_and(|deadline| Instant::now() >= deadline) || interrupted.load(Ordering::Relaxed)
+        };
+        let mut budget = Budget::with_stop(&mut stop).memory(limits.memory);
+        let result = Guarantee::from(level).check(
+            &result.run.history,
+            &experiment.options,
+            Some(result.verdict()),
+            &mut budget,
+        );
+        result.expect("a scenario's operations match its model").state
+    }
+
     /// Applies the checks that only a campaign's scenarios have. A retry passes the environment that it has `changed`.
     fn check(&self, run: Checked, changed: Option<Environment>) -> Checked {
         let Some(requirements) = &self.requirements else { return run };
         let Checked { mut result, mut failures, anomaly, is_backlog_done, .. } = run;
-        let (mode, options) = (&requirements.mode, &self.experiment.options);
+        let mode = &requirements.mode;
         failures.retain(|failure| match &failure.evidence {
             Some(Evidence::LostValues(values)) => values.len() > updates_during_probes(&result.run.history),
             _ => true,
         });
         let level = match mode.checker_level(self.experiment.world.keys.len()) {
-            Some(level) => Some(check_level(
-                level,
-                &result.run.history,
-                options,
-                result.verdict(),
-                self.limits,
-                self.interrupted,
-            )),
+            Some(level) => Some(self.check_level(level, &result)),
             None if mode.promise.keeps_siblings() => {
                 let has_lost_write = failures.iter().any(|failure| failure.kind == Kind::LostWrite);
                 Some(if has_lost_write { State::Violated } else { State::Holds })
@@ -162,17 +172,12 @@ impl Simulation<'_> {
         };
         let Self { experiment, limits, interrupted, .. } = *self;
         let environment = changed.unwrap_or_else(|| experiment.environment(result.seed));
+        let run = &result.run;
         let mut findings =
-            promised.check_progress(experiment, &environment, &result.run, faults_end, is_backlog_done);
+            promised.check_progress(experiment, &environment, run, faults_end, is_backlog_done);
         // A linearizable history keeps every weaker promise.
         if !requirements.mode.is_linearizable() && result.verdict_kind() != VerdictKind::Linearizable {
-            findings.extend(promised.check_history(
-                experiment,
-                &environment,
-                &result.run,
-                limits,
-                interrupted,
-            ));
+            findings.extend(promised.check_history(experiment, &environment, run, limits, interrupted));
         }
         findings
     }
@@ -251,23 +256,6 @@ fn updates_during_probes(history: &History) -> usize {
     let late =
         updates.filter(|record| record.key == first.key && record.end.is_none_or(|end| end >= first.call));
     late.filter(|record| !is_probe(record)).count()
-}
-
-/// Checks a history against one level weaker than linearizability.
-fn check_level(
-    level: Level,
-    history: &History,
-    options: &CheckOptions,
-    verdict: &HistoryVerdict,
-    limits: Limits,
-    interrupted: &AtomicBool,
-) -> State {
-    let deadline = limits.time.and_then(|time| Instant::now().checked_add(time));
-    let mut stop =
-        || deadline.is_some_and(|deadline| Instant::now() >= deadline) || interrupted.load(Ordering::Relaxed);
-    let mut budget = Budget::with_stop(&mut stop).memory(limits.memory);
-    let result = Guarantee::from(level).check(history, options, Some(verdict), &mut budget);
-    result.expect("a scenario's operations match its model").state
 }
 
 /// Returns whether the replicas converged as guaranteed after healing.

@@ -25,6 +25,7 @@ const SNAPSHOT_INSTALLED: &str = Situation::SNAPSHOT.name;
 const UNSYNCED_DATA: &str = Situation::UNSYNCED_RESTART.name;
 
 /// Collects the coverage of one run, and passes every event on to an invariant monitor.
+#[derive(Default)]
 pub(crate) struct CoverageObserver {
     pub(crate) monitor: InvariantMonitor,
     /// The handoffs and purges to follow, if there are any.
@@ -60,19 +61,8 @@ struct NodeState {
 
 impl CoverageObserver {
     pub(crate) fn new(monitor: InvariantMonitor, nodes: u16) -> Self {
-        Self {
-            monitor,
-            backlog: None,
-            is_backlog_done: false,
-            nodes: vec![NodeState::default(); nodes.into()],
-            leader: None,
-            has_concurrent_leaders: false,
-            highest_term: 0,
-            highest_commit: 0,
-            change_index: None,
-            during_election: Vec::new(),
-            coverage: Coverage::of_one_run(),
-        }
+        let nodes = vec![NodeState::default(); nodes.into()];
+        Self { monitor, nodes, coverage: Coverage::of_one_run(), ..Self::default() }
     }
 
     /// Returns the coverage of the finished run.

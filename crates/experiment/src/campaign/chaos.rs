@@ -292,13 +292,11 @@ impl Chaos<'_> {
             Theme::NoFaults | Theme::PatientClients if mode.cluster == Cluster::Locks => self.version.adapts,
             _ if mode.cluster == Cluster::Locks => false,
             Theme::NoFaults | Theme::PatientClients => true,
-            Theme::Takeover
-            | Theme::Echoes
-            | Theme::Succession
-            | Theme::InterruptedChange
-            | Theme::Amnesia
-            | Theme::Ambush => nodes >= 2 || self.given.is_some(),
-            _ => nodes >= 3 || self.given.is_some(),
+            _ if self.given.is_some() => true,
+            Theme::BareQuorum | Theme::FlakyFollower | Theme::SlowRecovery | Theme::Reconfiguration => {
+                nodes >= 3
+            }
+            _ => nodes >= 2,
         }
     }
 
@@ -356,13 +354,10 @@ impl Chaos<'_> {
             shape = Shape { profile: Profile::Classic, focus: Focus::None, template };
         } else if theme != Theme::Faults {
             // A cluster of five can spare two nodes. The last template, which has learners, can spare only one.
-            let weights = if matches!(theme, Theme::Succession | Theme::Amnesia | Theme::Ambush) {
-                [25, 65, 10]
-            } else {
-                [45, 35, 20]
-            };
-            let template =
-                rng.choose(&[(0, weights[0]), (1, weights[1]), (2, weights[2])]) % self.full.templates.len();
+            let prefers_three = matches!(theme, Theme::Succession | Theme::Amnesia | Theme::Ambush);
+            let weights =
+                if prefers_three { [(0, 25), (1, 65), (2, 10)] } else { [(0, 45), (1, 35), (2, 20)] };
+            let template = rng.choose(&weights) % self.full.templates.len();
             let focus = if theme == Theme::BareQuorum { shape.focus } else { Focus::None };
             shape = Shape { profile: Profile::ShortHealed, focus, template };
         } else if !shape.is_short() && !self.allows_scripted_probes() {
@@ -563,14 +558,7 @@ impl Chaos<'_> {
 
     fn draw_options(&self, draft: &mut Draft, theme: Theme, feature: Option<&FeatureDraw>) {
         let mut undrawn = Vec::new();
-        if matches!(
-            theme,
-            Theme::NoFaults
-                | Theme::Takeover
-                | Theme::FlakyFollower
-                | Theme::SlowRecovery
-                | Theme::Reconfiguration
-        ) {
+        if theme == Theme::Takeover || theme.assumptions().contains(&Assumption::Steadiness) {
             // These runs assume that the first node leads, as it does by default.
             undrawn.push(Purpose::InitialLeader);
         }

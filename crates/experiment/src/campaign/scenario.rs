@@ -203,19 +203,11 @@ pub(super) fn template_text(
         Object::List => Model::List,
     };
     let has_standby = entry.has_manual_failover(mode);
-    generate_json(
-        Subject {
-            name: entry.name,
-            summary: entry.summary,
-            model,
-            injected_bug,
-            changes_members,
-            has_standby,
-            learners_option: learners_option(entry).or(Declared::new().option_for(Purpose::Learners)),
-        },
-        mode,
-        cluster,
-    )
+    let StrategyEntry { name, summary, .. } = *entry;
+    let learners_option = learners_option(entry).or(Declared::new().option_for(Purpose::Learners));
+    let subject =
+        Subject { name, summary, model, injected_bug, changes_members, has_standby, learners_option };
+    generate_json(subject, mode, cluster)
 }
 
 /// The strategy that a scenario tests.
@@ -234,13 +226,13 @@ struct Subject<'a> {
 fn generate_json(strategy: Subject<'_>, mode: &Mode, cluster: ClusterConfig) -> String {
     let nodes = cluster.nodes;
     let names = mode.cluster.names(nodes);
-    let (verdict, seed) = match mode.promise {
+    let (mut expect, seed) = match mode.promise {
         Consistency::Linearizable => (json!({"verdict": "linearizable"}), 1),
         Consistency::Less { shown_by, .. } => {
             (json!({"verdict": "not-linearizable", "kind": shown_by.kind.name()}), shown_by.seed)
         }
     };
-    let mut expect = verdict;
+
     expect["progresses"] = json!(true);
     if mode.convergence() == Convergence::AllAgree {
         expect["converges"] = json!(true);
@@ -412,18 +404,11 @@ fn membership_changes(names: &[String]) -> Vec<Json> {
         let removed = [node_at(2 * round + 2), node_at(2 * round + 3)];
         actions.push(json!({"at": at(0), "transfer": node_at(3 * round + 1)}));
         // The second removal arrives before the first is committed.
-        actions.extend(
-            removed
-                .iter()
-                .enumerate()
-                .map(|(index, node)| json!({"at": at(100 + 3 * index), "remove": node})),
-        );
-        actions.extend(
-            removed
-                .iter()
-                .enumerate()
-                .map(|(index, node)| json!({"at": at(200 + 30 * index), "add_voter": node})),
-        );
+        for (command, start, step) in [("remove", 100, 3), ("add_voter", 200, 30)] {
+            for (index, node) in removed.iter().enumerate() {
+                actions.push(json!({"at": at(start + step * index), command: node}));
+            }
+        }
         if round % 3 == 1 {
             actions.push(json!({"at": at(300), "voters": majority}));
             actions.push(json!({"at": at(350), "add_learner": node_at(2 * round + names.len() - 1)}));
@@ -444,10 +429,8 @@ fn clients(
     times: Times,
     [ends_partitioned, has_learners]: [bool; 2],
 ) -> Vec<Json> {
-    let retry = match mode.retries {
-        Retries::SameRequest => json!({"attempts": 20, "backoff": "20ms", "after_timeout": "same-request"}),
-        Retries::GiveUp => json!({"attempts": 20, "backoff": "20ms", "after_timeout": "give-up"}),
-    };
+    let after_timeout = if mode.retries == Retries::SameRequest { "same-request" } else { "give-up" };
+    let retry = json!({"attempts": 20, "backoff": "20ms", "after_timeout": after_timeout});
     // An operation under a lock takes many messages, and clients are served one at a time. With a short
     // timeout, a client would retry at every worker, and the workers would block each other.
     let (operations, timeout) = if mode.cluster == Cluster::Locks { (6, "1s") } else { (18, "250ms") };

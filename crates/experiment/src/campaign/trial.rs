@@ -80,7 +80,7 @@ impl Trial {
             // The workers contend for one lock, so only the last is asked.
             entry_nodes.drain(..entry_nodes.len() - 1);
         }
-        let bench = Bench { experiment: &experiment, scenario, entry_nodes };
+        let bench = Bench { experiment: &experiment, scenario, entry_nodes, timeout: None };
 
         let mut trial = bench.measure_times();
         let settled = VirtualTime::ZERO + HORIZONS[0].saturating_mul(trial.time_scale);
@@ -94,6 +94,8 @@ struct Bench<'a> {
     experiment: &'a Experiment,
     scenario: &'a Scenario,
     entry_nodes: Vec<NodeId>,
+    /// The timeout of each request in a round, or `None` for the duration of the run.
+    timeout: Option<VirtualDuration>,
 }
 
 impl Bench<'_> {
@@ -140,7 +142,7 @@ impl Bench<'_> {
 
             let mut elapsed = VirtualDuration::millis(1);
             while elapsed < horizon {
-                self.add_round(&mut environment, start + elapsed);
+                self.add_round(&mut environment, start + elapsed, &self.scenario.model.probe());
                 elapsed = elapsed + MIN_GAP.max(VirtualDuration(elapsed.0 / 10));
             }
             self.first_success(&environment, start)
@@ -153,14 +155,19 @@ impl Bench<'_> {
         let outage = Fault::Cut { from: nodes.clone(), to: nodes };
         let mut environment = self.environment(0, start + LONG_WAIT);
         environment.faults.push(scheduled(outage, start, Some(start + MIN_GAP)));
-        self.add_round(&mut environment, start);
+        self.add_round(&mut environment, start, &self.scenario.model.probe());
         self.first_success(&environment, start)
     }
 
     fn reaches_leader(&self, start: VirtualTime) -> bool {
         let mut environment = self.environment(0, start + start.since(VirtualTime::ZERO));
         for &node in &self.entry_nodes {
-            let client = self.persistent_client(vec![node], start, self.scenario.model.probe());
+            let mut client = self.client(start, self.scenario.model.probe());
+            client.choice = NodeChoice::Leader(vec![node]);
+            client.timeout = VirtualDuration::millis(300);
+            client.retry.attempts = 60;
+            client.retry.after_timeout = AfterTimeout::SameRequest;
+            client.retry.backoff = Distribution::Constant(VirtualDuration::millis(50));
             add_client(&mut environment, client);
         }
 
@@ -186,25 +193,14 @@ impl Bench<'_> {
     }
 
     /// Sends one update to each node, and waits for the responses until the end.
-    fn add_round(&self, environment: &mut Environment, at: VirtualTime) {
+    fn add_round(&self, environment: &mut Environment, at: VirtualTime, operation: &Operation) {
         for &node in &self.entry_nodes {
-            let mut client = self.client(at, self.scenario.model.probe());
+            let mut client = self.client(at, operation.clone());
             client.choice = NodeChoice::Fixed(node);
-            client.timeout = environment.duration;
+            client.timeout = self.timeout.unwrap_or(environment.duration);
             client.retry.attempts = 1;
             add_client(environment, client);
         }
-    }
-
-    /// Returns a client that retries at these nodes, and follows redirects.
-    fn persistent_client(&self, nodes: Vec<NodeId>, at: VirtualTime, operation: Operation) -> ClientPlan {
-        let mut client = self.client(at, operation);
-        client.choice = NodeChoice::Leader(nodes);
-        client.timeout = VirtualDuration::millis(300);
-        client.retry.attempts = 60;
-        client.retry.after_timeout = AfterTimeout::SameRequest;
-        client.retry.backoff = Distribution::Constant(VirtualDuration::millis(50));
-        client
     }
 
     fn client(&self, at: VirtualTime, operation: Operation) -> ClientPlan {

@@ -75,16 +75,12 @@ const OPTIONAL_CHECKS: [OptionalCheck; 8] = [
     OptionalCheck {
         name: "leader stability",
         is_promised: |it| it.stable_leader,
-        has_evidence: has_steady_leader,
+        has_evidence: |scenario| requires(scenario, Check::StableLeader),
     },
 ];
 
 fn heals(scenario: &Scenario) -> bool {
     scenario.afterwards.heal || requires(scenario, Check::Probes)
-}
-
-fn has_steady_leader(scenario: &Scenario) -> bool {
-    requires(scenario, Check::StableLeader)
 }
 
 fn requires(scenario: &Scenario, check: Check) -> bool {

@@ -28,9 +28,10 @@ use crate::strategy::Declared;
 /// test of mutual exclusion.
 const ABANDONED_AFTER_ACQUIRES: usize = 10;
 
-#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub(super) enum Kind {
+    #[default]
     Fault,
     /// An entry of the fault plan.
     RandomFault,
@@ -44,7 +45,7 @@ pub(super) enum Kind {
 }
 
 /// One thing that a scenario asks for. It has all that a warning needs, because a sweep file does not have the scenario.
-#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 pub(super) struct Subject {
     pub(super) kind: Kind,
     /// The name by which `allow_idle` refers to it.
@@ -114,33 +115,25 @@ impl Checklist {
         let subject = |kind, name: &str| Subject {
             kind,
             name: name.to_owned(),
-            at_ns: None,
-            is_random: false,
             engine: scenario.engine_version(),
             can_read_keys: scenario.afterwards.heal && scenario.model != Model::Mutex,
-            defect: None,
             allowed: allowed.get(name).cloned().or_else(|| excuse_of_drawn(checks.as_ref()?, kind)),
+            ..Subject::default()
         };
         let mut entries = Vec::new();
         for (index, ScheduledFault { at, fault, label, .. }) in scenario.faults.iter().enumerate() {
             let is_random = matches!(fault, Fault::AtRandom { .. });
             let at_ns = (!is_random && !matches!(fault, Fault::Acknowledged { .. })).then_some(at.0);
             let defect = bridged_partition(fault, scenario);
-            entries.push((
-                Subject { at_ns, is_random, defect, ..subject(Kind::Fault, label) },
-                Evidence::Fault(index),
-            ));
+            let fault = Subject { at_ns, is_random, defect, ..subject(Kind::Fault, label) };
+            entries.push((fault, Evidence::Fault(index)));
         }
         for (index, entry) in scenario.random_faults().entries.iter().enumerate() {
             let defect = shortfall::unreachable_rate(entry);
-            entries.push((
-                Subject {
-                    is_random: matches!(entry, RandomEntry::Recurring(_)),
-                    defect,
-                    ..subject(Kind::RandomFault, &entry.name())
-                },
-                Evidence::Plan { entry: index, is_unbounded: shortfall::is_unbounded(entry) },
-            ));
+            let is_random = matches!(entry, RandomEntry::Recurring(_));
+            let fault = Subject { is_random, defect, ..subject(Kind::RandomFault, &entry.name()) };
+            entries
+                .push((fault, Evidence::Plan { entry: index, is_unbounded: shortfall::is_unbounded(entry) }));
         }
         let mut first = 0;
         for actions in scenario.operator_for(variant).chunk_by(is_same_command) {

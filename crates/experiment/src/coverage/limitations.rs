@@ -57,11 +57,8 @@ impl Coverage {
 
     pub(super) fn limitation_warnings(&self) -> impl Iterator<Item = CoverageWarning> {
         let found = DESCRIPTIONS.iter().filter(|description| self.limitations.contains(description.name));
-        found.map(|description| CoverageWarning {
-            name: description.name.to_owned(),
-            text: description.text.to_owned(),
-            hint: format!("{}; or accept `{}` in `allow_idle`", description.hint, description.name),
-            idle: None,
+        found.map(|&Description { name, text, hint, .. }| {
+            CoverageWarning::new(name, text.to_owned(), format!("{hint}; or accept `{name}` in `allow_idle`"))
         })
     }
 }

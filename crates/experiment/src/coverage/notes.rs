@@ -13,7 +13,7 @@ pub const CUT_SHORT: &str = "cut-short";
 pub(crate) const OPTION_EFFECTS: &str = "option-effects";
 
 /// A remark on the runs of a search.
-#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 pub(crate) struct SearchNote {
     name: String,
     text: String,
@@ -38,15 +38,8 @@ struct Runs {
 
 impl SearchNote {
     pub(crate) fn new(name: &str, text: &str, hint: &str) -> Self {
-        Self {
-            name: name.to_owned(),
-            text: text.to_owned(),
-            hint: hint.to_owned(),
-            is_warning: false,
-            is_observation: Some(false),
-            runs: None,
-            situations: Vec::new(),
-        }
+        let [name, text, hint] = [name, text, hint].map(str::to_owned);
+        Self { name, text, hint, is_observation: Some(false), ..Self::default() }
     }
 
     /// Creates a note on a failure that no guarantee forbids.
@@ -101,7 +94,7 @@ impl SearchNote {
         } else {
             self.hint.clone()
         };
-        CoverageWarning { name: self.name.clone(), text, hint, idle: None }
+        CoverageWarning::new(&self.name, text, hint)
     }
 }
 

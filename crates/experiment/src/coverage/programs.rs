@@ -135,16 +135,7 @@ impl Coverage {
             });
             let is_random = at_ns.is_none();
             let kind = if is_random { Kind::RandomFault } else { Kind::Fault };
-            subjects.push(Subject {
-                kind,
-                name,
-                at_ns,
-                is_random,
-                engine: 4,
-                can_read_keys: false,
-                defect: None,
-                allowed,
-            });
+            subjects.push(Subject { kind, name, at_ns, is_random, engine: 4, allowed, ..Subject::default() });
         }
         Self { subjects: subjects.into(), ..coverage }
     }
@@ -152,11 +143,8 @@ impl Coverage {
     /// Adds a warning to the account of one run of programs. A sweep shows one warning for each `name`.
     #[doc(hidden)]
     pub fn warn(&mut self, name: &str, text: &str, hint: &str) {
-        self.programs.get_or_insert_default().0.entry(name.to_owned()).or_insert((
-            1,
-            text.to_owned(),
-            hint.to_owned(),
-        ));
+        let RunWarnings(warnings) = self.programs.get_or_insert_default();
+        warnings.entry(name.to_owned()).or_insert((1, text.to_owned(), hint.to_owned()));
     }
 
     /// Returns whether a test of programs lists faults, and none of them has started in any run.
@@ -203,21 +191,12 @@ impl Coverage {
         for (name, (runs, text, hint)) in of_runs {
             let scope =
                 if self.runs > 1 { format!(" (in {runs} of {} runs)", self.runs) } else { String::new() };
-            warnings.push(CoverageWarning {
-                name: name.clone(),
-                text: format!("{text}{scope}"),
-                hint: hint.clone(),
-                idle: None,
-            });
+            warnings.push(CoverageWarning::new(name, format!("{text}{scope}"), hint.clone()));
         }
-        warnings.extend(self.operations().filter(|&(.., succeeded)| succeeded == 0).map(|(name, ..)| {
-            CoverageWarning {
-                name: name.to_owned(),
-                text: format!("no `{name}` succeeded"),
-                hint: "run the test for longer, and see its results with `--history FILE`".to_owned(),
-                idle: None,
-            }
-        }));
+        for (name, ..) in self.operations().filter(|&(.., succeeded)| succeeded == 0) {
+            let hint = "run the test for longer, and see its results with `--history FILE`".to_owned();
+            warnings.push(CoverageWarning::new(name, format!("no `{name}` succeeded"), hint));
+        }
         warnings
     }
 }

@@ -41,6 +41,10 @@ pub struct CoverageWarning {
 }
 
 impl CoverageWarning {
+    pub(super) fn new(name: &str, text: String, hint: String) -> Self {
+        Self { name: name.to_owned(), text, hint, idle: None }
+    }
+
     /// Returns whether a fault or command had no effect in the run.
     #[doc(hidden)]
     pub fn is_about_idle_fault(&self) -> bool {
@@ -160,12 +164,13 @@ impl Coverage {
         let mut warnings = Vec::new();
         for (subject, counts) in self.entries().filter(|(subject, _)| subject.allowed.is_none()) {
             let defects = subject.defect.clone().into_iter().chain(counts.shortfalls.defect());
-            warnings.extend(defects.map(|(problem, hint)| CoverageWarning {
-                name: subject.name.clone(),
-                text: format!("{} {problem}", subject.title()),
-                hint,
-                idle: None,
-            }));
+            for (problem, hint) in defects {
+                warnings.push(CoverageWarning::new(
+                    &subject.name,
+                    format!("{} {problem}", subject.title()),
+                    hint,
+                ));
+            }
             warnings.extend(self.describe_idleness(subject, counts));
         }
         warnings.extend(self.describe_steps());
@@ -215,12 +220,8 @@ impl Coverage {
             let types: Vec<&str> = self.message_types().collect();
             text = format!("{text}; the nodes sent `{}`", types.join("`, `"));
         }
-        Some(CoverageWarning {
-            name: subject.name.clone(),
-            text,
-            hint: hint.to_owned(),
-            idle: (reason != reason_name(Idle::UNSIMULATED_DISK)).then_some(subject.kind),
-        })
+        let idle = (reason != reason_name(Idle::UNSIMULATED_DISK)).then_some(subject.kind);
+        Some(CoverageWarning { idle, ..CoverageWarning::new(&subject.name, text, hint.to_owned()) })
     }
 
     /// Returns the types of message that nodes sent while a fault was waiting for another type.
@@ -238,14 +239,8 @@ impl Coverage {
             Kind::FinalReads => return true,
             Kind::Operation => subject.is_random && reason == NEVER_CALLED,
             _ => {
-                is_any(&[Idle::Chance])
-                    || subject.is_random
-                        && !is_any(&[
-                            Idle::Zero,
-                            Idle::Leaderless,
-                            Idle::NoSuchMessage,
-                            Idle::UNSIMULATED_DISK,
-                        ])
+                let defects = [Idle::Zero, Idle::Leaderless, Idle::NoSuchMessage, Idle::UNSIMULATED_DISK];
+                is_any(&[Idle::Chance]) || subject.is_random && !is_any(&defects)
             }
         };
         if is_luck {

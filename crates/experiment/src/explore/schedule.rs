@@ -170,10 +170,7 @@ impl Path<'_> {
                 deadline: None,
             };
         }
-        let has_calls = |client: &ClientPlan| match &client.workload {
-            Workload::Script(calls) => !calls.is_empty(),
-            Workload::Generated(_) => true,
-        };
+        let has_calls = |client: &ClientPlan| client.workload.operations() > 0;
         if clients.iter().any(has_calls) {
             clients.retain(has_calls);
         } else {

@@ -9,7 +9,7 @@ use anachron_sim::{AfterTimeout, ClientPlan, NodeChoice, Values, Workload};
 use anachron_vocabulary::Operation;
 
 use super::{Requirements, is_probe_client};
-use crate::strategy::mode::{Consistency, Convergence, Level, Retries, Violation};
+use crate::strategy::mode::{Consistency, Convergence, Level, Retries};
 use crate::strategy::{Declared, Mode, Promises, Purpose};
 
 /// What a configuration promises beyond the guarantee of its mode.
@@ -35,17 +35,17 @@ pub struct Promised {
 }
 
 impl Promised {
-    /// Returns the promise to pass one check of progress.
-    pub(crate) fn only(check: Check, checks: &Checks) -> Self {
+    /// Returns the promise to pass the checks of progress in `required`, and nothing else.
+    pub(crate) fn only(required: &[Check], checks: &Checks) -> Self {
         Self {
             operations: None,
             has_log: false,
             gossips: false,
-            completion: check == Check::Completion,
-            stable_leader: check == Check::StableLeader,
-            catch_up: check == Check::CatchUp,
-            membership: check == Check::Membership,
-            time_scale: time_scale(checks),
+            completion: required.contains(&Check::Completion),
+            stable_leader: required.contains(&Check::StableLeader),
+            catch_up: required.contains(&Check::CatchUp),
+            membership: required.contains(&Check::Membership),
+            time_scale: u8::try_from(checks.time_scale.unwrap_or(1)).unwrap_or(u8::MAX).max(1),
             is_outside_fault_model: false,
             recovers: true,
             has_workable_timing: true,
@@ -103,10 +103,7 @@ impl Requirements {
         };
         if repeats_updates || !is_kept || checks.outside_fault_model.is_some() {
             let level = if mode.at_rest == Convergence::AllAgree { Level::Eventual } else { Level::Nothing };
-            mode.promise = Consistency::Less {
-                level,
-                shown_by: Violation { seed: variant.seed, kind: AnomalyKind::StaleRead },
-            };
+            mode.promise = Consistency::weaker(level, variant.seed, AnomalyKind::StaleRead);
         } else if promises.is_some_and(|promises| promises.linearizable) {
             mode.promise = Consistency::Linearizable;
         }
@@ -124,14 +121,11 @@ impl Requirements {
                 gossips: declared
                     .option_for(Purpose::GossipInterval)
                     .is_some_and(|name| variant.strategy.options.contains_key(name)),
-                completion: requires(Check::Completion),
-                stable_leader: requires(Check::StableLeader),
-                catch_up: requires(Check::CatchUp),
-                membership: requires(Check::Membership),
-                time_scale: time_scale(checks),
+
                 is_outside_fault_model: checks.outside_fault_model.is_some(),
                 recovers: promises.is_none_or(|promises| promises.recovers),
                 has_workable_timing: promises.is_none_or(|promises| promises.has_workable_timing),
+                ..Promised::only(&checks.require, checks)
             }),
         }
     }
@@ -141,10 +135,6 @@ impl Requirements {
 fn has_log(mode: &Mode, declared: Declared) -> bool {
     let modes = declared.protocol.map_or(&[][..], |description| description.entry.modes);
     modes.iter().chain([mode]).any(|mode| mode.retries == Retries::SameRequest)
-}
-
-fn time_scale(checks: &Checks) -> u8 {
-    u8::try_from(checks.time_scale.unwrap_or(1)).unwrap_or(u8::MAX).max(1)
 }
 
 /// Returns the node that receives all of a client's requests, if there is one.

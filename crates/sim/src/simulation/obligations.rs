@@ -318,21 +318,13 @@ impl Simulation<'_> {
             let Some(needed) = obligations.required(node, support).filter(|&needed| count < needed) else {
                 continue;
             };
-            let (invariant, text) = if is_read {
-                (
-                    READ_CONFIRMATION,
-                    format!(
-                        "serves a read that only {count} of the required {needed} nodes can have confirmed"
-                    ),
-                )
+            let (invariant, response, action) = if is_read {
+                (READ_CONFIRMATION, "serves a read", "confirmed")
             } else {
-                (
-                    UPDATE_DURABILITY,
-                    format!(
-                        "acknowledges an update that only {count} of the required {needed} nodes can have synced"
-                    ),
-                )
+                (UPDATE_DURABILITY, "acknowledges an update", "synced")
             };
+            let text =
+                format!("{response} that only {count} of the required {needed} nodes can have {action}");
             return self.report_obligation(node, invariant, &text);
         }
     }

@@ -159,11 +159,8 @@ fn describe(step: &DrillStep, names: &[String], has_passed: bool) -> String {
         DrillStep::ExpectResponse => "a request gets no response".to_owned(),
         DrillStep::ExpectLeader(node) => format!("{} {}", name(node), verb("lead")),
         DrillStep::ExpectVoters(voters) => {
-            format!(
-                "{} of {} leads with exactly these voters",
-                if has_passed { "one" } else { "none" },
-                list(voters)
-            )
+            let count = if has_passed { "one" } else { "none" };
+            format!("{count} of {} leads with exactly these voters", list(voters))
         }
     }
 }

@@ -164,11 +164,8 @@ impl Register<'_> {
             };
             let client = self.history.client_name(read.client);
             let key = &self.environment.keys[self.key.index()];
-            let finding = Finding::new(
-                Kind::Consistency,
-                rule,
-                format!("{rule} violated: {client} read {key}={result}, {problem}"),
-            );
+            let text = format!("{rule} violated: {client} read {key}={result}, {problem}");
+            let finding = Finding::new(Kind::Consistency, rule, text);
             Some(finding.shown_by(self.history, [OperationId::from_index(index)]))
         })
     }

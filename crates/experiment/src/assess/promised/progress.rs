@@ -94,14 +94,11 @@ fn pending_operation(environment: &Environment, run: &Run, faults_end: VirtualTi
     })?;
     let client = run.history.client_name(pending.client);
     let call = VirtualTime(pending.call.0.unsigned_abs());
-    Some(finding(
-        "completion",
-        call,
-        format!(
-            "the {} that {client} called at {call} never ends, although there is no fault after {faults_end}",
-            pending.operation.name()
-        ),
-    ))
+    let name = pending.operation.name();
+    let text = format!(
+        "the {name} that {client} called at {call} never ends, although there is no fault after {faults_end}"
+    );
+    Some(finding("completion", call, text))
 }
 
 impl Node {

@@ -119,7 +119,7 @@ fn observe(
         let is_stalled = !incomplete_after_healing(&run.history).is_empty();
         return is_stalled.then(|| ("probes", "a healthy majority serves no requests".to_owned()));
     }
-    let promised = Promised::only(check, checks);
+    let promised = Promised::only(&[check], checks);
     let finding = promised.check_deadlines(experiment, environment, run, checks.faults_end()).pop()?;
     Some((finding.rule, finding.text))
 }

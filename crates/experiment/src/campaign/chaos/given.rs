@@ -58,6 +58,10 @@ const NOMINAL_OPTION: VirtualDuration = VirtualDuration::millis(500);
 /// The time to recover in a cluster whose speed the user has chosen.
 const SETTLE: VirtualDuration = VirtualDuration::secs(6);
 
+/// The prefixes of the paths that can break a mode's timing assumptions.
+const TIMING_PREFIXES: [&str; 6] =
+    ["cluster.clock", "cluster.disk", "cluster.network.client", "fault", "strategy.options", "clients.node"];
+
 /// One variant of the user's scenario, and the fields that the user has named.
 pub(in crate::campaign) struct Given {
     scenario: Scenario,
@@ -193,6 +197,11 @@ impl Given {
         fields.iter().any(|field| self.names(field))
     }
 
+    /// Returns whether a named path starts with `prefix`, which may end within a field's name.
+    fn names_prefix(&self, prefix: &str) -> bool {
+        self.named.iter().any(|path| path.starts_with(prefix))
+    }
+
     fn names_option_for(&self, purpose: Purpose) -> bool {
         self.declared.option_for(purpose).is_some_and(|name| self.names(&format!("strategy.options.{name}")))
     }
@@ -237,22 +246,8 @@ impl Given {
         if !self.version.adapts {
             return self.allows_scripted_probes();
         }
-        let changes_timing = |path: &String| {
-            [
-                "cluster.clock",
-                "cluster.disk",
-                "cluster.network.client",
-                "fault",
-                "strategy.options",
-                "clients.node",
-            ]
-            .iter()
-            .any(|prefix| path.starts_with(prefix))
-        };
-        !self.named.iter().any(changes_timing)
-            && !self.fixes_latency()
-            && !self.has_loss()
-            && self.has_standard_nodes()
+        let changes_timing = TIMING_PREFIXES.iter().any(|prefix| self.names_prefix(prefix));
+        !changes_timing && !self.fixes_latency() && !self.has_loss() && self.has_standard_nodes()
     }
 
     /// Returns the user's scenario, if its nodes and options are those of every run.
@@ -296,7 +291,7 @@ impl Given {
 
     /// Returns whether the user has named when faults happen, and not only their kinds.
     fn fixes_schedule(&self) -> bool {
-        self.names("faults") || self.named.iter().any(|path| path.starts_with("fault_plan."))
+        self.names("faults") || self.names_prefix("fault_plan.")
     }
 
     /// Returns whether the data type and the keys are the user's.
@@ -421,16 +416,8 @@ impl Given {
     }
 
     fn apply_duration(&self, draft: &mut Draft) {
-        let has_times = self.fixes_schedule()
-            || self.names_any(&[
-                "duration",
-                "operator",
-                "clients.operations",
-                "clients.workload.operations",
-                "clients.workload.think_time",
-                "clients.workload.start",
-                "clients.workload.rate",
-            ]);
+        let has_times = self.fixes_timeline()
+            || self.names_any(&["clients.workload.operations", "clients.workload.think_time"]);
         let drawn = draft.scenario.duration;
         let duration = if self.version.adapts && !self.fixes_timeline() {
             drawn.max(self.workload_duration())
@@ -591,7 +578,7 @@ impl Given {
         if has_exceptions || self.names_any(&["cluster.network.latency", "cluster.network.jitter"]) {
             network.between_nodes.latency.clone_from(&given.cluster.network.between_nodes.latency);
         }
-        if has_exceptions || self.named.iter().any(|path| path.starts_with("cluster.network.client")) {
+        if has_exceptions || self.names_prefix("cluster.network.client") {
             network.with_clients.clone_from(&given.cluster.network.with_clients);
         }
         if self.names_any(&["cluster.disk", "cluster.disks"]) {

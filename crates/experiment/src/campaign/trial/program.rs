@@ -40,11 +40,11 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use anachron_history::Record;
 use anachron_scenario::{Model, Scenario, Variant, parse_duration};
-use anachron_sim::{Distribution, Environment, Fault, NodeChoice, UnsyncedTail};
+use anachron_sim::{Distribution, Environment, Fault, UnsyncedTail};
 use anachron_trace::{Event, EventKind, Observer};
 use anachron_vocabulary::{Endpoint, NodeId, Operation, Outcome, Reply, VirtualDuration, VirtualTime};
 
-use super::{Bench, MAX_NOMINAL_ELECTION, MIN_GAP, NOMINAL_ELECTION, Trial, add_client, has_succeeded};
+use super::{Bench, MAX_NOMINAL_ELECTION, MIN_GAP, NOMINAL_ELECTION, Trial, has_succeeded};
 use crate::campaign::program::{arguments, number_from_zero};
 use crate::campaign::support::Prepare;
 use crate::events::scheduled;
@@ -141,7 +141,8 @@ impl ProgramTrial {
         on_phase: &dyn Fn(&str),
     ) -> (Self, bool) {
         let Ok(experiment) = prepare(scenario, &scenario.variants[0]) else { return (Self::UNKNOWN, false) };
-        let bench = Bench { experiment: &experiment, scenario, entry_nodes: scenario.node_ids().collect() };
+        let entry_nodes = scenario.node_ids().collect();
+        let bench = Bench { experiment: &experiment, scenario, entry_nodes, timeout: Some(HORIZON) };
         let runs = Runs { bench, interrupted };
         let write = Operation::Write(VALUE.into());
 
@@ -153,7 +154,7 @@ impl ProgramTrial {
         let settled = VirtualTime::ZERO + startup.saturating_mul(2) + NOMINAL_ELECTION;
         let mut environment = runs.empty();
         for offset in ROUNDS {
-            runs.add_round(&mut environment, settled + VirtualDuration::millis(offset), &write);
+            runs.bench.add_round(&mut environment, settled + VirtualDuration::millis(offset), &write);
         }
         // The first response took no longer than the startup. A kill keeps unsynced data, so a missing sync remains a bug for the
         // search to find.
@@ -226,16 +227,6 @@ impl Runs<'_> {
         self.bench.environment(0, VirtualTime::ZERO)
     }
 
-    fn add_round(&self, environment: &mut Environment, at: VirtualTime, operation: &Operation) {
-        for &node in &self.bench.entry_nodes {
-            let mut client = self.bench.client(at, operation.clone());
-            client.choice = NodeChoice::Fixed(node);
-            client.timeout = HORIZON;
-            client.retry.attempts = 1;
-            add_client(environment, client);
-        }
-    }
-
     /// Returns the duration of an operation, and the node that it was sent to.
     fn response(&self, record: &Record) -> Option<(VirtualDuration, NodeId)> {
         let nodes = &self.bench.entry_nodes;
@@ -246,7 +237,7 @@ impl Runs<'_> {
     /// Writes a value to a healthy cluster, reads it back, and returns the duration of the slowest successful read.
     fn read_time(&self, at: VirtualTime, write_time: VirtualDuration) -> Option<VirtualDuration> {
         let mut environment = self.empty();
-        self.add_round(&mut environment, at, &Operation::Write(VALUE.into()));
+        self.bench.add_round(&mut environment, at, &Operation::Write(VALUE.into()));
         let records = self.until_success(environment, at + write_time, &Operation::Read).records;
         let reads = records.iter().filter(|record| record.operation.is_read() && has_succeeded(record));
         reads.filter_map(|record| Some(self.response(record)?.0)).max()
@@ -284,7 +275,7 @@ impl Runs<'_> {
         environment.duration = (start + HORIZON).since(VirtualTime::ZERO);
         let mut elapsed = VirtualDuration::millis(1);
         while elapsed < HORIZON {
-            self.add_round(&mut environment, start + elapsed, operation);
+            self.bench.add_round(&mut environment, start + elapsed, operation);
             elapsed = elapsed + MIN_GAP.max(VirtualDuration(elapsed.0 / 5));
         }
 

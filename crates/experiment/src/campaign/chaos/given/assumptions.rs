@@ -168,7 +168,7 @@ impl Given {
         if self.names_any(&["cluster.disk", "cluster.disks"]) {
             delays.extend(cluster.disks.iter().flat_map(|disk| [&disk.sync, &disk.write]));
         }
-        if self.named.iter().any(|path| path.starts_with("cluster.network.client")) {
+        if self.names_prefix("cluster.network.client") {
             delays.push(&cluster.network.with_clients.latency);
         }
 
