@@ -64,8 +64,11 @@ impl InvariantScope {
         for invariant in INVARIANTS.iter().copied().flatten().filter(|invariant| invariant.needs_claims()) {
             // An invariant holds on every path if no path has a claim that it is about.
             if self.claims.iter().any(|&claim| is_about(invariant, claim)) {
-                let is_partial = self.has_obligations || !is_promise(invariant.name);
-                if is_partial { &mut partial } else { &mut unchecked }.push(invariant_title(invariant.name));
+                if self.has_obligations || !is_promise(invariant.name) {
+                    partial.push(invariant_title(invariant.name));
+                } else {
+                    unchecked.push(invariant_title(invariant.name));
+                }
             }
         }
         (partial, unchecked)

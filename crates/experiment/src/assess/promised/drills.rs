@@ -15,7 +15,7 @@ use anachron_sim::{Environment, Run};
 use anachron_vocabulary::{NodeId, Outcome, Reply, VirtualDuration, VirtualTime};
 
 use super::progress::finding;
-use super::timeline::{Node, Timeline, are_same_voters};
+use super::timeline::{Node, NodePanic, Timeline};
 use crate::Experiment;
 use crate::assess::Finding;
 use crate::run::with_storm_limit;
@@ -92,8 +92,8 @@ fn first_failure(
 
     let names = &experiment.nodes;
     for (index, (step, end)) in steps.iter().zip(ends).enumerate() {
-        let (done, outcome) = match timeline.panic.take_if(|(at, ..)| *at < end) {
-            Some((_, node, message)) => {
+        let (done, outcome) = match timeline.panic.take_if(|panic| panic.time < end) {
+            Some(NodePanic { node, message, .. }) => {
                 (index + usize::from(step.is_action()), format!("{} {message}", names[node.index()]))
             }
             None if holds(step, end, &run.history, &timeline.nodes) => continue,
@@ -162,20 +162,5 @@ fn describe(step: &DrillStep, names: &[String], has_passed: bool) -> String {
             let count = if has_passed { "one" } else { "none" };
             format!("{count} of {} leads with exactly these voters", list(voters))
         }
-    }
-}
-
-fn value_before<T>(changes: &[(VirtualTime, T)], time: VirtualTime) -> Option<&T> {
-    changes.iter().rfind(|(at, _)| *at < time).map(|(_, value)| value)
-}
-
-impl Node {
-    fn leads(&self, time: VirtualTime) -> bool {
-        matches!(value_before(&self.offices, time), Some(Some(_)))
-    }
-
-    fn has_voters(&self, time: VirtualTime, expected: &[NodeId]) -> bool {
-        let Some([voters]) = value_before(&self.voters, time).map(Vec::as_slice) else { return false };
-        are_same_voters(expected, voters)
     }
 }

@@ -101,14 +101,6 @@ fn pending_operation(environment: &Environment, run: &Run, faults_end: VirtualTi
     Some(finding("completion", call, text))
 }
 
-impl Node {
-    fn applied_by(&self, time: VirtualTime) -> u64 {
-        self.applied[..self.applied.partition_point(|&(at, _)| at <= time)]
-            .last()
-            .map_or(0, |&(_, count)| count)
-    }
-}
-
 struct Progress<'a> {
     environment: &'a Environment,
     names: &'a [String],
@@ -136,10 +128,11 @@ impl<'a> Progress<'a> {
 
     fn deposed_leader(&self, since: VirtualTime) -> Option<Finding> {
         self.timeline.nodes.iter().enumerate().find_map(|(index, node)| {
-            let (before, after) = node.offices.split_at(node.offices.partition_point(|&(at, _)| at <= since));
-            let &(elected, office) = before.last()?;
+            let (before, after) =
+                node.leader_terms.split_at(node.leader_terms.partition_point(|&(at, _)| at <= since));
+            let &(elected, term) = before.last()?;
             let &(deposed, _) = after.first()?;
-            let must_stay = office.is_some()
+            let must_stay = term.is_some()
                 && elected + TENURE.saturating_mul(self.time_scale) <= since
                 && deposed < self.end()
                 && !self.is_disturbed(NodeId::from_index(index), since);
@@ -199,11 +192,11 @@ impl<'a> Progress<'a> {
             OperatorCommand::RemoveNode { node } => Some(!current.contains(node)),
             _ => None,
         };
-        let current = self.timeline.voters.first()?;
+        let current = self.timeline.leader_voters.first()?;
         let mut actions = self.environment.operator.iter().rev();
         let (at, is_done) =
             actions.find_map(|action| Some((action.at, has_effect(&action.command, current)?)))?;
         let text = format!("the membership change that was requested at {at} never completes");
-        (!is_done || self.timeline.voters.len() > 1).then(|| finding("membership", at, text))
+        (!is_done || self.timeline.leader_voters.len() > 1).then(|| finding("membership", at, text))
     }
 }

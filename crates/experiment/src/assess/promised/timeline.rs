@@ -9,32 +9,67 @@ use anachron_vocabulary::{NodeId, VirtualTime};
 pub(super) struct Timeline {
     pub(super) nodes: Vec<Node>,
     /// The latest leader's sets of voters, of which joint consensus has two.
-    pub(super) voters: Voters,
-    /// The time at which a node panicked, the node, and the message.
-    pub(super) panic: Option<(VirtualTime, NodeId, String)>,
+    pub(super) leader_voters: Voters,
+    pub(super) panic: Option<NodePanic>,
     /// The time before which voters are not recorded, because reading them after every step is costly.
     voters_since: VirtualTime,
 }
 
+/// A panic in a replica.
+pub(super) struct NodePanic {
+    pub(super) time: VirtualTime,
+    pub(super) node: NodeId,
+    pub(super) message: String,
+}
+
+/// The changes of one node.
 #[derive(Clone, Default)]
 pub(super) struct Node {
     /// Each change of the term in which it leads, if any.
-    pub(super) offices: Vec<(VirtualTime, Option<u64>)>,
+    pub(super) leader_terms: Vec<(VirtualTime, Option<u64>)>,
     /// Each change of the number of updates that it has applied.
     pub(super) applied: Vec<(VirtualTime, u64)>,
-    pub(super) voters: Vec<(VirtualTime, Voters)>,
+    /// The voters in force at the node after each step.
+    voters: Vec<(VirtualTime, Voters)>,
 }
 
 impl Timeline {
     pub(super) fn new(nodes: u16, voters_since: VirtualTime) -> Self {
-        Self { nodes: vec![Node::default(); nodes.into()], voters: Vec::new(), panic: None, voters_since }
+        Self {
+            nodes: vec![Node::default(); nodes.into()],
+            leader_voters: Vec::new(),
+            panic: None,
+            voters_since,
+        }
     }
 }
 
 impl Node {
-    fn office(&self) -> Option<u64> {
-        self.offices.last()?.1
+    /// Returns the term in which the node leads at present.
+    fn leader_term(&self) -> Option<u64> {
+        self.leader_terms.last()?.1
     }
+
+    /// Returns whether the node leads just before `time`.
+    pub(super) fn leads(&self, time: VirtualTime) -> bool {
+        matches!(value_before(&self.leader_terms, time), Some(Some(_)))
+    }
+
+    /// Returns whether exactly the `expected` voters are in force just before `time`.
+    pub(super) fn has_voters(&self, time: VirtualTime, expected: &[NodeId]) -> bool {
+        let Some([voters]) = value_before(&self.voters, time).map(Vec::as_slice) else { return false };
+        are_same_voters(expected, voters)
+    }
+
+    /// Returns the number of updates that the node has applied up to and including `time`.
+    pub(super) fn applied_by(&self, time: VirtualTime) -> u64 {
+        let changes = &self.applied[..self.applied.partition_point(|&(at, _)| at <= time)];
+        changes.last().map_or(0, |&(_, count)| count)
+    }
+}
+
+fn value_before<T>(changes: &[(VirtualTime, T)], time: VirtualTime) -> Option<&T> {
+    changes.iter().rfind(|(at, _)| *at < time).map(|(_, value)| value)
 }
 
 /// Returns whether two lists have the same voters, in any order.
@@ -55,16 +90,16 @@ impl Observer for Timeline {
         match event.what {
             EventKind::Role { node, term, leads, .. } => {
                 let node = &mut self.nodes[node.index()];
-                let office = leads.then_some(term);
-                if node.office() != office {
-                    node.offices.push((event.time, office));
+                let leader_term = leads.then_some(term);
+                if node.leader_term() != leader_term {
+                    node.leader_terms.push((event.time, leader_term));
                 }
             }
             EventKind::Applied { node, changes, .. } => {
                 self.nodes[node.index()].applied.push((event.time, changes));
             }
             EventKind::Broken { node, invariant: PANIC_INVARIANT, text } => {
-                self.panic = Some((event.time, node, text));
+                self.panic = Some(NodePanic { time: event.time, node, message: text });
             }
             _ => {}
         }
@@ -76,8 +111,8 @@ impl Observer for Timeline {
         }
         let node = &mut self.nodes[audit.node.index()];
         node.voters.push((audit.time, audit.log.voters_in_force()));
-        if node.office().is_some() {
-            self.voters = audit.log.voters_in_force();
+        if node.leader_term().is_some() {
+            self.leader_voters = audit.log.voters_in_force();
         }
     }
 }

@@ -19,8 +19,9 @@ use crate::{Experiment, cost};
 /// The result for each mode that has been measured. It depends on no seed, so every seed can afford the check.
 static RESULTS: Mutex<BTreeMap<ModeKey, Option<String>>> = Mutex::new(BTreeMap::new());
 
-/// The name of a built-in strategy, and the name and options of a mode.
-type ModeKey = [&'static str; 3];
+/// The address of a strategy's entry, and the name, options and declared delays of a mode. A user's copy of either may
+/// keep the name.
+type ModeKey = (usize, [&'static str; 4]);
 
 /// The size of the measured cluster. With three nodes, a majority is the same as any one other node.
 const MEASURED_NODES: u16 = 5;
@@ -30,7 +31,8 @@ pub(super) fn check_delays(experiment: &Experiment) -> Option<Finding> {
     let entry = &experiment.strategy.declared().protocol?.entry;
     let mode = &experiment.requirements?.mode;
     let mut results = RESULTS.lock().unwrap_or_else(PoisonError::into_inner);
-    let result = results.entry([entry.name, mode.name, mode.options]);
+    let declaration = [mode.name, mode.options, mode.write.delays.text, mode.read.delays.text];
+    let result = results.entry((std::ptr::from_ref(entry).addr(), declaration));
     let text = result.or_insert_with(|| excess_delays(entry, mode)).clone()?;
     Some(finding(DRILL, VirtualTime::ZERO, text))
 }
