@@ -286,18 +286,12 @@ impl<'a> Chain<'a> {
                 Handling::Removed { id, step: current, is_tombstone },
             );
         };
-        let (clause, writer) = match stored {
-            Datum::Value(value) => {
-                let writer = trace.writer(id, value, (node, step));
-                (Clause::from(Handling::Overwrote { id, step: current, value, writer }), writer)
-            }
-            _ => {
-                let Some(contest) = self.contest(id, node, step) else { return };
-                (
-                    Ranking::Replaced(contest).into(),
-                    trace.stamp(key, contest.winner).map(|stamp| stamp.update),
-                )
-            }
+        let (clause, writer) = if let Datum::Value(value) = stored {
+            let writer = trace.writer(id, value, (node, step));
+            (Clause::from(Handling::Overwrote { id, step: current, value, writer }), writer)
+        } else {
+            let Some(contest) = self.contest(id, node, step) else { return };
+            (Ranking::Replaced(contest).into(), trace.stamp(key, contest.winner).map(|stamp| stamp.update))
         };
         self.add(Priority::Replication, step, clause);
         let Some(writer) = writer else { return };
