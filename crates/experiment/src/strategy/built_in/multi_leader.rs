@@ -197,8 +197,9 @@ fn configure(options: &Options<'_>) -> Result<Box<dyn Strategy>, OptionError> {
     ];
     let rule = options.select("conflicts", &rules)?;
     let read_policies = [("all", ReadPolicy::All), ("one", ReadPolicy::One), ("union", ReadPolicy::Union)];
-    // Only a star has a hub, so any other topology ignores an invalid one.
-    let hub = if options.is("topology", "star") { options.node("hub")? } else { None };
+    // Reading an option declares its type. Only a star has a hub, so any other topology ignores an invalid one.
+    let hub = options.node("hub");
+    let hub = if options.is("topology", "star") { hub? } else { None };
     let star = Topology::Star { hub: hub.unwrap_or(NodeId(0)) };
     let topologies = [("all-to-all", Topology::AllToAll), ("star", star), ("circle", Topology::Circle)];
     let orders = [("arrival", Delivery::Arrival), ("fifo", Delivery::Fifo), ("causal", Delivery::Causal)];
