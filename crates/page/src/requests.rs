@@ -548,7 +548,10 @@ mod tests {
         // This client starts no further operation.
         let failover = include_str!("../../../scenarios/steps/lecture-7-failover.steps");
         let text = unwrapped_text(&run_script(failover, "raft"));
-        assert!(text.contains("In step 2, `reaching` holds back the nodes' messages."), "{text}");
+        assert!(
+            text.contains("In step 2, `reaching` holds back the messages that the operation sends."),
+            "{text}"
+        );
     }
 
     #[test]

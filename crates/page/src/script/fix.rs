@@ -88,7 +88,11 @@ impl Fix {
         } else if !is_unchanged {
             fix.takeaway = format!("The fix: step {number}, whose result was the violation, now {result}.");
         }
-        fix.details.extend(unfinished.iter().filter_map(|record| describe_holdup(script, after, record)));
+        let held_up = after
+            .records
+            .iter()
+            .filter(|record| record.outcome == Outcome::Unknown || unfinished.contains(record));
+        fix.details.extend(held_up.filter_map(|record| describe_holdup(script, after, record)));
 
         let coverage = other.observed.account.to_json();
         let faults = coverage["faults"].as_array().into_iter().flatten();
@@ -118,7 +122,8 @@ fn describe_holdup(script: &Script, history: &History, record: &Record) -> Optio
     let number = step_at(script, record.call);
     script.steps[number - 1].reach.nodes.as_ref()?;
 
-    let mut sentence = format!("In step {number}, `reaching` holds back the nodes' messages");
+    let mut sentence =
+        format!("In step {number}, `reaching` holds back the messages that the operation sends");
     let next = history.records.iter().find(|next| next.client == record.client && next.call > record.call);
     if let Some(last) = next.map(|next| step_at(script, next.call))
         && record.outcome == Outcome::Unknown
