@@ -186,6 +186,8 @@ fn a_code_or_a_message_may_be_the_only_mark_of_a_timeout() {
         ("errors", "[]", "['timeout']", true, "unknown if errors is [timeout]"),
         ("errors", "null", "[ 'EOF','retry' ]", true, "unknown if errors is \"[EOF, retry]\""),
         ("errors", "[]", "[{'message':'timeout','code':'X'}]", true, "unknown if errors is"),
+        ("meta", "null", "{'error_msg':'EOF'}", true, "unknown if meta.error_msg is EOF"),
+        ("meta", "[]", "{'error_msg':'EOF'}", true, "unknown if meta.error_msg is EOF"),
         ("e", "null", "'context deadline exceeded'", false, "unknown if e is \"context"),
         ("e", "[]", "['permission denied']", false, "unknown if e is"),
     ] {

@@ -160,6 +160,8 @@ struct Profile {
     matches: SortedMap<Resemblance, Matches>,
     /// Its values, if it may be a status or an error.
     marks: Option<Marks>,
+    /// Whether one of its values is a list with elements.
+    has_list: bool,
 }
 
 /// The evidence on a history's unfamiliar fields.
@@ -260,7 +262,8 @@ impl Survey {
             let marks = profile.marks.as_ref()?;
             let mark = marks.find(path, has_codes || !profile.is_typical, self.updates)?;
             // A rule cannot test the members of a list's elements, so the list stands for them.
-            let is_in_list = self.profiles.keys().any(|outer| is_inside(path, outer));
+            let is_in_list =
+                self.profiles.iter().any(|(outer, parent)| parent.has_list && is_inside(path, outer));
             (!is_in_list).then_some((mark, marks.is_named))
         });
         marks.max_by_key(|(mark, is_named)| (mark.is_likely, *is_named)).map(|(mark, _)| mark)
@@ -418,6 +421,7 @@ impl Profile {
         if *value == Value::Null || word(value) == Some("") || *outcome == Outcome::Failed {
             return;
         }
+        self.has_list |= matches!(value, Value::List(items) if !items.is_empty());
         if let Some(marks) = &mut self.marks {
             marks.add(occurrence);
         }
