@@ -542,15 +542,22 @@ mod tests {
     fn fix_says_what_the_script_does_to_unfinished_writes() {
         let concurrent = include_str!("../../../scenarios/steps/lecture-4-concurrent-writes.steps");
         let text = unwrapped_text(&run_script(concurrent, "abd"));
-        assert!(text.contains("In step 2, `reaching` holds back"), "{text}");
-        assert!(text.contains("abandons the operation to start step 4."), "{text}");
+        assert!(text.contains("The client of step 2 abandons that operation to start step 4."), "{text}");
 
         // This client starts no further operation.
         let failover = include_str!("../../../scenarios/steps/lecture-7-failover.steps");
         let text = unwrapped_text(&run_script(failover, "raft"));
+        assert!(!text.contains("abandons"), "{text}");
+    }
+
+    #[test]
+    fn fix_does_not_say_that_a_read_may_take_effect() {
+        let script = "strategy multi-leader\nA writes X=1 at n1 reaching n1 n2 without reply\n\
+                      C reads X at n1 reaching n1\nB reads X at n3";
+        let response = run_script(script, "abd").to_string();
         assert!(
-            text.contains("In step 2, `reaching` holds back the messages that the operation sends."),
-            "{text}"
+            response.contains("The fix: step 3, whose result was the violation, now returns 1."),
+            "{response}"
         );
     }
 

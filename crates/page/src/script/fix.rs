@@ -42,7 +42,7 @@ impl ScenarioRun<'_> {
 /// What a fix changes, as far as the two runs show it. It is empty for a run that is no fix.
 #[derive(Default)]
 pub(super) struct Fix {
-    /// Why the operation that went wrong is now correct.
+    /// How the operations of the counterexample differ.
     pub(super) takeaway: String,
     /// Sentences about the steps that have no result or no effect.
     pub(super) details: Vec<String>,
@@ -58,53 +58,60 @@ impl Fix {
         script: &Script,
         accounts: &[StepAccount],
     ) -> Self {
-        let mut fix = Self::default();
-        let marks = original.report_input(&[]).marks();
-        let before = &original.trial.run.history;
-        let after = &other.result.run.history;
-        let Some(wrong) = marks.wrong.map(|id| before.record(id)) else { return fix };
         if !original.is_fixed_by(&other.result) {
-            return fix;
+            return Self::default();
         }
+        let after = &other.result.run.history;
+        let Some(takeaway) = takeaway(original, after, script, accounts) else { return Self::default() };
 
-        // The counterexample needs these operations to complete before the wrong one, and they no longer do.
-        let earlier =
-            marks.numbered.iter().map(|&id| before.record(id)).filter(|record| record.precedes(wrong));
-        let unfinished: Vec<&Record> = earlier
-            .filter_map(|record| counterpart(after, record))
-            .filter(|record| !record.precedes(wrong))
-            .collect();
-        let names: Vec<String> =
-            unfinished.iter().map(|record| format!("step {}", step_at(script, record.call))).collect();
-        let number = step_at(script, wrong.call);
-        let result = &accounts[number - 1].result;
-        let is_unchanged = counterpart(after, wrong).is_some_and(|record| record.outcome == wrong.outcome);
-        if !unfinished.is_empty() {
-            fix.takeaway = format!(
-                "The fix: before step {number}, no client is told that {} has succeeded. An operation without a response may or may \
-                 not have taken effect, so it is now correct that step {number} {result}.",
-                names.join(" or ")
-            );
-        } else if !is_unchanged {
-            fix.takeaway = format!("The fix: step {number}, whose result was the violation, now {result}.");
-        }
-        let held_up = after
-            .records
-            .iter()
-            .filter(|record| record.outcome == Outcome::Unknown || unfinished.contains(record));
-        fix.details.extend(held_up.filter_map(|record| describe_holdup(script, after, record)));
-
-        let coverage = other.observed.account.to_json();
-        let faults = coverage["faults"].as_array().into_iter().flatten();
-        for fault in faults.filter(|fault| fault["idle"]["wall-clock-unread"].is_u64()) {
-            let number = step_at(script, Timestamp(fault["at_ns"].as_i64().unwrap_or_default()));
-            fix.details.push(format!(
-                "The skew of step {number} has no effect, because the node does not read its wall clock after it."
-            ));
-            fix.ignored_clocks.push(number);
-        }
-        fix
+        let ignored_clocks = steps_with_unread_clocks(other, script);
+        let mut details: Vec<String> =
+            after.records.iter().filter_map(|record| describe_abandonment(script, after, record)).collect();
+        details.extend(ignored_clocks.iter().map(|number| {
+            format!("The skew of step {number} has no effect, because the node does not read its wall clock after it.")
+        }));
+        Self { takeaway, details, ignored_clocks }
     }
+}
+
+/// Says how the operations of the original counterexample differ in the history `after` a fix. It states facts, and no cause.
+fn takeaway(
+    original: &ScenarioRun<'_>,
+    after: &History,
+    script: &Script,
+    accounts: &[StepAccount],
+) -> Option<String> {
+    let marks = original.report_input(&[]).marks();
+    let before = &original.trial.run.history;
+    let wrong = before.record(marks.wrong?);
+    let number = step_at(script, wrong.call);
+    let result = &accounts[number - 1].result;
+
+    // The counterexample needs these updates to complete before the wrong operation, and they no longer do.
+    let earlier = marks.numbered.iter().map(|&id| before.record(id)).filter(|record| record.precedes(wrong));
+    let unfinished: Vec<String> = earlier
+        .filter_map(|record| counterpart(after, record))
+        .filter(|record| !record.operation.is_read() && !record.precedes(wrong))
+        .map(|record| format!("step {}", step_at(script, record.call)))
+        .collect();
+    if !unfinished.is_empty() {
+        return Some(format!(
+            "The fix: before step {number}, no client is told that {} has succeeded, and an operation without a response may or may \
+             not have taken effect. Step {number} {result}, which is correct in this run.",
+            unfinished.join(" or ")
+        ));
+    }
+
+    let has_changed = counterpart(after, wrong).is_none_or(|record| record.outcome != wrong.outcome);
+    has_changed.then(|| format!("The fix: step {number}, whose result was the violation, now {result}."))
+}
+
+/// Returns the numbers of the steps that change a wall clock which its node does not read afterwards.
+fn steps_with_unread_clocks(run: &AssessedRun, script: &Script) -> Vec<usize> {
+    let coverage = run.observed.account.to_json();
+    let faults = coverage["faults"].as_array().into_iter().flatten();
+    let unread = faults.filter(|fault| fault["idle"]["wall-clock-unread"].is_u64());
+    unread.filter_map(|fault| Some(step_at(script, Timestamp(fault["at_ns"].as_i64()?)))).collect()
 }
 
 /// Returns the operation of another run that the same step has called. A step has the same time in every run.
@@ -117,19 +124,13 @@ fn step_at(script: &Script, time: Timestamp) -> usize {
     script.steps.partition_point(|step| step.at.0 <= time.0.unsigned_abs())
 }
 
-/// Says what the script itself does to an operation that it limits with `reaching`.
-fn describe_holdup(script: &Script, history: &History, record: &Record) -> Option<String> {
+/// Says so if an operation ends without a result in the step in which its client starts the next one.
+fn describe_abandonment(script: &Script, history: &History, record: &Record) -> Option<String> {
+    let next = history.records.iter().find(|next| next.client == record.client && next.call > record.call)?;
     let number = step_at(script, record.call);
-    script.steps[number - 1].reach.nodes.as_ref()?;
+    let next_number = step_at(script, next.call);
 
-    let mut sentence =
-        format!("In step {number}, `reaching` holds back the messages that the operation sends");
-    let next = history.records.iter().find(|next| next.client == record.client && next.call > record.call);
-    if let Some(last) = next.map(|next| step_at(script, next.call))
-        && record.outcome == Outcome::Unknown
-        && record.end.is_some_and(|end| step_at(script, end) == last)
-    {
-        sentence = format!("{sentence}, and the client abandons the operation to start step {last}");
-    }
-    Some(sentence + ".")
+    let is_abandoned = record.outcome == Outcome::Unknown && step_at(script, record.end?) == next_number;
+    is_abandoned
+        .then(|| format!("The client of step {number} abandons that operation to start step {next_number}."))
 }

@@ -202,7 +202,7 @@ test("the verdicts lead through the lecture, and each violation has a cause and 
 test("a fix says why the result that went wrong is now correct", async () => {
   const { page, close } = await openPage();
   for (const [example, takeaway] of [
-    ["Failover", /no client is told that step 2 has succeeded\. .* correct that step 5 returns 5\.$/],
+    ["Failover", /no client is told that step 2 has succeeded, .* Step 5 returns 5, which is correct/],
     ["Concurrent writes", /no client is told that step 1 or step 2 has succeeded/],
     ["Clock skew", /step 4, whose result was the violation, now returns 2\.$/],
   ]) {
