@@ -554,11 +554,13 @@ mod tests {
     fn fix_does_not_say_that_a_read_may_take_effect() {
         let script = "strategy multi-leader\nA writes X=1 at n1 reaching n1 n2 without reply\n\
                       C reads X at n1 reaching n1\nB reads X at n3";
-        let response = run_script(script, "abd").to_string();
-        assert!(
-            response.contains("The fix: step 3, whose result was the violation, now returns 1."),
-            "{response}"
-        );
+        let response = run_script(script, "abd");
+
+        // The captions are in the figure's compressed data, which a whole report marks with an ID.
+        let report =
+            response["figure"].as_str().expect("a figure").replace("<script ", "<script id=\"data\" ");
+        let data = crate::html::read_data(report.as_bytes()).expect("the figure has data").to_string();
+        assert!(data.contains("The fix: step 3, whose result was the violation, now returns 1."), "{data}");
     }
 
     #[test]
