@@ -25,6 +25,9 @@ const MOVES: [Move; 2] = [
     },
 ];
 
+/// The names that an early release had for two of those modules, with their present names.
+const FORMER_NAMES: [(&str, &str); 2] = [("judge", "check"), ("long", "large_file")];
+
 /// Returns the current crates that provide the API of the released crate `name`, each with the rustdoc JSON of its part.
 /// `directory` has the JSON of the release.
 pub(crate) fn baselines(directory: &Path, name: &str) -> Result<Vec<(String, PathBuf)>, String> {
@@ -54,13 +57,16 @@ fn part_in(api: &Value, moved: &Move, current: &str) -> Value {
         api["index"][&root]["inner"]["module"]["items"].as_array().expect("the root of a crate is a module");
     let (moved_ids, other_ids): (Vec<Value>, Vec<Value>) = items.iter().cloned().partition(|id| {
         let item = &api["index"][id.to_string()];
-        item["inner"]["module"].is_object() && moved.modules.iter().any(|name| item["name"] == *name)
+        item["inner"]["module"].is_object() && moved.modules.contains(&present_name(item))
     });
 
     // The tool only compares the items that it can reach from the root.
     let mut part = api.clone();
     part["index"][&root]["name"] = current.into();
     if current == moved.to {
+        for id in moved_ids.iter().map(Value::to_string) {
+            part["index"][&id]["name"] = present_name(&api["index"][&id]).into();
+        }
         part["index"][&root]["inner"]["module"]["items"] = moved_ids.into();
     } else {
         part["index"][&root]["inner"]["module"]["items"] = other_ids.into();
@@ -70,6 +76,11 @@ fn part_in(api: &Value, moved: &Move, current: &str) -> Value {
         }
     }
     part
+}
+
+fn present_name(module: &Value) -> &str {
+    let name = module["name"].as_str().unwrap_or_default();
+    FORMER_NAMES.iter().find(|(former, _)| *former == name).map_or(name, |(_, present)| present)
 }
 
 #[cfg(test)]
@@ -90,5 +101,16 @@ mod tests {
             let root = &part_in(&api, &MOVES[0], current)["index"]["0"];
             assert_eq!(*root, json!({"name": current, "inner": {"module": {"items": items}}}));
         }
+    }
+
+    #[test]
+    fn a_module_with_a_former_name_is_compared_under_its_present_one() {
+        let api = json!({"root": 0, "index": {
+            "0": {"name": "anachron_experiment", "inner": {"module": {"items": [1]}}},
+            "1": {"name": "judge", "inner": {"module": {"items": [2]}}},
+        }});
+        let part = part_in(&api, &MOVES[1], "anachron_check_runner");
+        assert_eq!(part["index"]["0"]["inner"]["module"]["items"], json!([1]));
+        assert_eq!(part["index"]["1"], json!({"name": "check", "inner": {"module": {"items": [2]}}}));
     }
 }
