@@ -60,6 +60,21 @@ const CORRECTIONS: &[Correction] = &[
         applies: notes_what_faults_rule_out,
         wrong_result: "A search got a warning for a situation that the user's own choice of faults ruled out.",
     },
+    Correction {
+        command: &["--inject-bug vr-amnesiac-replica-counts"],
+        paths: &[
+            "exit 0 to 1",
+            "campaign.broken",
+            "campaign.causes",
+            "finding.broken",
+            "finding.cause",
+            "finding.clean",
+            "sweep.broken_guarantees",
+            "sweep.result",
+        ],
+        applies: |released, current| (released.code, current.code) == (0, 1),
+        wrong_result: "A search passed although a recovering node had forgotten a view that it had announced.",
+    },
 ];
 
 /// Returns whether a corrected scenario ran by its name, and lost only a violated invariant.
