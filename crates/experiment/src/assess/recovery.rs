@@ -39,15 +39,6 @@ impl Requirements {
         let faults_end = self.faults_end.filter(|_| matches!(kind, Kind::Liveness | Kind::Divergence))?;
         let time_scale = self.promised.map_or(1, |promised| u64::from(promised.time_scale));
         let extra = EXTRA_RECOVERY.saturating_mul(time_scale);
-        let may_be_slow = kind == Kind::Divergence && self.mode.is_linearizable()
-            || self.mode.cluster == Cluster::Locks
-            // A program has promised no deadline.
-            || experiment.strategy.declared().is_program
-            || self.promised.is_some_and(|promised| promised.may_have_backlog(kind))
-            || has_late_completion(experiment, seed, faults_end);
-        if !may_be_slow {
-            return None;
-        }
         let mut case = experiment.environment(seed);
         // In a longer workload, a further write could mask the bug. So it is extended only if it has deadlines of its own.
         let has_deadlines = self
@@ -69,7 +60,14 @@ impl Requirements {
                 + CATCH_UP_PER_OPERATION.saturating_mul(operations.min(MAX_BACKLOG) as u64 * time_scale);
             change = "more time to recover";
         }
-        Some(Retry {
+        let may_be_slow = kind == Kind::Divergence && self.mode.is_linearizable()
+            || self.mode.cluster == Cluster::Locks
+            // A program has promised no deadline.
+            || experiment.strategy.declared().is_program
+            || self.promised.is_some_and(|promised| promised.may_have_backlog(kind))
+            // The original run may end while a delayed message still holds up an ordered link.
+            || has_late_completion(experiment, &case, faults_end);
+        may_be_slow.then_some(Retry {
             case,
             change,
             may_excuse: &[Kind::Liveness, Kind::Divergence, Kind::Empty],
@@ -127,11 +125,11 @@ impl Requirements {
     }
 }
 
-/// Reruns a seed, and returns whether a message or disk write that was issued by `faults_end` was delivered or
+/// Runs an environment, and returns whether a message or disk write that was issued by `faults_end` was delivered or
 /// synced more than [`GRACE_PERIOD`] after that time.
-fn has_late_completion(experiment: &Experiment, seed: u64, faults_end: VirtualTime) -> bool {
+fn has_late_completion(experiment: &Experiment, environment: &Environment, faults_end: VirtualTime) -> bool {
     let mut observer = LateCompletions { faults_end, ..LateCompletions::default() };
-    experiment.strategy.run_until(&experiment.environment(seed), &mut observer, &AtomicBool::new(false));
+    experiment.strategy.run_until(environment, &mut observer, &AtomicBool::new(false));
     observer.found
 }
 

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::sync::atomic::AtomicBool;
 
 use anachron_experiment::Experiment;
-use anachron_experiment::assess::{Assessor, Kind, Recording};
+use anachron_experiment::assess::{Assessment, Assessor, Kind, Recording};
 use anachron_experiment::campaign::builtin_scenario_text;
 use anachron_experiment::check::Limits;
 use anachron_experiment::shrink::{self, Shrinker};
@@ -158,13 +158,17 @@ fn a_vote_is_harmless_unless_the_leader_can_rely_on_its_lease() {
     assert!(!is_accused("240ms", delay("235ms", "700ms", "140ms")));
 }
 
-/// Asserts that a campaign's run violates no invariant. `prefix` names the generator and the mode.
-#[track_caller]
-fn assert_not_accused(prefix: &str, seed: u64) {
+/// Assesses a campaign's run. `prefix` names the generator and the mode.
+fn assess_drawn(prefix: &str, seed: u64) -> Assessment {
     let scenario = Scenario::parse(&builtin_scenario_text(&format!("{prefix}-{seed}")).unwrap()).unwrap();
     let experiment = Experiment::new(&scenario, &scenario.variants[0]).unwrap();
-    let run = Assessor::new(&experiment, Limits::default(), &AtomicBool::new(false)).run(&experiment, seed);
-    assert_eq!(run.assessment.find(Kind::Invariant), None);
+    Assessor::new(&experiment, Limits::default(), &AtomicBool::new(false)).run(&experiment, seed).assessment
+}
+
+/// Asserts that a campaign's run violates no invariant.
+#[track_caller]
+fn assert_not_accused(prefix: &str, seed: u64) {
+    assert_eq!(assess_drawn(prefix, seed).find(Kind::Invariant), None);
 }
 
 #[test]
@@ -180,6 +184,14 @@ fn a_takeover_that_a_crash_has_undone_commits_nothing() {
 #[test]
 fn two_deletes_with_one_timestamp_violate_no_delivery_order() {
     assert_not_accused("chaos3-multi-leader-wall-clock", 8_019_084);
+}
+
+#[test]
+fn a_link_that_is_still_held_up_when_the_run_ends_gets_more_time() {
+    // One message to n3 takes three seconds, and the link delivers in order.
+    let assessment = assess_drawn("chaos3-multi-leader-siblings", 9_000_255);
+    assert_eq!(assessment.cause(), None);
+    assert!(!assessment.excused().is_empty());
 }
 
 #[test]
