@@ -46,6 +46,7 @@ export class ReportPage {
   private readonly running = new Set<PendingVariant>();
   /** The page that has replaced this one, and closes with it. */
   private successor: ReportPage | undefined;
+  /** The frame of the scheduled redraw, or 0 if there is none. */
   private pendingFrame = 0;
   private pointerDown = false;
   /** Whether a redraw is waiting for the pointer to be released. */
@@ -329,7 +330,10 @@ export class ReportPage {
   private scheduleRedraw(): void {
     if (this.abortController.signal.aborted) return;
     cancelAnimationFrame(this.pendingFrame);
-    this.pendingFrame = requestAnimationFrame(() => this.render());
+    this.pendingFrame = requestAnimationFrame(() => {
+      this.pendingFrame = 0;
+      this.render();
+    });
   }
 
   render(): void {
@@ -523,7 +527,15 @@ export class ReportPage {
 
   private addListeners(): void {
     const { signal } = this.abortController;
-    this.root.addEventListener("pointerdown", () => (this.pointerDown = true), { signal, capture: true });
+    const press = (): void => {
+      this.pointerDown = true;
+      // A redraw that is already scheduled would replace the pressed element too.
+      if (this.pendingFrame !== 0) this.redrawDeferred = true;
+      cancelAnimationFrame(this.pendingFrame);
+      this.pendingFrame = 0;
+    };
+    for (const area of [this.root, this.toolbar])
+      area.addEventListener("pointerdown", press, { signal, capture: true });
     for (const type of ["pointerup", "pointercancel"] as const) {
       const release = (): void => {
         this.pointerDown = false;
@@ -565,13 +577,13 @@ export class ReportPage {
     const observer = new ResizeObserver(() => {
       if (this.figure.clientWidth === width) return;
       width = this.figure.clientWidth;
-      this.scheduleRedraw();
+      this.redrawUnlessPressed();
     });
     observer.observe(this.figure);
     signal.addEventListener("abort", () => observer.disconnect());
     void document.fonts.ready.then(() => {
       clearWidthCache();
-      this.scheduleRedraw();
+      this.redrawUnlessPressed();
     });
   }
 }

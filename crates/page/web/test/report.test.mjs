@@ -292,6 +292,27 @@ test("a slow click is not lost when background results arrive", async () => {
   await close();
 });
 
+for (const [place, button, effect] of [
+  ["the page", '[data-view="1"]', '[data-view="1"][aria-selected="true"]'],
+  ["the toolbar", '[data-do="copy"]', "text=/^Copied|^Copy the URL/"],
+])
+  test(`a click on ${place} is not lost to a redraw that was scheduled before the press`, async () => {
+    const { page, errors, close } = await openReport(browser, file("lost-acked-write-on-failover"));
+    await page.hover(button);
+    // The window sees the press first. The key schedules a redraw, and writes the option to the URL when it happens.
+    await page.evaluate(() => {
+      const toggleMessages = () => document.dispatchEvent(new window.KeyboardEvent("keydown", { key: "m" }));
+      window.addEventListener("pointerdown", toggleMessages, { capture: true, once: true });
+    });
+    await page.mouse.down();
+    await nextFrame(page);
+    await page.mouse.up();
+    await page.waitForSelector(effect);
+    await page.waitForFunction(() => location.hash.split("&").includes("all"));
+    assert.deepEqual(errors, []);
+    await close();
+  });
+
 test("keys move the focused operation, and an oversized run reports an error", async () => {
   const { page, errors, close } = await openReport(browser, file("lost-acked-write-on-failover"));
   await page.locator(".op.want").press("Shift+ArrowRight");
@@ -322,8 +343,7 @@ test("a failing run can be shrunk, saved and restored", async () => {
     /^anachron run lost-acked-write-on-failover-smallest\.json /,
   );
   const download = page.waitForEvent("download");
-  // A redraw between pressing and releasing the mouse would replace the button.
-  await page.locator(".banner").getByText("Save scenario").dispatchEvent("click");
+  await page.locator(".banner").getByText("Save scenario").click();
   assert.equal((await download).suggestedFilename(), "lost-acked-write-on-failover-smallest.json");
   await page.click("text=Back to the original run");
   await waitForViolation(page);
