@@ -183,7 +183,7 @@ export class ReportPage {
       this.state.warning = error.message;
     } finally {
       this.running.delete(variant);
-      this.scheduleRedraw();
+      this.redrawUnlessPressed();
     }
   }
 
@@ -208,7 +208,7 @@ export class ReportPage {
 
   close(): void {
     this.successor?.close();
-    cancelAnimationFrame(this.pendingFrame);
+    this.cancelRedraw();
     this.players.close();
     this.abortController.abort();
     this.toolbar.remove();
@@ -233,7 +233,7 @@ export class ReportPage {
     this.renderedView = undefined;
     this.editor?.onVariantChange();
     this.players.restore();
-    this.scheduleRedraw();
+    this.redrawUnlessPressed();
   }
 
   /** Writes the current state to the URL fragment, and to `data-place` for the site's share buttons. */
@@ -329,11 +329,16 @@ export class ReportPage {
   /** Schedules a redraw for the next frame. Several calls in one frame cause a single redraw. */
   private scheduleRedraw(): void {
     if (this.abortController.signal.aborted) return;
-    cancelAnimationFrame(this.pendingFrame);
+    this.cancelRedraw();
     this.pendingFrame = requestAnimationFrame(() => {
       this.pendingFrame = 0;
       this.render();
     });
+  }
+
+  private cancelRedraw(): void {
+    cancelAnimationFrame(this.pendingFrame);
+    this.pendingFrame = 0;
   }
 
   render(): void {
@@ -525,26 +530,31 @@ export class ReportPage {
     return true;
   }
 
+  /** Defers a redraw that is already scheduled, because it would replace the pressed element and lose the click. */
+  private onPress(event: PointerEvent): void {
+    if (event.button !== 0) return;
+    this.pointerDown = true;
+    if (this.pendingFrame === 0) return;
+    this.cancelRedraw();
+    this.redrawDeferred = true;
+    // The click may copy the URL, which the redraw would have updated.
+    this.updateUrl();
+  }
+
+  private onRelease(): void {
+    this.pointerDown = false;
+    // Let the click event fire first.
+    if (this.redrawDeferred) setTimeout(() => this.redrawUnlessPressed());
+    this.redrawDeferred = false;
+  }
+
   private addListeners(): void {
     const { signal } = this.abortController;
-    const press = (): void => {
-      this.pointerDown = true;
-      // A redraw that is already scheduled would replace the pressed element too.
-      if (this.pendingFrame !== 0) this.redrawDeferred = true;
-      cancelAnimationFrame(this.pendingFrame);
-      this.pendingFrame = 0;
-    };
     for (const area of [this.root, this.toolbar])
-      area.addEventListener("pointerdown", press, { signal, capture: true });
-    for (const type of ["pointerup", "pointercancel"] as const) {
-      const release = (): void => {
-        this.pointerDown = false;
-        // Let the click event fire first.
-        if (this.redrawDeferred) setTimeout(() => this.scheduleRedraw());
-        this.redrawDeferred = false;
-      };
-      window.addEventListener(type, release, { signal });
-    }
+      area.addEventListener("pointerdown", (event) => this.onPress(event), { signal, capture: true });
+    // A context menu can swallow the release of the pointer.
+    for (const type of ["pointerup", "pointercancel", "contextmenu"] as const)
+      window.addEventListener(type, () => this.onRelease(), { signal });
     (this.standalone ? document : this.root).addEventListener(
       "keydown",
       (event) => event instanceof KeyboardEvent && this.handleKey(event),

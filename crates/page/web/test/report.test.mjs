@@ -292,26 +292,48 @@ test("a slow click is not lost when background results arrive", async () => {
   await close();
 });
 
-for (const [place, button, effect] of [
-  ["the page", '[data-view="1"]', '[data-view="1"][aria-selected="true"]'],
-  ["the toolbar", '[data-do="copy"]', "text=/^Copied|^Copy the URL/"],
-])
-  test(`a click on ${place} is not lost to a redraw that was scheduled before the press`, async () => {
-    const { page, errors, close } = await openReport(browser, file("lost-acked-write-on-failover"));
-    await page.hover(button);
-    // The window sees the press first. The key schedules a redraw, and writes the option to the URL when it happens.
-    await page.evaluate(() => {
-      const toggleMessages = () => document.dispatchEvent(new window.KeyboardEvent("keydown", { key: "m" }));
-      window.addEventListener("pointerdown", toggleMessages, { capture: true, once: true });
-    });
-    await page.mouse.down();
-    await nextFrame(page);
-    await page.mouse.up();
-    await page.waitForSelector(effect);
-    await page.waitForFunction(() => location.hash.split("&").includes("all"));
-    assert.deepEqual(errors, []);
-    await close();
+/** Clicks an element slowly, just after the key that shows all messages has scheduled a redraw. */
+async function clickBeforeRedraw(page, selector) {
+  await page.hover(selector);
+  // The window sees the press before the report does.
+  await page.evaluate(() => {
+    const pressKey = () => document.dispatchEvent(new window.KeyboardEvent("keydown", { key: "m" }));
+    window.addEventListener("pointerdown", pressKey, { capture: true, once: true });
   });
+  await page.mouse.down();
+  await nextFrame(page);
+  await page.mouse.up();
+}
+
+test("a click on a tab is not lost to a redraw that was scheduled before the press", async () => {
+  const { page, errors, close } = await openReport(browser, file("lost-acked-write-on-failover"));
+  await clickBeforeRedraw(page, '[data-view="1"]');
+  await waitForVariant(page, 1);
+  assert.deepEqual(errors, []);
+  await close();
+});
+
+test("the toolbar copies the current link although a redraw was scheduled before the press", async () => {
+  const { page, errors, close } = await openReport(browser, file("lost-acked-write-on-failover"));
+  await page.evaluate(() => {
+    window.navigator.clipboard.writeText = async (text) => void (window.copied = text);
+  });
+  await clickBeforeRedraw(page, '[data-do="copy"]');
+  const copied = await page.waitForFunction(() => window.copied);
+  assert.match(await copied.jsonValue(), /#asynchronous&all$/);
+  assert.deepEqual(errors, []);
+  await close();
+});
+
+test("a press of the right button, whose release a menu may swallow, holds back no redraw", async () => {
+  const { page, errors, close } = await openReport(browser, file("lost-acked-write-on-failover"));
+  await page.hover(".headline");
+  await page.mouse.down({ button: "right" });
+  await page.setViewportSize({ width: 700, height: 900 });
+  await page.waitForFunction(() => document.querySelector(".timeline > svg").viewBox.baseVal.width < 700);
+  assert.deepEqual(errors, []);
+  await close();
+});
 
 test("keys move the focused operation, and an oversized run reports an error", async () => {
   const { page, errors, close } = await openReport(browser, file("lost-acked-write-on-failover"));
