@@ -538,6 +538,14 @@ mod tests {
         response["text"].as_str().expect("a text").split_whitespace().collect::<Vec<_>>().join(" ")
     }
 
+    /// Returns the data of a response's figure, which has the captions.
+    fn figure_data(response: &Json) -> String {
+        // The data is compressed, and a whole report marks it with an ID.
+        let report =
+            response["figure"].as_str().expect("a figure").replace("<script ", "<script id=\"data\" ");
+        crate::html::read_data(report.as_bytes()).expect("the figure has data").to_string()
+    }
+
     #[test]
     fn fix_says_what_the_script_does_to_unfinished_writes() {
         let concurrent = include_str!("../../../scenarios/steps/lecture-4-concurrent-writes.steps");
@@ -554,13 +562,16 @@ mod tests {
     fn fix_does_not_say_that_a_read_may_take_effect() {
         let script = "strategy multi-leader\nA writes X=1 at n1 reaching n1 n2 without reply\n\
                       C reads X at n1 reaching n1\nB reads X at n3";
-        let response = run_script(script, "abd");
-
-        // The captions are in the figure's compressed data, which a whole report marks with an ID.
-        let report =
-            response["figure"].as_str().expect("a figure").replace("<script ", "<script id=\"data\" ");
-        let data = crate::html::read_data(report.as_bytes()).expect("the figure has data").to_string();
+        let data = figure_data(&run_script(script, "abd"));
         assert!(data.contains("The fix: step 3, whose result was the violation, now returns 1."), "{data}");
+    }
+
+    #[test]
+    fn fix_says_which_writes_it_refuses() {
+        let script = "strategy multi-leader\nA writes X=1 at n2 reaching n2\nB reads X at n1";
+        let data = figure_data(&run_script(script, "raft"));
+        let caption = "The fix: the client of step 1 is told that its operation has failed. Step 2 returns";
+        assert!(data.contains(caption), "{data}");
     }
 
     #[test]

@@ -53,7 +53,7 @@ impl<'a> Report<'a> {
                 other.run.is_linearizable()
                     && other.status() == Status::Pass
                     && (!self.source().scenario.has_steps()
-                        || self.scenario_run().is_served_by(other.run.history()))
+                        || self.scenario_run().is_answered_in(other.run.history()))
                     && (verdict == VerdictKind::NotLinearizable || other.meets_expectations())
             })
         };
@@ -74,7 +74,7 @@ impl<'a> Report<'a> {
             let variant = Variant::new(name, Strategy::named(name));
             let other = self.run_variant(&variant, variant.seed);
             other.is_some_and(|other| {
-                other.status() == Status::Pass && self.scenario_run().is_served_by(other.run.history())
+                other.status() == Status::Pass && self.scenario_run().is_answered_in(other.run.history())
             })
         })
     }

@@ -1,9 +1,12 @@
 //! Formats the account of a scenario's runs as a sentence and as JSON.
 
+use anachron_trace::Idle;
+use anachron_vocabulary::VirtualTime;
 use serde_json::{Value as Json, json};
 
 use super::Coverage;
 use super::checklist::Kind;
+use super::warnings::reason_name;
 
 impl Coverage {
     /// Counts the faults and commands that acted and the operations that succeeded, over all runs: `2 of 2 faults, 0 of 1 read,
@@ -44,6 +47,15 @@ impl Coverage {
     /// Returns whether one of the scenario's faults has acted in some run.
     pub fn has_faults(&self) -> bool {
         self.entries().any(|(subject, counts)| subject.is_fault() && counts.acted > 0)
+    }
+
+    /// Returns the start times of the scenario's scheduled faults that were idle for `reason` in some run.
+    #[doc(hidden)]
+    pub fn times_of_idle_faults(&self, reason: Idle) -> Vec<VirtualTime> {
+        let idle = self.entries().filter(|(subject, counts)| {
+            subject.kind == Kind::Fault && counts.idle.contains_key(reason_name(reason))
+        });
+        idle.filter_map(|(subject, _)| subject.at_ns.map(VirtualTime)).collect()
     }
 
     /// Returns the `coverage` object of the JSON output.

@@ -9,6 +9,7 @@ use anachron_experiment::assess::AssessedRun;
 use anachron_history::{History, Record, Timestamp};
 use anachron_report::script::StepAccount;
 use anachron_scenario::Script;
+use anachron_trace::Idle;
 use anachron_vocabulary::Outcome;
 
 use crate::{ScenarioRun, node_names};
@@ -17,13 +18,15 @@ impl ScenarioRun<'_> {
     /// The strategies that are tried as fixes for a script, in order of preference.
     pub const SUGGESTED_STRATEGIES: [&'static str; 3] = ["raft", "abd", "total-order"];
 
-    /// Returns whether another run of this script completes the operation that went wrong here, and refuses no read. A run that
-    /// passes without doing so has avoided the question. If no single operation is at fault, all that succeeded here must complete.
-    pub fn is_served_by(&self, theirs: &History) -> bool {
+    /// Returns whether `other`, the history of another run of this script, has the results that the script asks for: the operation
+    /// that went wrong here succeeds, and no read fails. If no single operation is at fault, all that succeeded here must succeed.
+    ///
+    /// A history can be linearizable merely because it lacks those results.
+    pub fn is_answered_in(&self, other: &History) -> bool {
         let wrong = self.report_input(&node_names(&self.scenario.cluster)).marks().wrong;
         self.trial.run.history.iter().all(|(id, record)| {
             let is_required = wrong.map_or(matches!(record.outcome, Outcome::Ok(_)), |wrong| wrong == id);
-            match counterpart(theirs, record).map(|other| &other.outcome) {
+            match counterpart(other, record).map(|other| &other.outcome) {
                 Some(Outcome::Ok(_)) => true,
                 Some(Outcome::Failed) if record.operation.is_read() => false,
                 _ => !is_required,
@@ -31,38 +34,39 @@ impl ScenarioRun<'_> {
         })
     }
 
-    /// Returns whether another run passes without avoiding the question.
+    /// Returns whether another run passes, and has the results that the script asks for.
     pub(super) fn is_fixed_by(&self, other: &RunResult) -> bool {
         other.verdict_kind() == VerdictKind::Linearizable
             && other.failures().is_empty()
-            && self.is_served_by(&other.run.history)
+            && self.is_answered_in(&other.run.history)
     }
 }
 
-/// What a fix changes, as far as the two runs show it. It is empty for a run that is no fix.
-#[derive(Default)]
+/// What a fix changes, as far as the two runs show it.
 pub(super) struct Fix {
     /// How the operations of the counterexample differ.
     pub(super) takeaway: String,
     /// Sentences about the steps that have no result or no effect.
     pub(super) details: Vec<String>,
-    /// The numbers of the steps that change a wall clock that is never read. That is the lesson, and deserves no warning.
+    /// The numbers of the steps that change a wall clock that is never read. They get no warning, because a strategy that ignores
+    /// clocks is the intended fix for skew.
     pub(super) ignored_clocks: Vec<usize>,
 }
 
 impl Fix {
-    /// Compares the `original` run of a script with an `other` one, whose steps have the given accounts.
+    /// Compares the `original` run of a script with an `other` one, whose steps have the given accounts. Returns `None` if the other
+    /// run is no fix, or if the operations of the counterexample do not show what it changes.
     pub(super) fn new(
         original: &ScenarioRun<'_>,
         other: &AssessedRun,
         script: &Script,
         accounts: &[StepAccount],
-    ) -> Self {
+    ) -> Option<Self> {
         if !original.is_fixed_by(&other.result) {
-            return Self::default();
+            return None;
         }
         let after = &other.result.run.history;
-        let Some(takeaway) = takeaway(original, after, script, accounts) else { return Self::default() };
+        let takeaway = describe_difference(original, after, script, accounts)?;
 
         let ignored_clocks = steps_with_unread_clocks(other, script);
         let mut details: Vec<String> =
@@ -70,12 +74,13 @@ impl Fix {
         details.extend(ignored_clocks.iter().map(|number| {
             format!("The skew of step {number} has no effect, because the node does not read its wall clock after it.")
         }));
-        Self { takeaway, details, ignored_clocks }
+        Some(Self { takeaway, details, ignored_clocks })
     }
 }
 
-/// Says how the operations of the original counterexample differ in the history `after` a fix. It states facts, and no cause.
-fn takeaway(
+/// Describes how the operations of the original counterexample differ in the history `after` a fix. The histories do not show why
+/// they differ, so the text gives no reason.
+fn describe_difference(
     original: &ScenarioRun<'_>,
     after: &History,
     script: &Script,
@@ -87,13 +92,12 @@ fn takeaway(
     let number = step_at(script, wrong.call);
     let result = &accounts[number - 1].result;
 
-    // The counterexample needs these updates to complete before the wrong operation, and they no longer do.
+    // The counterexample needs these updates to succeed before the wrong operation.
     let earlier = marks.numbered.iter().map(|&id| before.record(id)).filter(|record| record.precedes(wrong));
-    let unfinished: Vec<String> = earlier
-        .filter_map(|record| counterpart(after, record))
-        .filter(|record| !record.operation.is_read() && !record.precedes(wrong))
-        .map(|record| format!("step {}", step_at(script, record.call)))
-        .collect();
+    let updates =
+        earlier.filter_map(|record| counterpart(after, record)).filter(|record| !record.operation.is_read());
+
+    let unfinished = name_steps(script, updates.clone().filter(|record| !record.precedes(wrong)));
     if !unfinished.is_empty() {
         return Some(format!(
             "The fix: before step {number}, no client is told that {} has succeeded, and an operation without a response may or may \
@@ -102,16 +106,28 @@ fn takeaway(
         ));
     }
 
-    let has_changed = counterpart(after, wrong).is_none_or(|record| record.outcome != wrong.outcome);
-    has_changed.then(|| format!("The fix: step {number}, whose result was the violation, now {result}."))
+    if counterpart(after, wrong).is_none_or(|record| record.outcome != wrong.outcome) {
+        return Some(format!("The fix: step {number}, whose result was the violation, now {result}."));
+    }
+
+    let failed = name_steps(script, updates.filter(|record| record.outcome == Outcome::Failed));
+    (!failed.is_empty()).then(|| {
+        format!(
+            "The fix: the client of {} is told that its operation has failed. Step {number} {result}, which is correct in this run.",
+            failed.join(" and that of ")
+        )
+    })
+}
+
+/// Names the step that has called each operation, such as `step 2`.
+fn name_steps<'a>(script: &Script, operations: impl Iterator<Item = &'a Record>) -> Vec<String> {
+    operations.map(|record| format!("step {}", step_at(script, record.call))).collect()
 }
 
 /// Returns the numbers of the steps that change a wall clock which its node does not read afterwards.
 fn steps_with_unread_clocks(run: &AssessedRun, script: &Script) -> Vec<usize> {
-    let coverage = run.observed.account.to_json();
-    let faults = coverage["faults"].as_array().into_iter().flatten();
-    let unread = faults.filter(|fault| fault["idle"]["wall-clock-unread"].is_u64());
-    unread.filter_map(|fault| Some(step_at(script, Timestamp(fault["at_ns"].as_i64()?)))).collect()
+    let times = run.observed.account.times_of_idle_faults(Idle::WallClockUnread);
+    times.into_iter().map(|time| step_at(script, Timestamp(time.0.cast_signed()))).collect()
 }
 
 /// Returns the operation of another run that the same step has called. A step has the same time in every run.
@@ -119,12 +135,12 @@ fn counterpart<'a>(history: &'a History, record: &Record) -> Option<&'a Record> 
     history.records.iter().find(|other| (other.client, other.call) == (record.client, record.call))
 }
 
-/// Returns the number of the step that is in progress at a time.
+/// Returns the number of the step that is in progress at a time. The first step has the number 1.
 fn step_at(script: &Script, time: Timestamp) -> usize {
     script.steps.partition_point(|step| step.at.0 <= time.0.unsigned_abs())
 }
 
-/// Says so if an operation ends without a result in the step in which its client starts the next one.
+/// Returns a sentence about an operation that its client gives up in order to start the next one, or `None` for any other operation.
 fn describe_abandonment(script: &Script, history: &History, record: &Record) -> Option<String> {
     let next = history.records.iter().find(|next| next.client == record.client && next.call > record.call)?;
     let number = step_at(script, record.call);

@@ -133,17 +133,18 @@ pub(crate) fn run(ScriptParams { text, strategy, width }: &ScriptParams) -> Resu
     let fix = Fix::new(&original.scenario_run(), &shown.assessed, script, &accounts);
     let mut script_figure = run.script_figure(script, &accounts);
     script_figure.withdraw_captions(observed.step_findings());
-    if !fix.takeaway.is_empty() {
+    if let Some(fix) = &fix {
         // The script's comments do not describe a fix, so the verdict's caption is the only one.
         script_figure.captions = vec![String::new(); script.steps.len() + 1];
-        script_figure.captions.push(fix.takeaway);
+        script_figure.captions.push(fix.takeaway.clone());
     }
     coverage.script = Some(script_figure);
 
     let mut sections =
         vec![steps_text(&accounts, style) + &run.cause_text(script, coverage.cause.as_ref(), style)];
     let mut remarks = String::new();
-    let mut sentences = fix.details;
+    let (mut sentences, ignored_clocks) =
+        fix.map(|fix| (fix.details, fix.ignored_clocks)).unwrap_or_default();
     let name = &run.variant.strategy.name;
     if run.variant.strategy != original.prepared.variant.strategy {
         let original = (&original.scenario_run(), &original.prepared.experiment);
@@ -162,7 +163,7 @@ pub(crate) fn run(ScriptParams { text, strategy, width }: &ScriptParams) -> Resu
     remarks.extend(sentences.iter().map(|sentence| paragraph("", sentence, style)));
 
     // The figure takes its caption from the paragraph that starts with the verdict.
-    let (doubt, account) = doubts(observed, &fix.ignored_clocks);
+    let (doubt, account) = doubts(observed, &ignored_clocks);
     let (mut verdict, finding) = verdict(&run, &view, script, doubt.as_deref());
     if has_passed {
         verdict += &account.warning_clause();
