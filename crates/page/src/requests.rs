@@ -570,7 +570,7 @@ mod tests {
     fn fix_says_which_writes_it_refuses() {
         let script = "strategy multi-leader\nA writes X=1 at n2 reaching n2\nB reads X at n1";
         let data = figure_data(&run_script(script, "raft"));
-        let caption = "The fix: the client of step 1 is told that its operation has failed. Step 2 returns";
+        let caption = "The fix: the strategy refuses step 1. Step 2 returns";
         assert!(data.contains(caption), "{data}");
     }
 

@@ -92,11 +92,12 @@ fn describe_difference(
     let number = step_at(script, wrong.call);
     let result = &accounts[number - 1].result;
 
-    // The counterexample needs these updates to succeed before the wrong operation.
+    // The counterexample needs its earlier updates to succeed before the wrong operation. Find them in the new history.
     let earlier = marks.numbered.iter().map(|&id| before.record(id)).filter(|record| record.precedes(wrong));
     let updates =
         earlier.filter_map(|record| counterpart(after, record)).filter(|record| !record.operation.is_read());
 
+    // A refused update has a response, so it does not count as unfinished.
     let unfinished = name_steps(script, updates.clone().filter(|record| !record.precedes(wrong)));
     if !unfinished.is_empty() {
         return Some(format!(
@@ -110,11 +111,12 @@ fn describe_difference(
         return Some(format!("The fix: step {number}, whose result was the violation, now {result}."));
     }
 
-    let failed = name_steps(script, updates.filter(|record| record.outcome == Outcome::Failed));
-    (!failed.is_empty()).then(|| {
+    // The result is the same as before, and is correct because an update has been refused.
+    let refused = name_steps(script, updates.filter(|record| record.outcome == Outcome::Failed));
+    (!refused.is_empty()).then(|| {
         format!(
-            "The fix: the client of {} is told that its operation has failed. Step {number} {result}, which is correct in this run.",
-            failed.join(" and that of ")
+            "The fix: the strategy refuses {}. Step {number} {result}, which is correct in this run.",
+            refused.join(" and ")
         )
     })
 }

@@ -530,7 +530,10 @@ export class ReportPage {
     return true;
   }
 
-  /** Defers a redraw that is already scheduled, because it would replace the pressed element and lose the click. */
+  /**
+   * Records a press of the primary button. Defers a redraw that is already scheduled, because it would replace the
+   * pressed element and lose the click.
+   */
   private onPress(event: PointerEvent): void {
     if (event.button !== 0) return;
     this.pointerDown = true;
