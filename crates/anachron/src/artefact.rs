@@ -16,8 +16,9 @@
 //! artefact.json      the commands, and a checksum of every file that they read, write or print
 //! SHA256SUMS         a checksum of every other file, for `sha256sum -c`
 //! README.md          the figures, and how to reproduce them
-//! LICENSE-DATA       the licence of the data
-//! bin/anachron       the executable and, on Linux, a Containerfile that runs it (optional)
+//! LICENSE-DATA       the licence of the data (optional)
+//! bin/anachron       the executable (optional)
+//! Containerfile      a container that runs or builds the executable (optional)
 //! …                  scenarios and results, at the paths that the commands use
 //! ```
 //!
@@ -30,6 +31,7 @@
 //!
 //! [`published`] reruns the experiments of other papers and compares the results with their numbers.
 
+mod catalogue;
 mod checksum;
 pub(crate) mod command;
 mod compare;
@@ -52,14 +54,14 @@ use crate::output::{self, display_path};
 use command::Command;
 pub use command::Executable;
 pub use compare::Differences;
-pub use create::{Options, Progress};
+pub use create::{Bundle, Options, Progress};
 pub use policy::{Argument, ParsedCommand, Role, role};
 use sandbox::{Sandbox, check_path, read_inside};
 
 /// The file whose presence makes a directory an artefact.
 const MANIFEST: &str = "artefact.json";
 /// The revision of human-readable output. Increase it when wording or layout changes without a new version number.
-const TEXT_FORMAT: u32 = 14;
+const TEXT_FORMAT: u32 = 15;
 /// The first [`TEXT_FORMAT`] with the current defaults: campaigns use the `swarm` fault generator, and comparisons
 /// include pipelined Raft. Older artefacts are rerun with the defaults that created them.
 const SWARM_TEXT_FORMAT: u32 = 5;
@@ -75,6 +77,8 @@ const WIDE_TABLES_TEXT_FORMAT: u32 = 11;
 const CHAOS_3_TEXT_FORMAT: u32 = 12;
 /// The first [`TEXT_FORMAT`] in which an artefact has the summaries of its sweeps as JSON, so that their text is not compared.
 const SUMMARIES_TEXT_FORMAT: u32 = 14;
+/// The first [`TEXT_FORMAT`] in which `--seeds N` is always a count, and the exit code of `merge` is that of the search.
+const COUNTED_SEEDS_TEXT_FORMAT: u32 = 15;
 
 /// An error from creating or reproducing an artefact.
 #[derive(Debug, thiserror::Error)]

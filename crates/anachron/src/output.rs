@@ -3,14 +3,14 @@
 //! ```
 //! use std::io::Write as _;
 //!
-//! use anachron::output::{Error, Outputs, Rejection};
+//! use anachron::output::{Error, Kind, Outputs, Rejection};
 //!
 //! # let directory = tempfile::tempdir()?;
 //! # let path = directory.path().join("report.md");
 //! let mut outputs = Outputs::new(&[]);
-//! let report = outputs.open(&path)?;
+//! let report = outputs.open(&path, Kind::Markdown)?;
 //! assert!(!path.exists());
-//! assert!(matches!(outputs.open(&path), Err(Error::Rejected { reason: Rejection::OtherOutput, .. })));
+//! assert!(matches!(outputs.open(&path, Kind::Markdown), Err(Error::Rejected { reason: Rejection::OtherOutput, .. })));
 //!
 //! report.write(|file| file.write_all(b"no violations"))?;
 //! assert_eq!(std::fs::read_to_string(&path)?, "no violations");
@@ -23,21 +23,28 @@
 //!   file's permissions and, where the system allows it, its owner. Other hard links keep the old content.
 //! - No two outputs may be the same file, and no output may be an input, however the paths are spelled. Files that are
 //!   redirected to or from the standard streams count too.
-//! - The results of a sweep can only be replaced by another sweep.
+//! - An output replaces only a file that Anachron has written: see `ownership.rs`.
 //! - Pipes and devices are written directly. `/dev/stdout` is appended to.
 
+mod chosen;
+mod kind;
 mod lock;
+pub(crate) mod marks;
+mod ownership;
 mod resolve;
 mod temp_file;
 
 use std::fs::{self, File, Metadata};
-use std::io::{self, BufWriter, Read as _, Seek as _, SeekFrom, Write};
+use std::io::{self, BufWriter, Seek as _, SeekFrom, Write};
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use anachron_report::{Style, text};
 
+pub use chosen::{LEDGER, write_numbered};
+pub use kind::{IMAGE_EXTENSIONS, Kind};
 pub(crate) use lock::keep_while_replacing;
+pub(crate) use ownership::{Checksum, Replaces};
 use resolve::FileId;
 use temp_file::TempFile;
 
@@ -82,9 +89,15 @@ pub enum Rejection {
     /// Another output already uses the file.
     #[error("it is already used for another output, such as the data that is saved beside a plot")]
     OtherOutput,
-    /// The file holds the results of a sweep, which may have taken days to compute.
-    #[error("it contains the results of a sweep")]
-    SweepResults,
+    /// The file exists, and is not an earlier output of this kind.
+    #[error("it exists, and is not {} that Anachron has written", .0.noun())]
+    OtherKind(Kind),
+    /// Anachron chose the file's name, and the file is not as Anachron wrote it.
+    #[error("it exists, and is not Anachron's or has been edited")]
+    Edited,
+    /// The file's extension promises another format than this kind's.
+    #[error("{} cannot have this extension", .0.noun())]
+    Extension(Kind),
     /// The file cannot be created or opened.
     #[error("{}", describe(.0))]
     Inaccessible(io::Error),
@@ -140,15 +153,23 @@ impl Outputs {
     ///
     /// # Errors
     /// Fails if the path is unusable; see [`Rejection`].
-    pub fn open(&mut self, path: &Path) -> Result<OutputFile, Error> {
-        if contains_sweep(path) {
-            return Err(Error::Rejected { path: path.to_owned(), reason: Rejection::SweepResults });
+    pub fn open(&mut self, path: &Path, kind: Kind) -> Result<OutputFile, Error> {
+        let file = self.open_replacing(path, Replaces::Kind(kind))?;
+        if file.is_regular() && kind.contradicts_extension(path) {
+            return Err(Error::Rejected { path: path.to_owned(), reason: Rejection::Extension(kind) });
         }
-        self.open_for_sweep(path)
+        Ok(file)
     }
 
-    /// Like [`open`](Self::open), but accepts a file that holds the results of a sweep.
-    pub(crate) fn open_for_sweep(&mut self, path: &Path) -> Result<OutputFile, Error> {
+    /// Like [`open`](Self::open), for a file that must not exist yet.
+    ///
+    /// # Errors
+    /// Fails if the path is unusable; see [`Rejection`].
+    pub fn open_new(&mut self, path: &Path) -> Result<OutputFile, Error> {
+        self.open_replacing(path, Replaces::Nothing)
+    }
+
+    pub(crate) fn open_replacing(&mut self, path: &Path, replaces: Replaces) -> Result<OutputFile, Error> {
         let (destination, id) =
             resolve::destination(path).map_err(|error| Error::from_open_error(path, error))?;
         if let Some(id) = id {
@@ -162,8 +183,17 @@ impl Outputs {
             }
             self.opened.push(id);
         }
-        Ok(OutputFile { path: path.to_owned(), destination })
+        let file = OutputFile { path: path.to_owned(), destination, replaces };
+        file.check_ownership().map(|()| file)
     }
+}
+
+/// Returns whether `path` is a regular file that Anachron has written, and that an output of this kind would replace.
+pub fn is_earlier_output(path: &Path, kind: Kind) -> bool {
+    let Ok(metadata) = fs::metadata(path) else { return false };
+    let id = FileId::from_metadata(path, &metadata);
+    let is_redirected = resolve::standard_outputs().any(|(_, stream)| Some(stream) == id);
+    metadata.is_file() && !is_redirected && !kind.contradicts_extension(path) && kind.recognizes(path)
 }
 
 /// Checks that files can be created in a directory or, if it does not exist, that it can be created.
@@ -181,6 +211,7 @@ pub fn check_directory(directory: &Path) -> Result<(), Error> {
 pub struct OutputFile {
     path: PathBuf,
     destination: Destination,
+    replaces: Replaces,
 }
 
 #[derive(Debug)]
@@ -192,12 +223,15 @@ enum Destination {
 }
 
 impl OutputFile {
-    /// Opens the only output of a task that reads no files.
-    ///
-    /// # Errors
-    /// See [`Outputs::open`].
-    pub fn open(path: &Path) -> Result<Self, Error> {
-        Outputs::new(&[]).open(path)
+    fn check_ownership(&self) -> Result<(), Error> {
+        let Destination::File(target, _) = &self.destination else { return Ok(()) };
+        self.replaces.check(target).map_err(|reason| Error::Rejected { path: self.path.clone(), reason })
+    }
+
+    /// Changes which file this one may replace, and checks that again.
+    pub(crate) fn replacing(self, replaces: Replaces) -> Result<Self, Error> {
+        let file = Self { replaces, ..self };
+        file.check_ownership().map(|()| file)
     }
 
     /// Returns the path as it was given.
@@ -242,9 +276,49 @@ impl OutputFile {
             Ok(Some((temp, path.clone())))
         };
         match write() {
-            Ok(pending) => Ok(Staged { path: self.path.clone(), pending }),
+            Ok(pending) => Ok(Staged { path: self.path.clone(), pending, replaces: self.replaces.clone() }),
             Err(_) if is_set(interrupted) => Err(Error::Interrupted { path: self.path.clone() }),
             Err(error) => Err(self.io_error(error)),
+        }
+    }
+
+    /// Like [`stage`](Self::stage), for the history of a simulated run. A regular file gets the mark of [`Kind::History`].
+    ///
+    /// # Errors
+    /// See [`stage`](Self::stage).
+    pub fn stage_history(
+        &self,
+        interrupted: Option<&AtomicBool>,
+        history: impl FnOnce(&mut Vec<u8>) -> io::Result<()>,
+    ) -> Result<Staged, Error> {
+        self.stage(interrupted, |file| {
+            let mut bytes = Vec::new();
+            history(&mut bytes)?;
+            if self.is_regular() {
+                marks::mark_simulated(&mut bytes);
+            }
+            file.write_all(&bytes)
+        })
+    }
+
+    /// Keeps other processes from writing to the existing file, until the result is dropped. Fails if one is doing so, or has
+    /// created the file since it was opened.
+    pub(crate) fn lock_existing(&self) -> Result<Option<File>, Error> {
+        let locked = match &self.destination {
+            Destination::File(path, Some(_)) if path.exists() => lock::open(path),
+            Destination::File(path, None) if path.exists() => Err(lock::conflict()),
+            _ => return Ok(None),
+        };
+        locked.map(keep_while_replacing).map_err(|error| Error::from_open_error(&self.path, error))
+    }
+
+    /// Fails if another process has removed or replaced the file to which `log` appends.
+    pub(crate) fn ensure_current(&self, log: &File) -> io::Result<()> {
+        match &self.destination {
+            Destination::File(path, _) if !lock::is_current(log, path)? => {
+                Err(io::Error::other("another process has removed or replaced it"))
+            }
+            _ => Ok(()),
         }
     }
 
@@ -294,25 +368,30 @@ pub struct Staged {
     path: PathBuf,
     /// The temporary file and its destination. `None` for a stream, which has already been written.
     pending: Option<(TempFile, PathBuf)>,
+    replaces: Replaces,
 }
 
 impl Staged {
-    /// Atomically moves the file to its path, replacing any old file.
+    /// Atomically moves the file to its path.
     ///
     /// # Errors
-    /// Fails if the file cannot be moved. The old file is then unchanged.
+    /// Fails if the file cannot be moved, or if the path now has a file that it must not replace. The old file is then unchanged.
     pub fn commit(self) -> Result<(), Error> {
-        let Some((temp, destination)) = self.pending else { return Ok(()) };
-        temp.persist(&destination).map(drop).map_err(|error| Error::Io { path: self.path, error })
-    }
-
-    /// Atomically moves the file to its path, unless a file exists there.
-    ///
-    /// # Errors
-    /// Fails if the file exists or the file system fails.
-    pub fn commit_new(self) -> Result<(), Error> {
-        let Some((temp, destination)) = self.pending else { return Ok(()) };
-        temp.persist_new(&destination).map(drop).map_err(|error| Error::from_open_error(&self.path, error))
+        let Self { path, pending, replaces } = self;
+        let Some((temp, destination)) = pending else { return Ok(()) };
+        // The work may have taken hours since the file was opened.
+        let is_free = !destination.exists();
+        if let Err(reason) = replaces.check(&destination) {
+            return Err(Error::Rejected { path, reason });
+        }
+        // Of two writers of a file that the user has named, the later one wins. Of any other file, the earlier one does.
+        if is_free && !matches!(replaces, Replaces::Kind(_)) {
+            return temp
+                .persist_new(&destination)
+                .map(drop)
+                .map_err(|error| Error::from_open_error(&path, error));
+        }
+        temp.persist(&destination).map(drop).map_err(|error| Error::Io { path, error })
     }
 }
 
@@ -364,18 +443,6 @@ fn is_set(flag: Option<&AtomicBool>) -> bool {
 /// Returns the path of the state file that accompanies a sweep's CSV file.
 pub(crate) fn sweep_state_path(csv: &Path) -> PathBuf {
     csv.with_added_extension("state")
-}
-
-fn contains_sweep(path: &Path) -> bool {
-    const HEADER: &[u8] = br#"{"v":1,"kind":"header","engine":"#;
-    let mut start = Vec::new();
-    // Opening a pipe would block.
-    if !path.is_file() || File::open(path).and_then(|file| file.take(64).read_to_end(&mut start)).is_err() {
-        return false;
-    }
-    // The CSV files of early releases start with the header as a comment.
-    start.strip_prefix(b"# ").unwrap_or(&start).starts_with(HEADER)
-        || !start.is_empty() && sweep_state_path(path).is_file()
 }
 
 /// Formats a path for a message, escaping line breaks and terminal control characters.

@@ -18,7 +18,7 @@
 //! | `stories/index.html` | The searchable catalogue, with a thumbnail of each scenario's run |
 //! | `stories/ID.html` | A scenario's description |
 //! | `frames/ID.html` | The scenario's run alone, for embedding in other pages |
-//! | `scenarios/ID.json` | The scenario file |
+//! | `scenarios/ID.json`, `scenarios/ID.steps` | The scenario file |
 //! | `script.html` | The page that runs a visitor's script of steps |
 //! | `check.html` | The page that checks a visitor's own history, or opens their scenario |
 //! | `answers.html` | The page that grades the answers encoded in its URL |
@@ -42,13 +42,11 @@ mod thumbnail;
 mod topics;
 
 use std::collections::BTreeMap;
-use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::{fs, io};
 
 use anachron_page::{ASSETS, engine_script};
+use anachron_scenario::strip_comments;
 
-use crate::output::display_path;
 use crate::runs;
 use crate::scenarios::{self, CATALOGUE, SCHEMA, Source, built_in};
 use catalogue::Catalogue;
@@ -98,15 +96,6 @@ const RESERVED_IDS: [&str; 2] = ["index", "schema"];
 #[non_exhaustive]
 #[allow(missing_docs)] // the messages document the fields
 pub enum Error {
-    /// The scenario directory does not exist.
-    #[error("directory `{}` not found", display_path(.0))]
-    DirectoryNotFound(PathBuf),
-    /// The path given as the scenario directory is not a directory.
-    #[error("`{}` is not a directory\nhint: pass the directory that contains your scenario files", display_path(.0))]
-    NotADirectory(PathBuf),
-    /// The scenario directory has no scenario files.
-    #[error("no scenarios found in `{}`\nhint: scenario file names must end in `.json`", display_path(.0))]
-    NoScenarios(PathBuf),
     /// A scenario's ID is the name of one of the site's own files.
     #[error("{file}: the scenario ID `{id}` is reserved by the site\nhint: set `id` to another value")]
     ReservedId { file: String, id: String },
@@ -161,7 +150,7 @@ impl Site {
             return Err(Error::DuplicateId { file: source.name, id });
         }
         // Commands must use the name of the downloaded file.
-        source.name = format!("{id}.json");
+        source.name = file_name(&source);
         source.original = None;
         self.custom.push(source);
         Ok(())
@@ -177,10 +166,9 @@ impl Site {
         files.insert("engine.js".into(), engine_script());
         files.insert("scenarios/schema.json".into(), SCHEMA.into());
         files.extend(DOWNLOADS.iter().chain(DIAGRAMS).map(|&(path, text)| (path.into(), text.into())));
-        files
-            .extend(self.scenarios().map(|source| {
-                (format!("scenarios/{}.json", source.scenario.id), source.text.clone().into())
-            }));
+        for source in self.scenarios() {
+            files.insert(format!("scenarios/{}", file_name(source)), source.text.clone().into());
+        }
 
         let exercises = Exercises::for_chapters(&self.chapters);
         let mut figures = Figures::new(self, interrupted);
@@ -232,29 +220,6 @@ impl Site {
     }
 }
 
-/// Lists the `.json` files in a directory, sorted by name, except those whose names end in `schema.json`.
-///
-/// # Errors
-/// Fails if the directory cannot be read or has no scenario files.
-pub fn scenario_files(directory: &Path) -> Result<Vec<PathBuf>, Error> {
-    let path = directory.to_owned();
-    let entries =
-        fs::read_dir(directory).and_then(|entries| entries.map(|entry| Ok(entry?.path())).collect());
-    let mut files: Vec<PathBuf> = match entries {
-        Ok(files) => files,
-        Err(error) if error.kind() == io::ErrorKind::NotFound => return Err(Error::DirectoryNotFound(path)),
-        Err(error) if error.kind() == io::ErrorKind::NotADirectory => return Err(Error::NotADirectory(path)),
-        Err(source) => return Err(scenarios::Error::Read { path, source }.into()),
-    };
-    files.retain(|file| {
-        // `anachron new --schema` writes the schema next to the scenario.
-        let name = file.file_name().unwrap_or_default().to_string_lossy();
-        name.ends_with(".json") && !name.ends_with("schema.json") && !file.is_dir()
-    });
-    anachron_sorted::by(&mut files, Ord::cmp);
-    if files.is_empty() { Err(Error::NoScenarios(path)) } else { Ok(files) }
-}
-
 /// Runs a variant with its default seed, and passes the report to `render`.
 fn with_run<T>(
     source: &Source,
@@ -271,6 +236,12 @@ fn with_run<T>(
         Err(runs::Error::Scenario(error)) => Err(error.into()),
         _ => Err(Error::Interrupted),
     }
+}
+
+/// Returns the name under which a scenario can be downloaded.
+fn file_name(source: &Source) -> String {
+    let extension = if strip_comments(&source.text).trim_start().starts_with('{') { "json" } else { "steps" };
+    format!("{}.{extension}", source.scenario.id)
 }
 
 /// Returns a scenario's title, or its ID if it has none.

@@ -22,6 +22,7 @@ mod check;
 mod cluster;
 mod environment;
 mod explore;
+mod files;
 mod flags;
 mod grade;
 mod guess;
@@ -375,6 +376,13 @@ pub(crate) struct ManArgs {
     /// Write one page per command to this directory
     #[arg(long = "dir", alias = "folder", value_name = "DIR")]
     pub dir: Option<PathBuf>,
+}
+
+/// Returns the parser's error on one line, without its usage text.
+pub(crate) fn describe_error(error: &clap::Error) -> String {
+    let text = error.to_string();
+    let problem = text.trim_start_matches("error: ").split("\n\n").next().unwrap_or_default();
+    anachron::output::display_path(problem.split_whitespace().collect::<Vec<_>>().join(" ").as_ref())
 }
 
 #[cfg(test)]

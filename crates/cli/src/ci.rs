@@ -11,6 +11,7 @@
 use std::borrow::Cow;
 use std::fs::OpenOptions;
 use std::io::{self, Write as _};
+use std::path::{Path, PathBuf};
 
 use anachron_report::notice::{Account, Level, Location, Notice};
 use anachron_report::{Style, text};
@@ -18,11 +19,20 @@ use anachron_report::{Style, text};
 /// The maximum number of annotations of one level that GitHub shows per step. It silently drops the rest.
 const MAX_ANNOTATIONS: usize = 10;
 
-/// The most that a command adds to the step summary. GitHub accepts 1 MiB from all commands of a step.
-const MAX_SUMMARY_BYTES: usize = 500_000;
+/// The length at which GitHub's runner cuts the message of an annotation, in UTF-16 code units.
+const MAX_MESSAGE_LENGTH: usize = 4_096;
+
+/// What replaces the middle of a longer message.
+const OMISSION: &str = "\n[… shortened: the log has the rest …]\n";
+
+/// The size above which GitHub discards the summary of a step, to which all of its commands add.
+const MAX_SUMMARY_BYTES: usize = 1 << 20;
+
+/// What ends a summary that did not fit.
+const SUMMARY_OMISSION: &str = "\nThe rest is in the log.\n\n";
 
 /// Returns whether this process is running in GitHub Actions.
-pub(crate) fn is_github() -> bool {
+fn is_github() -> bool {
     std::env::var_os("GITHUB_ACTIONS").is_some_and(|value| value == "true")
 }
 
@@ -32,7 +42,7 @@ pub(crate) fn publish_to_github(account: &Account) -> io::Result<()> {
         return Ok(());
     }
     annotate(account);
-    append_step_summary(&account.markdown())
+    append_step_summary(&account.markdown_parts())
 }
 
 /// Prints the notices as workflow commands (see "Workflow commands for GitHub Actions"). If there are more of a level
@@ -67,27 +77,70 @@ fn command_name(account: &Account, notice: &Notice) -> &'static str {
 fn command(name: &str, title: &str, notice: &Notice) -> String {
     let escape_data = |value: &str| value.replace('%', "%25").replace('\r', "%0D").replace('\n', "%0A");
     let escape_property = |value: &str| escape_data(value).replace(':', "%3A").replace(',', "%2C");
-    // GitHub converts an absolute path to one relative to the repository.
     let location = notice.location.as_ref().and_then(|Location { file, line, column, .. }| {
-        // On Windows, a canonical path starts with `\\?\`, which the runner does not convert.
-        let file = if cfg!(windows) { std::path::absolute(file) } else { file.canonicalize() }.ok()?;
+        let file = path_in_workspace(file)?;
         Some(format!("file={},line={line},col={column},", escape_property(&file.to_string_lossy())))
     });
-    let (title, message) = (escape_property(title), escape_data(&notice.in_full()));
+    let (title, message) = (escape_property(title), escape_data(&shorten(&notice.in_full())));
     format!("::{name} {}title={title}::{message}", location.unwrap_or_default())
 }
 
-/// Appends to the GitHub step summary, if there is one. GitHub rejects a long one, so its last lines may be left out.
-fn append_step_summary(markdown: &str) -> io::Result<()> {
+/// Returns an absolute path that starts with the workspace, if the file is in it. The runner compares their text to find the
+/// file in the repository, and follows no symbolic link.
+fn path_in_workspace(file: &Path) -> Option<PathBuf> {
+    let real = file.canonicalize().ok()?;
+    if let Some(workspace) = std::env::var_os("GITHUB_WORKSPACE").map(PathBuf::from)
+        && let Ok(real_workspace) = workspace.canonicalize()
+        && let Ok(relative) = real.strip_prefix(real_workspace)
+    {
+        return Some(workspace.join(relative));
+    }
+    // On Windows, a canonical path starts with `\\?\`, which the runner does not convert.
+    if cfg!(windows) { std::path::absolute(file).ok() } else { Some(real) }
+}
+
+/// Fits a message into an annotation. It keeps both ends, because an explanation ends with its conclusion.
+fn shorten(message: &str) -> String {
+    // Escaping a control character lengthens it.
+    let lines: Vec<String> = message.lines().map(|line| text::sanitize(line, Style::default())).collect();
+    let units: Vec<u16> = lines.join("\n").encode_utf16().collect();
+    if units.len() <= MAX_MESSAGE_LENGTH {
+        return String::from_utf16_lossy(&units);
+    }
+    let half = (MAX_MESSAGE_LENGTH - OMISSION.encode_utf16().count()) / 2;
+    let start = String::from_utf16_lossy(&units[..half]);
+    let end = String::from_utf16_lossy(&units[units.len() - half..]);
+    let start = start.rsplit_once('\n').map_or(&*start, |(whole_lines, _)| whole_lines);
+    let end = end.split_once('\n').map_or(&*end, |(_, whole_lines)| whole_lines);
+    format!("{start}{OMISSION}{end}")
+}
+
+/// Appends to the GitHub step summary, if there is one, as many of the parts as still fit.
+fn append_step_summary(parts: &[String]) -> io::Result<()> {
     let Some(path) = std::env::var_os("GITHUB_STEP_SUMMARY").filter(|path| !path.is_empty()) else {
         return Ok(());
     };
     let mut file = OpenOptions::new().create(true).append(true).open(path)?;
-    if markdown.len() <= MAX_SUMMARY_BYTES {
-        return file.write_all(markdown.as_bytes());
+    // The commands of a step may run in parallel. If the file system has no locks, they only risk the limit.
+    let _ = file.lock();
+    let used = usize::try_from(file.metadata()?.len()).unwrap_or(usize::MAX);
+    file.write_all(fit(parts, MAX_SUMMARY_BYTES.saturating_sub(used)).as_bytes())
+}
+
+/// Joins the first parts into a text of at most `room` bytes.
+fn fit(parts: &[String], room: usize) -> String {
+    let whole = parts.concat();
+    if whole.len() <= room {
+        return whole;
     }
-    let kept = markdown.as_bytes()[..MAX_SUMMARY_BYTES].iter().rposition(|&byte| byte == b'\n').unwrap_or(0);
-    write!(file, "{}\n\nThe rest is in the log.\n\n", &markdown[..kept])
+    let mut text = String::new();
+    for part in parts {
+        if text.len() + part.len() + SUMMARY_OMISSION.len() > room {
+            break;
+        }
+        text += part;
+    }
+    if text.is_empty() { text } else { text + SUMMARY_OMISSION }
 }
 
 /// Escapes anything in `text` that a CI system would execute as a command. `at_line_start` is whether `text`

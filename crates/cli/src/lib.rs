@@ -34,6 +34,7 @@ mod progress;
 mod report_target;
 mod single_run;
 mod source;
+mod stale_results;
 mod study;
 
 use std::io::Write as _;
@@ -49,6 +50,7 @@ use args::{Cli, Command};
 use clap::error::ContextKind;
 use exit::{CliError, Exit};
 use output::Output;
+use stale_results::Requested;
 
 /// The name of the standard executable.
 const DEFAULT_NAME: &str = "anachron";
@@ -104,10 +106,20 @@ pub fn main_with(custom: &[StrategyEntry]) -> ExitCode {
         ));
         std::process::exit(Exit::Undecided as i32);
     });
-    match register_strategies(custom).and_then(|()| parse_and_run()).unwrap_or_else(CliError::report) {
+    let exit = register_strategies(custom).and_then(|()| parse_and_run()).unwrap_or_else(|error| {
+        let notice = error.notice("no-result");
+        let exit = error.report();
+        if let Some(notice) = notice {
+            Requested::of_process().report_error(notice);
+        }
+        exit
+    });
+    match exit {
         Exit::Interrupted => interrupt::terminate(),
-        exit => exit.into(),
+        Exit::Success => {}
+        _ => Requested::of_process().remove_stale_results(),
     }
+    exit.into()
 }
 
 fn register_strategies(custom: &[StrategyEntry]) -> Result<(), CliError> {
@@ -139,6 +151,8 @@ fn parse_and_run() -> Result<Exit, CliError> {
             // A failure to write to stderr cannot be reported.
             let _ = error.print();
             suggestion.inspect(|hint| output::status(&format!("hint: {hint}")));
+            let notice = CliError::usage(args::describe_error(&error)).notice("no-result");
+            Requested::of_process().report_error(notice.expect("a usage error is a failure"));
             return Ok(Exit::Usage);
         }
         Err(help) => {
@@ -149,6 +163,9 @@ fn parse_and_run() -> Result<Exit, CliError> {
     };
     interrupt::install_handler();
     let mut output = Output::new(&cli.output);
+    if cli.command.as_ref().is_some_and(Command::writes_files) {
+        output.outlive_stdout();
+    }
     let result = catch_unwind(AssertUnwindSafe(|| dispatch(&cli, &mut output))).map_err(|_| {
         CliError::internal("internal error")
             .with_hint("this is a bug; please report it and include the output above")
@@ -162,7 +179,9 @@ fn parse_and_run() -> Result<Exit, CliError> {
         suggestion.into_iter().fold(error, CliError::with_hint)
     })?;
     flushed?;
-    Ok(exit)
+    // An error matters more than a closed pipe, which a pipeline may treat as harmless.
+    let is_result = !matches!(exit, Exit::Usage | Exit::Internal | Exit::Interrupted);
+    Ok(if is_result && output.is_stdout_closed() { Exit::BrokenPipe } else { exit })
 }
 
 /// Returns a hint with the command that this process's invalid arguments probably mean.

@@ -1,8 +1,9 @@
 //! Writes results to stdout, as text or JSON Lines, and notices to stderr.
 
 mod notices;
+mod stdout;
 
-use std::io::{self, BufWriter, IsTerminal, Stdout, Write};
+use std::io::{self, BufWriter, IsTerminal, Write};
 use std::sync::Mutex;
 use std::sync::atomic::{AtomicBool, Ordering};
 
@@ -15,6 +16,7 @@ use crate::args::{Color, Format, OutputArgs};
 use crate::ci::{escape_commands, escape_commands_in_json};
 pub(crate) use notices::Ci;
 use notices::Held;
+use stdout::Stdout;
 
 /// Buffered stdout. Methods for text do nothing in JSON mode, and vice versa.
 pub(crate) struct Output {
@@ -69,7 +71,7 @@ impl Output {
     /// Returns an output for work whose notices are not about the command's result, such as trying another command line.
     pub(crate) fn silent(style: Style) -> Self {
         Self {
-            stdout: BufWriter::new(io::stdout()),
+            stdout: BufWriter::new(Stdout::default()),
             is_mid_line: false,
             format: Format::Human,
             style,
@@ -81,6 +83,16 @@ impl Output {
             unprinted: Vec::new(),
             held: Vec::new(),
         }
+    }
+
+    /// Makes the command continue if stdout is closed early, for example by `head`.
+    pub(crate) fn outlive_stdout(&mut self) {
+        self.stdout.get_mut().outlives_reader = true;
+    }
+
+    /// Returns whether the command has continued after stdout was closed.
+    pub(crate) fn is_stdout_closed(&self) -> bool {
+        self.stdout.get_ref().is_closed
     }
 
     /// Writes text, wrapping lines that exceed the width.

@@ -3,11 +3,12 @@
 use std::io;
 use std::path::Path;
 
-pub(crate) use anachron::output::display_path;
-use anachron::output::{self, Error, OutputFile, Rejection, Writer};
+use anachron::output::{self, Error, OutputFile, Rejection, Staged, Writer};
+pub(crate) use anachron::output::{Kind, display_path};
 
 use crate::exit::{CliError, Exit};
 use crate::interrupt::{INTERRUPTED, exit_on_signal};
+use crate::stale_results;
 
 impl From<Error> for CliError {
     fn from(error: Error) -> Self {
@@ -18,7 +19,9 @@ impl From<Error> for CliError {
                     Rejection::Input => "choose another path",
                     Rejection::StandardStream => "use /dev/stdout to append to standard output",
                     Rejection::OtherOutput => "choose a different path for each output",
-                    Rejection::SweepResults => "choose another path, or delete the file first",
+                    Rejection::OtherKind(_) => "choose another path, or delete the file first",
+                    Rejection::Edited => "move or delete the file, or write somewhere else",
+                    Rejection::Extension(kind) => &format!("name a `.{}` file", kind.extensions()[0]),
                     _ => return Self::usage(message),
                 };
                 Self::usage(message).with_hint(hint)
@@ -39,9 +42,26 @@ impl Outputs {
         Self(output::Outputs::new(inputs))
     }
 
-    pub(crate) fn open(&mut self, path: &Path) -> Result<OutputTarget, CliError> {
-        // Opening a named pipe blocks until it has a reader, so let a signal exit immediately.
-        Ok(OutputTarget(exit_on_signal(|| self.0.open(path))?))
+    pub(crate) fn open(&mut self, path: &Path, kind: Kind) -> Result<OutputTarget, CliError> {
+        OutputTarget::open_in(&mut self.0, path, kind)
+    }
+
+    /// Opens a file if the user has asked for it.
+    pub(crate) fn open_requested(
+        &mut self,
+        path: Option<&Path>,
+        kind: Kind,
+    ) -> Result<Option<OutputTarget>, CliError> {
+        path.map(|path| self.open(path, kind)).transpose()
+    }
+
+    /// Writes files whose names the user has not given, unless the command is interrupted.
+    pub(crate) fn write_directory(
+        &mut self,
+        directory: &Path,
+        files: &[(String, Vec<u8>)],
+    ) -> Result<(), CliError> {
+        Ok(self.0.write_directory(directory, files, Some(&INTERRUPTED))?)
     }
 }
 
@@ -62,8 +82,14 @@ pub(crate) struct OutputTarget(pub OutputFile);
 
 impl OutputTarget {
     /// Opens an output, checking it against `inputs` but not against the command's other outputs.
-    pub(crate) fn open(path: &Path, inputs: &[&Path]) -> Result<Self, CliError> {
-        Outputs::new(inputs).open(path)
+    pub(crate) fn open(path: &Path, kind: Kind, inputs: &[&Path]) -> Result<Self, CliError> {
+        Outputs::new(inputs).open(path, kind)
+    }
+
+    /// Opens an output of a task in the library, such as a sweep.
+    pub(crate) fn open_in(outputs: &mut output::Outputs, path: &Path, kind: Kind) -> Result<Self, CliError> {
+        // Opening a named pipe blocks until it has a reader, so let a signal exit immediately.
+        Ok(Self(exit_on_signal(|| outputs.open(path, kind))?))
     }
 
     /// Writes the file, unless the command is interrupted.
@@ -71,7 +97,15 @@ impl OutputTarget {
         self,
         content: impl FnOnce(&mut Writer<'_>) -> io::Result<()>,
     ) -> Result<(), CliError> {
-        Ok(self.0.stage(Some(&INTERRUPTED), content)?.commit()?)
+        self.commit(self.0.stage(Some(&INTERRUPTED), content)?)
+    }
+
+    /// Like [`write`](Self::write), for the history of a simulated run.
+    pub(crate) fn write_history(
+        self,
+        history: impl FnOnce(&mut Vec<u8>) -> io::Result<()>,
+    ) -> Result<(), CliError> {
+        self.commit(self.0.stage_history(Some(&INTERRUPTED), history)?)
     }
 
     /// Writes the file, even after an interrupt.
@@ -79,14 +113,12 @@ impl OutputTarget {
         self,
         content: impl FnOnce(&mut Writer<'_>) -> io::Result<()>,
     ) -> Result<(), CliError> {
-        Ok(self.0.write(content)?)
+        self.commit(self.0.stage(None, content)?)
     }
 
-    /// Writes the file, failing if the path already exists.
-    pub(crate) fn write_new(
-        &self,
-        content: impl FnOnce(&mut Writer<'_>) -> io::Result<()>,
-    ) -> Result<(), CliError> {
-        Ok(self.0.stage(Some(&INTERRUPTED), content)?.commit_new()?)
+    fn commit(&self, staged: Staged) -> Result<(), CliError> {
+        staged.commit()?;
+        stale_results::mark_current(self.0.path());
+        Ok(())
     }
 }

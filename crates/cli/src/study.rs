@@ -1,17 +1,18 @@
 //! Connects [`anachron::studies`] to the terminal: progress, partial results, errors and exit codes.
 
-use std::fs;
 use std::io::{self, Write as _};
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::sync::{Mutex, PoisonError};
 use std::time::Instant;
 
 use anachron::Scenario;
 use anachron::check::Limits;
+use anachron::output::write_numbered;
+use anachron::scenarios::name_after_file;
 use anachron::studies::{Error, Evaluator, Event};
 use anachron_report::number::{count, format_elapsed};
 
-use crate::exit::{CliError, Exit, describe_io_error};
+use crate::exit::{CliError, Exit};
 use crate::interrupt::{INTERRUPTED, request_stop};
 use crate::output::{Output, status};
 use crate::output_target::{OutputTarget, display_path};
@@ -93,19 +94,22 @@ pub(crate) fn save(target: Option<OutputTarget>, contents: impl FnOnce() -> Stri
     target.map_or(Ok(()), |target| target.write_uninterruptible(|file| file.write_all(contents().as_bytes())))
 }
 
-/// Writes a scenario file, and creates its directory if necessary.
-pub(crate) fn save_scenario(path: &Path, scenario: &Scenario) -> Result<(), CliError> {
-    let json = scenario.to_json().map_err(CliError::internal)?;
-    fs::create_dir_all(path.parent().expect("the path is inside a directory")).map_err(|error| {
-        CliError::usage(format!("cannot write `{}`: {}", display_path(path), describe_io_error(path, &error)))
-    })?;
-    save(Some(OutputTarget::open(path, &[])?), || json)
+/// Writes a scenario under a name that Anachron has chosen, with a number if that is taken, and returns its path.
+pub(crate) fn save_scenario(path: &Path, scenario: &Scenario) -> Result<PathBuf, CliError> {
+    Ok(write_numbered(path, |free| {
+        let mut scenario = scenario.clone();
+        // The scenarios of one directory need different IDs.
+        if free != path {
+            name_after_file(&mut scenario, free);
+        }
+        scenario.to_json().map_err(io::Error::other)
+    })?)
 }
 
 /// Like [`save_scenario`], and says so.
 pub(crate) fn save_case(path: &Path, scenario: &Scenario, output: &Output) -> Result<(), CliError> {
-    save_scenario(path, scenario)?;
-    status(&format!("Wrote {}", display_path(path)));
+    let path = save_scenario(path, scenario)?;
+    status(&format!("Wrote {}", display_path(&path)));
     if !crate::interrupt::interrupted() {
         output.notify_all(crate::program::explain_size(scenario));
     }

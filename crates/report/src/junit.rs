@@ -100,7 +100,9 @@ fn begin_group(xml: &mut Document, element: &str, name: &str, file: &str, counts
 
 fn write_case(xml: &mut Document, suite: &str, case: &Case, output: &str) {
     let [name, suite] = [&*case.name, suite].map(escape_controls);
-    let attributes = [("name", &*name), ("classname", &*suite), ZERO_TIME];
+    // Jenkins takes what follows the last dot for the class, which would be `jsonl` for every history.
+    let class = suite.replace('.', "_");
+    let attributes = [("name", &*name), ("classname", &*class), ZERO_TIME];
     let element = case.outcome.element().unwrap_or_default();
     if element.is_empty() && output.is_empty() {
         return xml.empty("testcase", &attributes);

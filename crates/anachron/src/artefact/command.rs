@@ -8,6 +8,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use super::policy::{Approved, ParsedCommand, approve};
 use super::sandbox::{Sandbox, delay_files};
 use super::{Error, checksum};
+use crate::output::LEDGER;
 use crate::scenarios::scenario_files;
 pub(crate) use crate::scenarios::split_words;
 
@@ -42,12 +43,16 @@ pub(super) struct Command {
     approved: Approved,
     /// Whether the summaries of its sweep are among the command's files. An earlier artefact has only its text.
     keeps_summaries: bool,
+    /// Whether the recorded exit code says anything about the result. That of an earlier `merge` was always 0.
+    has_recorded_code: bool,
 }
 
 /// The results of running a [`Command`].
 pub(super) struct Run<'a> {
     pub subcommand: &'a str,
     pub code: i32,
+    /// Whether `code` can be compared with the recorded one.
+    pub has_recorded_code: bool,
     /// Standard error, if the exit code is not one of [`RESULT_CODES`].
     pub stderr: Option<String>,
     /// The name of the file that holds standard output.
@@ -81,7 +86,7 @@ impl Command {
                 .to_owned());
         }
         let approved = approve((executable.parse)(&words)?)?;
-        Ok(Self { arguments: words.split_off(1), approved, keeps_summaries: true })
+        Ok(Self { arguments: words.split_off(1), approved, keeps_summaries: true, has_recorded_code: true })
     }
 
     fn is_sweep(&self) -> bool {
@@ -115,6 +120,10 @@ impl Command {
             self.keeps_summaries = false;
             arguments.push("--full-tables");
         }
+        if text_format < super::COUNTED_SEEDS_TEXT_FORMAT {
+            self.has_recorded_code = self.approved.subcommand != "merge" || self.approved.has("--strict");
+            self.select_single_seed();
+        }
         let end = self.end_of_options();
         if text_format < super::CHAOS_3_TEXT_FORMAT {
             let version = if text_format < super::CHAOS_2_TEXT_FORMAT { "=1" } else { "=2" };
@@ -123,6 +132,24 @@ impl Command {
         }
         self.arguments.splice(end..end, arguments.into_iter().map(str::to_owned));
         self
+    }
+
+    /// Rewrites `--seeds N` to `--seed N` in the commands in which it selected one seed.
+    fn select_single_seed(&mut self) {
+        let selected_one = match &*self.approved.subcommand {
+            "sweep" => self.approved.has("SCENARIO"),
+            subcommand => ["campaign", "compare"].contains(&subcommand),
+        };
+        if !selected_one {
+            return;
+        }
+        for index in 0..self.end_of_options() {
+            let Some(rest) = self.arguments[index].strip_prefix("--seeds") else { continue };
+            let value = rest.strip_prefix('=').or(self.arguments.get(index + 1).map(String::as_str));
+            if value.is_some_and(|value| !value.contains("..")) {
+                self.arguments[index] = format!("--seed{rest}");
+            }
+        }
     }
 
     fn end_of_options(&self) -> usize {
@@ -183,7 +210,7 @@ impl Command {
         let stdout_file = format!("output-{number}.txt");
         sandbox.write(&stdout_file, &output.stdout)?;
         let mut files = checksum::hash_directory(sandbox.path())?;
-        files.retain(|name, sum| before.get(name) != Some(sum));
+        files.retain(|name, sum| before.get(name) != Some(sum) && !Path::new(name).ends_with(LEDGER));
         // Termination by a signal counts as an internal error.
         let code = output.status.code().unwrap_or(INTERNAL_ERROR);
         let stderr = (!RESULT_CODES.contains(&code))
@@ -199,7 +226,15 @@ impl Command {
         } else if files.contains_key(&summaries_file) {
             presentations.push(sandbox.path().join(&stdout_file));
         }
-        Ok(Run { subcommand: &self.approved.subcommand, code, stderr, stdout_file, presentations, files })
+        Ok(Run {
+            subcommand: &self.approved.subcommand,
+            code,
+            has_recorded_code: self.has_recorded_code,
+            stderr,
+            stdout_file,
+            presentations,
+            files,
+        })
     }
 }
 

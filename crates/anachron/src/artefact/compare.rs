@@ -10,7 +10,7 @@ use std::path::Path;
 
 use super::command::Run;
 use super::sandbox::read_inside;
-use super::{Artefact, Error, Figure, checksum, results};
+use super::{Artefact, Error, Figure, catalogue, checksum, results};
 use crate::scenarios::Number;
 
 /// The differences between a rerun figure and the recorded one.
@@ -34,7 +34,7 @@ impl Differences {
         sandbox: &Path,
     ) -> Result<Self, Error> {
         let mut differences = Self { error: run.stderr.clone(), ..Self::default() };
-        if run.code != figure.code {
+        if run.code != figure.code && (run.has_recorded_code || run.stderr.is_some()) {
             differences.results.push(format!("expected exit code {}, found {}", figure.code, run.code));
         } else if run.stderr.is_some() {
             differences
@@ -86,6 +86,7 @@ fn has_same_results(name: &str, is_stdout: bool, subcommand: &str, texts: Option
         // Plots and HTML reports only present results that the command also prints.
         (Some("svg" | "pdf" | "png" | "html"), _) => true,
         (_, None) => false,
+        (_, Some((old, new))) if subcommand == "catalogue" => catalogue::has_recorded_results(old, new),
         (Some("csv"), Some((old, new))) => has_recorded_values(old, new, b','),
         (Some("dat"), Some((old, new))) => has_recorded_values(old, new, b'\t'),
         (_, Some((old, new))) => results::is_same_json(old, new).unwrap_or_else(|| {
@@ -158,11 +159,23 @@ fn table_values(text: &str, delimiter: u8) -> Vec<Vec<String>> {
 /// Describes the first line that differs by more than wall-clock times and layout, as a suffix for "FILE differs". Extra
 /// lines at the end of the longer text are ignored.
 fn first_difference(old: &str, new: &str) -> Option<String> {
-    let truncate = |line: &str| line.chars().take(80).collect::<String>();
     let is_different =
         |((old, new), _): &((&str, &str), u64)| old != new && !differs_only_in_timings("check", old, new);
     let ((old, new), number) = old.lines().zip(new.lines()).zip(1..).find(is_different)?;
-    Some(format!(" in line {number}:\n      was  {}\n      is   {}", truncate(old), truncate(new)))
+    let common = old.chars().zip(new.chars()).take_while(|(left, right)| left == right).count();
+    Some(format!(
+        " in line {number}:\n      was  {}\n      is   {}",
+        excerpt(old, common),
+        excerpt(new, common)
+    ))
+}
+
+/// Returns the part of a line that fits a terminal, and includes the character at `position`.
+fn excerpt(line: &str, position: usize) -> String {
+    const WIDTH: usize = 80;
+    let skipped = if position < WIDTH { 0 } else { position - WIDTH / 2 };
+    let part: String = line.chars().skip(skipped).take(WIDTH).collect();
+    if skipped == 0 { part } else { format!("…{part}") }
 }
 
 /// Returns whether two outputs are equal apart from wall-clock times and layout (see [`without_timings`]). Always false

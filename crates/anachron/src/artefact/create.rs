@@ -12,7 +12,7 @@ use anachron_experiment::ENGINE;
 use super::command::Command;
 use super::sandbox::{Sandbox, read_inside};
 use super::{Artefact, Error, Executable, Figure, MANIFEST, Manifest, TEXT_FORMAT, checksum};
-use crate::output::{self, OutputFile};
+use crate::output::{self, Outputs};
 use crate::sha256::sha256;
 
 const BINARY: &str = if cfg!(windows) { "bin/anachron.exe" } else { "bin/anachron" };
@@ -20,22 +20,30 @@ const BINARY: &str = if cfg!(windows) { "bin/anachron.exe" } else { "bin/anachro
 const RUNS_IN_CONTAINER: bool = cfg!(target_os = "linux");
 const CHECKSUMS: &str = "SHA256SUMS";
 
-/// The options for creating an artefact.
-#[derive(Clone, Debug)]
+/// What an artefact has in order to run its commands.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 #[non_exhaustive]
-pub struct Options {
-    /// The SPDX identifier of the data's licence. The default is `CC-BY-4.0`.
-    pub license: String,
-    /// Whether to include the executable and, on Linux, a container definition. The default is true.
-    pub include_binary: bool,
-    /// The Git commit from which the executable was built.
-    pub commit: Option<String>,
+pub enum Bundle {
+    /// The executable and, on Linux, a container definition that runs it. An executable has the paths of the machine that built
+    /// it, and with them a user's name, unless the build has remapped them.
+    Binary,
+    /// A container definition that builds the recorded commit.
+    #[default]
+    Source,
+    /// Nothing, so its reader has to install Anachron.
+    Nothing,
 }
 
-impl Default for Options {
-    fn default() -> Self {
-        Self { license: "CC-BY-4.0".to_owned(), include_binary: true, commit: None }
-    }
+/// The options for creating an artefact.
+#[derive(Clone, Debug, Default)]
+#[non_exhaustive]
+pub struct Options {
+    /// The SPDX identifier of the data's licence. By default, the artefact grants none.
+    pub license: Option<String>,
+    /// What the artefact has in order to run its commands.
+    pub bundle: Bundle,
+    /// The Git commit from which the executable was built.
+    pub commit: Option<String>,
 }
 
 /// A step in the creation of an artefact.
@@ -137,26 +145,27 @@ fn parse_list<'a>(text: &'a str, executable: &Executable) -> Result<Vec<Entry<'a
     Ok(entries)
 }
 
-/// Writes the README, the licence and the manifest to the sandbox, and optionally the executable and its container file.
+/// Writes the README and the manifest to the sandbox, with the licence and the bundle that the options ask for.
 fn add_metadata(
     sandbox: &Sandbox,
     manifest: &Manifest,
     executable: &Executable,
     options: &Options,
 ) -> Result<(), Error> {
-    if options.include_binary {
+    if options.bundle == Bundle::Binary {
         sandbox.write(BINARY, &fs::read(&executable.path).map_err(Error::reading(&executable.path))?)?;
-        if RUNS_IN_CONTAINER {
-            sandbox.write("Containerfile", CONTAINERFILE.as_bytes())?;
-        }
     }
-    sandbox.write("README.md", readme(manifest, options.include_binary).as_bytes())?;
-    let id = &options.license;
-    let license = format!(
-        "SPDX-License-Identifier: {id}\n\nThe scenarios, tables and figures in this directory are available under this licence: \
-         https://spdx.org/licenses/{id}.html\n"
-    );
-    sandbox.write("LICENSE-DATA", license.as_bytes())?;
+    if let Some(text) = containerfile(options) {
+        sandbox.write("Containerfile", text.as_bytes())?;
+    }
+    sandbox.write("README.md", readme(manifest, options).as_bytes())?;
+    if let Some(id) = &options.license {
+        let license = format!(
+            "SPDX-License-Identifier: {id}\n\nThe scenarios, tables and figures in this directory are available under this licence: \
+             https://spdx.org/licenses/{id}.html\n"
+        );
+        sandbox.write("LICENSE-DATA", license.as_bytes())?;
+    }
     let json = serde_json::to_string_pretty(manifest).expect("a manifest is serializable");
     sandbox.write(MANIFEST, format!("{json}\n").as_bytes())
 }
@@ -167,7 +176,7 @@ fn install(source: &Path, destination: &Path) -> Result<(), Error> {
         let path = destination.join(name);
         let directory = path.parent().unwrap_or(destination);
         fs::create_dir_all(directory).map_err(Error::writing(directory))?;
-        OutputFile::open(&path)?.write(|file| file.write_all(bytes))?;
+        Outputs::new(&[]).open_new(&path)?.write(|file| file.write_all(bytes))?;
         #[cfg(unix)]
         if name == BINARY {
             use std::os::unix::fs::PermissionsExt as _;
@@ -183,19 +192,25 @@ fn install(source: &Path, destination: &Path) -> Result<(), Error> {
     others.chain([MANIFEST]).try_for_each(|name| write(name, &read_inside(source, name)?))
 }
 
-fn readme(manifest: &Manifest, has_binary: bool) -> String {
+fn readme(manifest: &Manifest, options: &Options) -> String {
     let Manifest { anachron: version, engine, .. } = manifest;
     let commit = manifest.commit.as_ref().map_or(String::new(), |commit| format!(", commit {commit}"));
-    let binary = if has_binary {
+    let binary = if options.bundle == Bundle::Binary {
         format!("`{BINARY}` is the executable that ran them, on {OS} ({ARCH}).")
     } else {
         "Install Anachron to rerun them.".to_owned()
     };
-    let container = if has_binary && RUNS_IN_CONTAINER {
-        "To use a container: `docker build -t artefact -f Containerfile . && docker run --rm artefact`.\n\n"
-    } else {
-        ""
+    let container = match options.bundle {
+        Bundle::Binary if RUNS_IN_CONTAINER => {
+            "To use a container: `docker build -t artefact -f Containerfile . && docker run --rm artefact`.\n\n"
+        }
+        Bundle::Source => {
+            "To build Anachron in a container, replace `URL` with its Git repository:\n\
+             `docker build -t artefact -f Containerfile --build-arg REPOSITORY=URL . && docker run --rm artefact`.\n\n"
+        }
+        _ => "",
     };
+    let license = if options.license.is_some() { "\nSee `LICENSE-DATA` for the licence.\n" } else { "" };
     let rows = manifest.figures.iter().map(|figure| {
         let files: Vec<String> = figure.files.keys().map(|file| format!("[{file}]({file})")).collect();
         let title = figure.title.as_deref().unwrap_or_default();
@@ -216,16 +231,22 @@ Created with Anachron {version} (engine {engine}{commit}). Each figure is the re
 
 | Figure | Command | Files |
 |-|-|-|
-{rows}
-See `LICENSE-DATA` for the licence.
-"
+{rows}{license}"
     )
 }
 
-const CONTAINERFILE: &str = "\
-FROM docker.io/library/debian:stable-slim
-COPY . /artefact
-WORKDIR /artefact
-ENV PATH=/artefact/bin:$PATH
-CMD [\"anachron\", \"reproduce\", \".\"]
-";
+fn containerfile(options: &Options) -> Option<String> {
+    let base = match options.bundle {
+        Bundle::Binary if RUNS_IN_CONTAINER => {
+            "FROM docker.io/library/debian:stable-slim\nENV PATH=/artefact/bin:$PATH\n".to_owned()
+        }
+        Bundle::Source => format!(
+            "FROM docker.io/library/rust:{rust}-slim\nARG REPOSITORY\nARG COMMIT={commit}\n\
+             RUN cargo install --locked --git \"$REPOSITORY\" --rev \"$COMMIT\" anachron-cli\n",
+            rust = env!("CARGO_PKG_RUST_VERSION"),
+            commit = options.commit.as_deref().unwrap_or("HEAD"),
+        ),
+        _ => return None,
+    };
+    Some(base + "COPY . /artefact\nWORKDIR /artefact\nCMD [\"anachron\", \"reproduce\", \".\"]\n")
+}

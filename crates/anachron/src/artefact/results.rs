@@ -7,7 +7,6 @@
 //! | `run` | the fingerprint, metrics and consistency levels |
 //! | `check` | the verdict of each file, and consistency levels |
 //! | `explore` | the length of the counterexample, or the number of states |
-//! | `catalogue` | the result and number of runs of each scenario |
 //! | `mutants` | the seed counts and smallest case of each bug |
 //! | Markdown and JUnit reports | table cells and test counts |
 //!
@@ -171,13 +170,6 @@ pub(super) fn extract_from_stdout(subcommand: &str, text: &str) -> Vec<String> {
                 }
             }
         }
-        "catalogue" => {
-            for line in text.lines().filter(|line| line.contains(" run") && line.contains(" variant")) {
-                if !line.starts_with(' ') && line.contains("  ") {
-                    results.extend(line.split_whitespace().take(2).chain(numbers_and_fingerprints(line)));
-                }
-            }
-        }
         "mutants" => {
             for block in split_blocks(text) {
                 results.extend(block.split_whitespace().next());
@@ -232,8 +224,8 @@ pub(super) fn extract_from_report(text: &str) -> Vec<String> {
             // An element is empty unless the release adds output to it.
             let attributes = line.trim_end_matches(['/', '>', '"']).split("\" ");
             // Releases also differ in the attributes that are not results.
-            results
-                .extend(attributes.filter(|text| !text.starts_with("time=") && !text.starts_with("file=")));
+            let others = ["time=", "file=", "classname=", "<testsuite name="];
+            results.extend(attributes.filter(|text| !others.iter().any(|name| text.starts_with(name))));
         } else if let Some(tag) =
             ["<failure", "<error", "<skipped"].iter().find(|tag| line.starts_with(**tag))
         {

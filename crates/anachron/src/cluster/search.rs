@@ -1,8 +1,6 @@
 //! Runs a random or guided search as a sweep, and saves its notable runs as cluster files.
 
 use std::collections::BTreeMap;
-use std::fs;
-use std::io::Write as _;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::AtomicBool;
 use std::sync::{Arc, Mutex, PoisonError};
@@ -12,7 +10,7 @@ use anachron_cluster::guide::{Case, Guide, lookahead};
 use anachron_sorted::SortedMap;
 
 use super::{Cluster, ClusterRun, Error, RunOptions};
-use crate::output::{OutputFile, display_path};
+use crate::output::{display_path, write_numbered};
 use crate::sha256::sha256;
 use crate::sweeps::{self, Repeat, Results, SavedCase, Sweep};
 
@@ -116,7 +114,6 @@ impl Cluster {
     }
 
     fn write_case(&self, case: &SavedCase, directory: &Path) -> Result<PathBuf, Box<dyn std::error::Error>> {
-        fs::create_dir_all(directory)?;
         let (file, path) = (&self.file, self.case_path(case, directory));
         let text = match (&case.schedule, file.plan(case.seed)) {
             (Some(schedule), _) => file.with_plan(&file.plan_with_schedule(case.seed, schedule)?, &path)?,
@@ -124,8 +121,7 @@ impl Cluster {
             (None, plan) if plan.targets_leader() => file.with_seed(&plan, &path)?,
             (None, plan) => file.with_plan(&plan, &path)?,
         };
-        OutputFile::open(&path)?.write(|file| file.write_all(text.as_bytes()))?;
-        Ok(path)
+        Ok(write_numbered(&path, |_| Ok(text.clone()))?)
     }
 }
 

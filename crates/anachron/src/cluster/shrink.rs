@@ -8,6 +8,7 @@ use anachron_experiment::shrink::{Settings, shrink_schedule};
 use anachron_scenario::Scenario;
 
 use super::{ClusterRun, Error, RunOptions};
+use crate::output::marks::SHRUNK_CLUSTER;
 
 /// The maximum number of runs for shrinking. It is low because each run takes seconds.
 const MAX_RUNS: u64 = 100;
@@ -75,6 +76,7 @@ impl ClusterRun {
             .file
             .with_plan(&plan, path)
             .map_err(|error| Error::Invalid(format!("cannot write the cluster file: {error}")))?;
+        let file = format!("{SHRUNK_CLUSTER}\n{file}");
         Ok(Shrunk { file, faults_before: first.faults.len(), faults_after: smallest.faults.len(), runs })
     }
 }

@@ -30,11 +30,13 @@ pub(super) fn open(path: &Path) -> io::Result<File> {
 /// Locks `file`, and fails if another process has replaced it since it was opened at `path`.
 fn acquire_current(file: &File, path: &Path) -> io::Result<()> {
     acquire(file)?;
-    if FileId::from_metadata(path, &file.metadata()?) == FileId::from_metadata(path, &fs::metadata(path)?) {
-        Ok(())
-    } else {
-        Err(conflict())
-    }
+    if is_current(file, path)? { Ok(()) } else { Err(conflict()) }
+}
+
+/// Returns whether `file` is still the one at `path`.
+pub(super) fn is_current(file: &File, path: &Path) -> io::Result<bool> {
+    let Ok(current) = fs::metadata(path) else { return Ok(false) };
+    Ok(FileId::from_metadata(path, &file.metadata()?) == FileId::from_metadata(path, &current))
 }
 
 /// Locks a file that was opened with [`options`].
@@ -66,14 +68,14 @@ pub(super) fn conflict() -> io::Error {
 #[cfg(all(test, unix))]
 mod tests {
     use super::*;
-    use crate::output::OutputFile;
+    use crate::output::{Kind, Outputs};
 
     #[test]
     fn replaced_file_cannot_be_locked() {
         let directory = tempfile::tempdir().expect("a directory");
         let path = directory.path().join("sweep.jsonl");
         let old = File::create(&path).expect("the old file");
-        let output = OutputFile::open(&path).expect("the path is writable");
+        let output = Outputs::new(&[]).open(&path, Kind::Sweep).expect("the path is writable");
         let _log = output.start_log(b"header").expect("the file is replaced");
         assert!(acquire_current(&old, &path).is_err());
         assert!(output.start_log(b"other").is_err());

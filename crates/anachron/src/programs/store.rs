@@ -41,7 +41,7 @@ use std::time::{Duration, SystemTime};
 use std::{fs, iter};
 
 use super::TestRun;
-use crate::output::{Error, OutputFile, Rejection, Writer};
+use crate::output::{Error, Outputs, Rejection, Writer};
 
 pub(super) const RESULTS_FILE: &str = "results.edn";
 pub(super) const REPORT_FILE: &str = "report.html";
@@ -84,18 +84,27 @@ impl TestRun<'_> {
     /// # Errors
     /// Fails on an I/O error or an interrupt.
     pub fn write_logs(&self, directory: &Path) -> Result<(), Error> {
-        fs::create_dir_all(directory).map_err(|error| inaccessible_error(directory, error))?;
+        Outputs::new(&[]).write_directory(directory, &self.log_files(), Some(self.interrupt))
+    }
+
+    /// Returns the name and the content of each node's log.
+    fn log_files(&self) -> Vec<(String, Vec<u8>)> {
         let logs = if self.test.has_log_times { self.timed_logs() } else { self.logs() };
-        self.scenario().cluster.nodes.iter().try_for_each(|name| {
-            let mut lines = logs.iter().filter(|(node, _)| node == name);
+        let files = self.scenario().cluster.nodes.iter().map(|name| {
+            let lines = logs.iter().filter(|(node, _)| node == name);
             // Replace path separators, so that a node name from a scenario file cannot escape the directory.
-            let path = directory.join(format!("{}.log", name.replace(['/', '\\', ':'], "_")));
-            self.write_file(&path, |file| lines.try_for_each(|(_, line)| writeln!(file, "{line}")))
-        })
+            let file = format!("{}.log", name.replace(['/', '\\', ':'], "_"));
+            (file, lines.flat_map(|(_, line)| line.bytes().chain([b'\n'])).collect())
+        });
+        files.collect()
     }
 
     fn write_files(&self, directory: &Path, command: String) -> Result<(), Error> {
-        self.write_logs(&directory.join("node-logs"))?;
+        let logs = directory.join("node-logs");
+        fs::create_dir(&logs).map_err(|error| inaccessible_error(&logs, error))?;
+        for (name, log) in self.log_files() {
+            self.write_file(&logs.join(name), |file| file.write_all(&log))?;
+        }
         self.write_file(&directory.join("history.edn"), |file| history::write(self, file))?;
         self.write_file(&directory.join(REPORT_FILE), |file| {
             self.write_recorded_html(command, &self.own_account(), file)
@@ -108,7 +117,7 @@ impl TestRun<'_> {
         path: &Path,
         content: impl FnOnce(&mut Writer<'_>) -> io::Result<()>,
     ) -> Result<(), Error> {
-        OutputFile::open(path)?.stage(Some(self.interrupt), content)?.commit()
+        Outputs::new(&[]).open_new(path)?.stage(Some(self.interrupt), content)?.commit()
     }
 }
 

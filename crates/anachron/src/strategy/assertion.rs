@@ -4,7 +4,7 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::mpsc::{self, RecvTimeoutError};
 use std::time::{Duration, Instant};
-use std::{env, fs, thread};
+use std::{env, thread};
 
 use anachron_check::assertion::{report_path, save_report};
 use anachron_experiment::assess::{AssessedRun, Assessment, Assessor, Recording, Requirements};
@@ -18,6 +18,7 @@ use anachron_trace::{MAX_EVENTS, TraceLimits};
 
 use super::campaign::Plan;
 use super::{Campaign, Failure, FailureKind, Findings, Generator, Scenario};
+use crate::output::write_numbered;
 
 /// The environment variable that selects a single seed.
 const SEED_VARIABLE: &str = "ANACHRON_SEED";
@@ -297,9 +298,8 @@ fn evidence(input: &ReportInput<'_>, result: &RunResult, style: Style) -> String
 /// Writes the scenario next to the report, and returns a line with its path or the error.
 fn save_scenario(scenario: &Scenario) -> String {
     let save = || -> Result<_, Box<dyn std::error::Error>> {
-        let path = report_path()?.with_extension("json");
-        fs::write(&path, scenario.to_json()?)?;
-        Ok(path)
+        let json = scenario.to_json()?;
+        Ok(write_numbered(&report_path()?.with_extension("json"), |_| Ok(json.clone()))?)
     };
     match save() {
         Ok(path) => format!("Scenario: {}", path.display()),

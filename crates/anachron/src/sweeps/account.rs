@@ -44,6 +44,8 @@ impl Results {
     #[doc(hidden)]
     pub fn detailed_account(&self, is_strict: bool, grid: &Grid) -> Account {
         let mut account = self.account(is_strict);
+        // GitLab keeps only one test case of each name, and a job may run several sweeps of a scenario.
+        account.title = self.name_with_flags();
         for (subject, shown) in account.subjects.iter_mut().zip(&grid.subjects) {
             let mut lines = Vec::new();
             for Finding { cause, text, command, .. } in

@@ -78,11 +78,11 @@ impl Merge {
     #[doc(hidden)]
     pub fn set_output(&mut self, output: &Path, replace: bool) -> Result<(), Error> {
         self.ensure_no_gaps()?;
+        let format = self.shards[0].format;
+        let file = SweepFile::open(output, &mut self.outputs)?.with_format_for_device(output, format);
         if !replace {
             ensure_superseded(output, &self.results).map_err(Error::occupied)?;
         }
-        let format = self.shards[0].format;
-        let file = SweepFile::open(output, &mut self.outputs)?.with_format_for_device(output, format);
         // A CSV file lacks the details of the runs.
         if format == Format::Csv && file.format != format {
             return Err(Error::OutputFormat(output.to_owned()));

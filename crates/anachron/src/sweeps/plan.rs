@@ -203,12 +203,12 @@ impl Sweep {
         for note in &options.notes {
             self.results.header.add_note(note.clone(), When::Always);
         }
+        self.file =
+            options.storage.path().map(|path| SweepFile::open(path, &mut self.outputs)).transpose()?;
         self.stored = match &options.storage {
             Storage::Create(path) => read_finished(path, &self.results.header).map_err(Error::occupied)?,
             _ => resumed.map(|stored| self.validate_resumed(stored)).transpose()?,
         };
-        self.file =
-            options.storage.path().map(|path| SweepFile::open(path, &mut self.outputs)).transpose()?;
         let Some(stored) = &self.stored else { return Ok(self) };
 
         let Results { header, progress, .. } = &mut self.results;

@@ -5,6 +5,7 @@
 
 mod charts;
 mod data;
+mod files;
 mod image;
 mod names;
 mod roles;
@@ -12,9 +13,6 @@ mod series;
 mod style;
 
 use std::collections::BTreeMap;
-use std::fs;
-use std::io::Write as _;
-use std::path::Path;
 
 use anachron_experiment::CoverageWarning;
 use anachron_experiment::metrics::{distribution_name, exact_name};
@@ -24,8 +22,8 @@ use anachron_report::plot::{Chart, Measured, Panel, PanelSettings, Plot, Rendere
 use super::header::{Case, Header};
 use super::metrics::{Statistic, Unit, counts, display_unit};
 use super::records::parameter_number;
-use super::{Criterion, Error, Results, Row, text};
-use crate::output::{OutputFile, Outputs};
+use super::{Criterion, Results, Row, text};
+pub use files::PlotFiles;
 pub use image::ImageFile;
 use roles::{Dimension, Roles};
 use series::Window;
@@ -34,50 +32,6 @@ use style::names_metric;
 
 /// The name of the variant of a scenario that has only a strategy.
 const UNNAMED_VARIANT: &str = "default";
-
-/// The files of a plot: the image, and its data as `.csv` (one value per line) and `.dat` (in columns).
-#[derive(Debug)]
-pub struct PlotFiles {
-    image: ImageFile,
-    csv: OutputFile,
-    dat: OutputFile,
-}
-
-impl PlotFiles {
-    /// Checks that the image at `path` and the data files next to it can be written.
-    ///
-    /// # Errors
-    /// See [`ImageFile::open`].
-    pub fn open(path: &Path, outputs: &mut Outputs) -> Result<Self, Error> {
-        // The user has not named the CSV file, so it may replace only the data of an earlier plot.
-        let csv = path.with_extension("csv");
-        let files = Self {
-            image: ImageFile::open(path, outputs)?,
-            csv: outputs.open(&csv)?,
-            dat: outputs.open(&path.with_extension("dat"))?,
-        };
-        if csv.is_file()
-            && fs::read(&csv).is_ok_and(|old| !old.is_empty() && !old.starts_with(b"measure,variant"))
-        {
-            let reason =
-                "the plot's data would overwrite it\nhint: give the plot another name, or remove that file";
-            return Err(Error::Invalid { path: csv, reason: reason.to_owned() });
-        }
-        Ok(files)
-    }
-
-    /// Plots the results, and writes the image and both data files.
-    ///
-    /// # Errors
-    /// Fails if the style is [invalid](PlotStyle::validate), or if a file cannot be converted or written.
-    pub fn write(self, results: &Results, style: &PlotStyle) -> Result<(), Error> {
-        style.validate(results)?;
-        let figure = Figure::new(results, style);
-        self.image.write(&figure.image.svg)?;
-        self.dat.write(|file| file.write_all(data::tsv(results, &figure.distributions).as_bytes()))?;
-        Ok(self.csv.write(|file| file.write_all(data::csv(results, &figure.distributions).as_bytes()))?)
-    }
-}
 
 impl Results {
     /// Returns the plot of the metrics as SVG, or of the violations if the sweep has no metrics.

@@ -307,18 +307,20 @@ pub(super) fn cell(value: Option<impl ToString>) -> String {
 /// Line breaks become spaces, because sweep files are checksummed and merged line by line. Text that a spreadsheet would
 /// evaluate as a formula gets a leading apostrophe, because `=HYPERLINK(…)` can leak the neighbouring cells.
 pub(super) fn csv_line(cells: impl IntoIterator<Item = impl AsRef<str>>) -> String {
-    let sanitize = |cell: &str| {
-        let is_formula = cell.starts_with(['=', '+', '-', '@', '\t', '\r']) && cell.parse::<f64>().is_err();
-        format!("{}{}", if is_formula { "'" } else { "" }, cell.replace(['\n', '\r'], " "))
-    };
     let mut writer =
         csv::WriterBuilder::new().comment(Some(b'#')).buffer_capacity(256).from_writer(Vec::new());
     writer
-        .write_record(cells.into_iter().map(|cell| sanitize(cell.as_ref())))
+        .write_record(cells.into_iter().map(|cell| escape_formula(cell.as_ref()).replace(['\n', '\r'], " ")))
         .expect("writing to memory succeeds");
     let mut line = writer.into_inner().expect("writing to memory succeeds");
     line.pop();
     String::from_utf8(line).expect("the cells are UTF-8")
+}
+
+/// Prefixes a cell that a spreadsheet would evaluate with an apostrophe.
+pub(super) fn escape_formula(cell: &str) -> String {
+    let is_formula = cell.starts_with(['=', '+', '-', '@', '\t', '\r']) && cell.parse::<f64>().is_err();
+    format!("{}{cell}", if is_formula { "'" } else { "" })
 }
 
 #[cfg(test)]

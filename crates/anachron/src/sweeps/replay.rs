@@ -132,6 +132,35 @@ impl Results {
         }
     }
 
+    /// Returns the scenario's ID, followed by the flags that build or change it in every row. It tells two sweeps apart in CI.
+    pub(super) fn name_with_flags(&self) -> String {
+        let mut words = vec![self.scenario().to_owned()];
+        if let Some(Replay { scenario, rows, .. }) = &self.header.replay {
+            // A scenario that is not built from flags has only its path or ID here.
+            if scenario.len() > 1 {
+                words.extend_from_slice(scenario);
+            }
+            // The name of each row has the value of a flag with several.
+            for list in &self.header.flag_lists {
+                let flag = format!("--{}", list.flag);
+                if let Some(index) = words.iter().position(|word| *word == flag) {
+                    words.drain(index..words.len().min(index + 2));
+                }
+            }
+            let mut common = rows.first().map_or(&[][..], |row| &row.options);
+            for row in rows {
+                let shared =
+                    common.iter().zip(&row.options).take_while(|(left, right)| left == right).count();
+                common = &common[..shared];
+            }
+            // The rows may differ in the value of the last common flag.
+            let dangling = usize::from(common.last() == Some(&"--set".to_owned()));
+            words.extend_from_slice(&common[..common.len() - dangling]);
+        }
+        words.extend(self.header.chaos.map(|_| "--chaos".to_owned()));
+        words.join(" ")
+    }
+
     /// Sets the path of the scenario's file in replay commands, unless flags have built the scenario.
     #[doc(hidden)]
     pub fn set_scenario_path(&mut self, path: &Path) {

@@ -142,12 +142,13 @@ pub(crate) struct ArtefactArgs {
     /// File with one command per line; a `#` line gives the title of the next command
     #[arg(value_name = "FILE")]
     pub command_file: PathBuf,
-    /// License of the data, as an SPDX identifier
-    #[arg(long = "license", alias = "licence", value_name = "ID", default_value = "CC-BY-4.0")]
-    pub license: String,
+    /// Grant this licence on the data, as an SPDX identifier such as CC-BY-4.0
+    #[arg(long = "license", alias = "licence", value_name = "ID")]
+    pub license: Option<String>,
     /// Omit the Anachron binary and the Containerfile
     ///
-    /// Rerunning the artefact then requires an installation of Anachron.
+    /// Rerunning the artefact then requires an installation of Anachron. A binary that was built from source is always
+    /// omitted, because it has the paths of the builder's home directory.
     #[arg(long = "without-binary", alias = "without-program")]
     pub without_binary: bool,
 }

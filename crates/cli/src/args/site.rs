@@ -8,13 +8,13 @@ use clap::Args;
 
 pub(super) const HELP: &str = "\
 Examples:
-  anachron site public && python3 -m http.server --directory public
+  anachron site public && python3 -m http.server --bind 127.0.0.1 --directory public
   anachron site public --scenarios my-scenarios --course 1-3";
 
 /// Arguments of `site`.
 #[derive(Args, Debug)]
 pub(crate) struct SiteArgs {
-    /// Output directory; existing files with the same names are overwritten
+    /// Output directory; only the unedited files of an earlier site are replaced
     #[arg(value_name = "DIR")]
     pub dir: PathBuf,
     /// Also include the scenario files in this directory

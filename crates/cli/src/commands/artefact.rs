@@ -1,6 +1,6 @@
 //! `anachron artefact`: packages a paper's experiments so that others can rerun them.
 
-use anachron::artefact::{Artefact, Error, Executable, Options, ParsedCommand, Progress};
+use anachron::artefact::{Artefact, Bundle, Error, Executable, Options, ParsedCommand, Progress};
 use anachron_report::notice::Notice;
 use anachron_report::number::count;
 use anachron_report::{jsonl, text};
@@ -8,7 +8,7 @@ use clap::parser::ValueSource;
 use clap::{Arg, CommandFactory as _};
 use serde_json::json;
 
-use crate::args::{ArtefactArgs, COMMIT, Cli};
+use crate::args::{ArtefactArgs, COMMIT, Cli, describe_error};
 use crate::exit::{CliError, Exit};
 use crate::interrupt::INTERRUPTED;
 use crate::output::{Output, status};
@@ -17,7 +17,7 @@ use crate::output_target::display_path;
 pub(crate) fn artefact(args: &ArtefactArgs, output: &mut Output) -> Result<Exit, CliError> {
     let mut options = Options::default();
     options.license.clone_from(&args.license);
-    options.include_binary = !args.without_binary;
+    options.bundle = bundle(args);
     options.commit = COMMIT.map(str::to_owned);
     let mut printed = Ok(());
     let observer = |progress: Progress<'_>| match progress {
@@ -38,7 +38,10 @@ pub(crate) fn artefact(args: &ArtefactArgs, output: &mut Output) -> Result<Exit,
     let (figures, directory) =
         (created?.figures().len() as u64, crate::source::quote_path(&args.dir, output.style));
     printed?;
-    if options.include_binary && !cfg!(target_os = "linux") {
+    if options.bundle == Bundle::Source {
+        let text = "the artefact omits the binary, which has the paths of the machine that built it; its Containerfile builds Anachron instead";
+        output.notify(Notice::note("no-binary", text));
+    } else if options.bundle == Bundle::Binary && !cfg!(target_os = "linux") {
         let text =
             "the artefact has no Containerfile, because a container cannot run this platform's executable";
         output.notify(
@@ -49,8 +52,24 @@ pub(crate) fn artefact(args: &ArtefactArgs, output: &mut Output) -> Result<Exit,
         "Wrote {} to {directory}. Rerun with `anachron reproduce {directory}`.",
         count(figures, "figure")
     ))?;
+    output.line(&match &args.license {
+        Some(id) => format!("The data is licensed under {}.", text::sanitize(id, output.style)),
+        None => "The data has no licence. To grant one, pass `--license`, such as `--license CC-BY-4.0`."
+            .to_owned(),
+    })?;
     output.json_result(None, || jsonl::line("artefact", json!({ "folder": directory, "figures": figures })));
     output.finish(None)
+}
+
+/// Returns what the artefact gets in order to run its commands. It may go to blind review, so it must not name a user.
+fn bundle(args: &ArtefactArgs) -> Bundle {
+    // `build.rs` sets this unless the build remaps its paths, as that of a published binary does.
+    let has_local_paths = option_env!("ANACHRON_SOURCE").is_some();
+    match (args.without_binary, has_local_paths) {
+        (true, _) => Bundle::Nothing,
+        (false, true) => Bundle::Source,
+        (false, false) => Bundle::Binary,
+    }
 }
 
 impl From<Error> for CliError {
@@ -79,7 +98,13 @@ fn parse(cli: clap::Command, words: &[String]) -> Result<ParsedCommand, String> 
         _ => argument,
     };
     let mut cli = cli.mut_subcommands(|command| command.mut_args(keep_path));
-    let matches = cli.try_get_matches_from_mut(words).map_err(|error| describe(&error))?;
+    let matches = cli.try_get_matches_from_mut(words).map_err(|error| {
+        if error.use_stderr() {
+            describe_error(&error)
+        } else {
+            "`--help` and `--version` are not allowed in an artefact".to_owned()
+        }
+    })?;
     let (subcommand, matches) = matches.subcommand().ok_or("missing command")?;
     let arguments = cli.find_subcommand(subcommand).expect("the parser matched this command").get_arguments();
     let provided = arguments.filter_map(|argument| {
@@ -99,16 +124,6 @@ fn canonical_name(argument: &Arg) -> String {
         (None, Some([name, ..])) if argument.is_positional() => name.to_string(),
         _ => argument.get_id().to_string(),
     }
-}
-
-/// Returns the parser's error on one line, without its usage text.
-fn describe(error: &clap::Error) -> String {
-    if !error.use_stderr() {
-        return "`--help` and `--version` are not allowed in an artefact".to_owned();
-    }
-    let text = error.to_string();
-    let problem = text.trim_start_matches("error: ").split("\n\n").next().unwrap_or_default();
-    display_path(problem.split_whitespace().collect::<Vec<_>>().join(" ").as_ref())
 }
 
 #[cfg(test)]

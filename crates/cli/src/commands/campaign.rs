@@ -14,6 +14,7 @@ use super::sweep::{Subject, saved};
 use crate::args::{CampaignArgs, VariedParameter};
 use crate::exit::{CliError, Exit};
 use crate::output::Output;
+use crate::output_target::Kind;
 use crate::program::{self, Placement};
 use crate::study;
 
@@ -22,9 +23,7 @@ const DEFAULT_CASES: &str = "failures";
 
 /// Runs a campaign, prints its results, and writes any shrunk failures and reports.
 pub(crate) fn campaign(args: &CampaignArgs, output: &mut Output) -> Result<Exit, CliError> {
-    let is_html =
-        |path: &&Path| path.extension().is_some_and(|end| end.eq_ignore_ascii_case("html") || end == "htm");
-    let html = args.report.as_deref().filter(is_html);
+    let html = args.report.as_deref().filter(|path| report_kind(path) == Kind::Html);
     let markdown = args.report.as_deref().filter(|_| html.is_none());
     super::sweep::set_detail(args.verbose, args.tables.full_tables, output);
     let requested = Requested {
@@ -60,6 +59,16 @@ pub(crate) fn campaign(args: &CampaignArgs, output: &mut Output) -> Result<Exit,
     }
     output.layout.omits_exercised = !args.verbose && args.program.bin.is_none();
     Search { target, options, view, requested, cases, examples: Examples::None }.run(output)
+}
+
+/// Returns the kind of report that the extension of `path` asks for.
+pub(crate) fn report_kind(path: &Path) -> Kind {
+    let extension = path.extension().unwrap_or_default();
+    if Kind::Html.extensions().iter().any(|html| extension.eq_ignore_ascii_case(html)) {
+        Kind::Html
+    } else {
+        Kind::Markdown
+    }
 }
 
 /// Returns the arguments that describe a scenario, apart from the names, which may be modes.

@@ -18,7 +18,7 @@ use super::sweep::report;
 use crate::args::CatalogueArgs;
 use crate::exit::{CliError, Exit};
 use crate::output::{Ci, Output, status};
-use crate::output_target::{OutputTarget, Outputs, display_path};
+use crate::output_target::{Kind, OutputTarget, Outputs, display_path};
 use crate::{source, study};
 
 /// Selects the scenarios, opens the outputs, verifies the selection, prints its account, and writes the reports.
@@ -95,10 +95,10 @@ impl<'a> Reports<'a> {
         let mut outputs = Outputs::new(&files);
 
         let baseline = match &args.baseline {
-            Some(path) if args.update_baseline => Some((&**path, outputs.open(path)?)),
+            Some(path) if args.update_baseline => Some((&**path, outputs.open(path, Kind::Baseline)?)),
             _ => None,
         };
-        let junit = args.junit.as_deref().map(|path| outputs.open(path)).transpose()?;
+        let junit = outputs.open_requested(args.junit.as_deref(), Kind::Junit)?;
         Ok(Self { baseline, junit, html: report::open(args.report.as_deref(), &mut outputs.0)? })
     }
 

@@ -22,11 +22,10 @@ use anachron_report::{Style, jsonl, text, verdict};
 
 use super::stream;
 use crate::args::{self, CheckArgs, Initial};
-use crate::ci::is_github;
 use crate::exit::{CliError, Exit};
 use crate::interrupt::{INTERRUPTED, interrupted};
 use crate::output::{Ci, Output};
-use crate::output_target::OutputTarget;
+use crate::output_target::{Kind, OutputTarget};
 use crate::progress::Progress;
 use crate::source::{quote, quote_path};
 use clients::ClientFiles;
@@ -73,14 +72,15 @@ pub(crate) fn check(args: &CheckArgs, output: &mut Output) -> Result<Exit, CliEr
     }
     let mut reserved = args.inputs();
     reserved.extend(args.report.iter().chain(&args.certificate).map(PathBuf::as_path));
-    let junit = args.junit.as_deref().map(|path| OutputTarget::open(path, &reserved)).transpose()?;
+    let junit =
+        args.junit.as_deref().map(|path| OutputTarget::open(path, Kind::Junit, &reserved)).transpose()?;
 
     let result = Command::new(args, checker, output).check_all();
     // CI must not take the results of some files for those of all.
     if interrupted() || result.is_err() && args.histories() > 1 {
         return result.map(|()| Exit::Interrupted);
     }
-    let exit = output.finish(Some(Ci { command: "check", junit }));
+    let exit = output.finish(junit.is_some().then_some(Ci { command: "check", junit }));
     result.and(exit)
 }
 
@@ -190,15 +190,14 @@ impl<'a> Command<'a> {
                 .into());
         }
         // Open the files first, so that a bad path does not waste a long check.
-        let files =
-            if input.history().is_vacuous() { EvidenceFiles::default() } else { EvidenceFiles::open(args)? };
+        let files = EvidenceFiles::open(args)?;
         Ok((run_checker(&self.checker, path, args, style, input)?, files))
     }
 
     /// Adds the account of one history to the command's, and returns the index of its subject. `text` renders the result.
     fn add(&mut self, mut account: Account, text: impl FnOnce() -> String) -> usize {
         // Whoever reads a failure in CI needs the counterexample. Rendering it takes time, so it is skipped otherwise.
-        if account.failure().is_some() && (self.args.junit.is_some() || is_github()) {
+        if account.failure().is_some() && self.args.junit.is_some() {
             account.subjects[0].notices[0].details = text();
         }
         self.output.add(account)

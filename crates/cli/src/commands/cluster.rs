@@ -1,7 +1,6 @@
 //! `anachron cluster`: tests unmodified servers under faults, in virtual time.
 
 use std::collections::BTreeMap;
-use std::fs;
 use std::io::Write as _;
 use std::ops::ControlFlow;
 use std::path::{Path, PathBuf};
@@ -22,7 +21,7 @@ use crate::diagnostic::scenario_errors;
 use crate::exit::{CliError, Context, Exit};
 use crate::interrupt::{INTERRUPTED, exit_on_signal, interrupted, request_stop};
 use crate::output::{Output, status};
-use crate::output_target::{OutputTarget, Outputs, check_directory, display_path};
+use crate::output_target::{Kind, OutputTarget, Outputs, check_directory, display_path};
 use crate::progress::Progress;
 use crate::report_target::ReportTarget;
 use crate::source;
@@ -50,9 +49,15 @@ struct Files {
 impl Files {
     fn open(args: &ClusterArgs) -> Result<Self, CliError> {
         let (mut outputs, mut targets) = (Outputs::new(&[&args.file]), [const { None }; 5]);
-        let paths = [&args.history, &args.log, &args.shrink, &args.strace, &args.pcap];
-        for (target, path) in targets.iter_mut().zip(paths) {
-            *target = path.as_deref().map(|path| outputs.open(path)).transpose()?;
+        let requested = [
+            (&args.history, Kind::History),
+            (&args.log, Kind::Log),
+            (&args.shrink, Kind::ClusterFile),
+            (&args.strace, Kind::Log),
+            (&args.pcap, Kind::Capture),
+        ];
+        for (target, (path, kind)) in targets.iter_mut().zip(requested) {
+            *target = outputs.open_requested(path.as_deref(), kind)?;
         }
         args.logs.as_deref().map(check_directory).transpose()?;
         let report = ReportTarget::open(args.report.as_deref(), &mut outputs)?;
@@ -75,7 +80,7 @@ impl Files {
         if let Some(data) = run_options(args).data {
             status(&format!("The hosts' disks are in {}", display_path(&data)));
         }
-        history.map(|target| target.write(|file| run.write_history(file))).transpose()?;
+        history.map(|target| target.write_history(|file| run.write_history(file))).transpose()?;
         log.map(|target| target.write(|file| run.write_log(file))).transpose()?;
         args.logs.as_deref().map(|directory| write_logs(run, directory, &mut self.outputs)).transpose()?;
         calls.map(|target| target.write(|file| run.write_calls(file))).transpose()?;
@@ -217,11 +222,10 @@ fn confirm_replay(run: &ClusterRun, args: &ClusterArgs) -> Option<Notice> {
 }
 
 fn write_logs(run: &ClusterRun, directory: &Path, outputs: &mut Outputs) -> Result<(), CliError> {
-    fs::create_dir_all(directory)?;
-    run.logs().try_for_each(|(host, lines)| {
-        let target = outputs.open(&directory.join(format!("{host}.log")))?;
-        target.write(|file| lines.iter().try_for_each(|line| writeln!(file, "{line}")))
-    })
+    let files = run.logs().map(|(host, lines)| {
+        (format!("{host}.log"), lines.iter().flat_map(|line| line.bytes().chain([b'\n'])).collect())
+    });
+    outputs.write_directory(directory, &Vec::from_iter(files))
 }
 
 /// Loads the cluster file or a `saved` run of it, and applies the variables and limits of the command line.

@@ -9,7 +9,7 @@ use anachron_report::notice::Notice;
 use crate::args::{Budget, Clocks, ExploreArgs};
 use crate::exit::{CliError, Exit};
 use crate::output::Output;
-use crate::output_target::Outputs;
+use crate::output_target::{Kind, Outputs};
 use crate::{source, study};
 
 /// Explores every interleaving within the bounds, prints the result and saves any counterexample.
@@ -30,8 +30,7 @@ pub(crate) fn explore(args: &ExploreArgs, output: &mut Output) -> Result<Exit, C
         return Err(refusal());
     }
     output.notify_all(source::option_notice(variant));
-    let mut outputs = Outputs::new(&[source.file.as_ref()]);
-    let target = args.out.as_deref().map(|path| outputs.open(path)).transpose()?;
+    let target = Outputs::new(&source.input_files()).open_requested(args.out.as_deref(), Kind::Scenario)?;
     let settings = ExploreSettings {
         timeouts: args.timeouts,
         crashes: args.crashes,
@@ -65,8 +64,13 @@ pub(crate) fn explore(args: &ExploreArgs, output: &mut Output) -> Result<Exit, C
     output.print_result(None, &result)?;
     hint.lines().try_for_each(|line| output.line(&format!("hint: {line}")))?;
     if let Some(scenario) = &result.counterexample {
-        let json = scenario.to_json().map_err(CliError::internal)?;
-        study::save(Some(target.map_or_else(|| outputs.open(&path), Ok)?), || json)?;
+        let path = if target.is_some() {
+            let json = scenario.to_json().map_err(CliError::internal)?;
+            study::save(target, || json)?;
+            path
+        } else {
+            study::save_scenario(&path, scenario)?
+        };
         output.line(&format!("Replay: {} run {}", source.executable, quote_path(&path, output.style)))?;
     } else if matches!(result.status(), Status::Violation | Status::Failure) {
         output.flush()?;

@@ -8,7 +8,7 @@ use anachron::studies::Status;
 use crate::args::MatrixArgs;
 use crate::exit::{CliError, Exit};
 use crate::output::Output;
-use crate::output_target::OutputTarget;
+use crate::output_target::{Outputs, check_directory};
 use crate::study;
 
 /// Tests the selected modes, prints the matrix and writes its reports.
@@ -20,8 +20,7 @@ pub(crate) fn matrix(args: &MatrixArgs, output: &mut Output) -> Result<Exit, Cli
         ));
     }
     let modes = study::evaluator().modes_named(&args.mode)?;
-    let open = |name| args.report.as_ref().map(|dir| OutputTarget::open(&dir.join(name), &[])).transpose();
-    let (markdown, svg) = (open("catalogue.md")?, open("strategy-matrix.svg")?);
+    args.report.as_deref().map(check_directory).transpose()?;
     let defaults = Limits::default();
     let limits = Limits { threads: args.threads.unwrap_or(defaults.threads), ..defaults };
     let start = Instant::now();
@@ -32,11 +31,12 @@ pub(crate) fn matrix(args: &MatrixArgs, output: &mut Output) -> Result<Exit, Cli
     if matrix.status() == Status::Interrupted {
         return Err(study::interrupted_error());
     }
-    if args.report.is_some() {
+    if let Some(directory) = &args.report {
         let report = study::run(limits, output, |evaluator| evaluator.matrix_markdown(&matrix))?
             .ok_or_else(study::interrupted_error)?;
-        study::save(markdown, || report)?;
-        study::save(svg, || matrix.svg())?;
+        let files = [("catalogue.md", report), ("strategy-matrix.svg", matrix.svg())];
+        Outputs::new(&[])
+            .write_directory(directory, &files.map(|(name, text)| (name.to_owned(), text.into())))?;
     }
     output.finish(None)
 }

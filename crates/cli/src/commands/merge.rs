@@ -13,7 +13,7 @@ use anachron_report::number::count;
 use anachron_report::text::{paragraph, sanitize};
 
 use super::sweep::report::{Reports, Requested};
-use super::sweep::{accepted_by, ensure_distinct, print_results, saved};
+use super::sweep::{accepted_by, print_results, saved};
 use crate::args::MergeArgs;
 use crate::exit::{CliError, Context, Exit};
 use crate::interrupt::{INTERRUPTED, exit_on_signal};
@@ -30,7 +30,6 @@ pub(crate) fn merge(args: &MergeArgs, output: &mut Output) -> Result<Exit, CliEr
     if args.report.is_some() {
         merge.map_seeds()?;
     }
-    protect_scenario(args, merge.results())?;
     merge.accept_warnings(accepted_warnings(&args.set)?);
     let file = file_to_name(args);
     let has_copy = saved::has_copy(merge.results());
@@ -111,14 +110,6 @@ fn accepted_warnings(changes: &[Change]) -> Result<Vec<String>, CliError> {
             .with_hint("it only accepts warnings, with `--set allow_idle.NAME=REASON`"));
     }
     Ok(changes.iter().flat_map(accepted_by).collect())
-}
-
-/// Fails if a report would overwrite the sweep's scenario, even one that has been edited since.
-fn protect_scenario(args: &MergeArgs, results: &Results) -> Result<(), CliError> {
-    let file = args.scenario.clone().or_else(|| saved::scenario_path(results));
-    ensure_distinct(file.filter(|file| file.exists()).as_ref(), [&args.report, &args.junit]).map_err(|_| {
-        CliError::usage("a report must not overwrite the sweep's scenario").with_hint("choose another path")
-    })
 }
 
 /// Prints a replay command for each cause of failure in each variant. Causes that share their first run share a command.

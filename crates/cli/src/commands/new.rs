@@ -6,6 +6,7 @@ mod strategy_crate;
 use std::io::Write as _;
 use std::path::{Path, PathBuf};
 
+use anachron::output::Outputs;
 use anachron::scenarios::{Change, Flags, SCHEMA, Source};
 use anachron::{LATEST_ENGINE, Scenario};
 use anachron_report::{Style, jsonl};
@@ -137,6 +138,5 @@ fn create_node_program(language: Language, name: &Path, output: &mut Output) -> 
 
 /// Creates a file, failing if it already exists.
 fn create(path: &Path, text: &str) -> Result<(), CliError> {
-    let target = OutputTarget::open(path, &[])?;
-    target.write_new(|file| file.write_all(text.as_bytes()))
+    OutputTarget(Outputs::new(&[]).open_new(path)?).write(|file| file.write_all(text.as_bytes()))
 }

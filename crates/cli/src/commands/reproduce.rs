@@ -15,7 +15,7 @@ use crate::args::ReproduceArgs;
 use crate::exit::{CliError, Exit};
 use crate::interrupt::INTERRUPTED;
 use crate::output::{Output, status};
-use crate::output_target::{OutputTarget, create_directory, display_path};
+use crate::output_target::{Kind, OutputTarget, create_directory, display_path};
 use crate::progress::Progress;
 
 const ARTEFACT_HINT: &str = "to reproduce an artefact, pass the directory that contains its `artefact.json`";
@@ -57,7 +57,7 @@ fn rerun_artefact(artefact: &Artefact, filters: &[String], output: &mut Output) 
     if reproduced < total && !artefact.is_from_this_release() {
         output.line(
             "hint: another release of Anachron created this artefact; use that release for an exact comparison, \
-             and see the changelog for metrics that have been corrected since",
+             and see the changelog for what has changed since",
         )?;
     }
     output.finish(None)
@@ -108,7 +108,8 @@ fn rerun_published(args: &ReproduceArgs, output: &mut Output) -> Result<Exit, Cl
         .with_hint(ARTEFACT_HINT));
     }
     let inputs: Vec<&Path> = args.figures.as_deref().into_iter().collect();
-    let report = args.report.as_deref().map(|path| OutputTarget::open(path, &inputs)).transpose()?;
+    let report =
+        args.report.as_deref().map(|path| OutputTarget::open(path, Kind::Markdown, &inputs)).transpose()?;
     let drawings = published::Drawing::of(&figures);
     if args.plots.is_some() && drawings.is_empty() {
         return Err(CliError::usage("none of the selected experiments has a plot")

@@ -11,7 +11,7 @@ use serde_json::json;
 use crate::args::{self, CompletionsArgs, ManArgs};
 use crate::exit::{self, CliError, Exit};
 use crate::output::{Output, status};
-use crate::output_target::{Outputs, create_directory, display_path};
+use crate::output_target::{Outputs, display_path};
 use crate::program_name;
 
 /// Prints a completion script.
@@ -35,15 +35,13 @@ pub(crate) fn man(args: &ManArgs, output: &mut Output) -> Result<Exit, CliError>
         print("man", program_name(), &page, output)?;
         return Ok(Exit::Success);
     };
-    create_directory(dir)?;
-    let mut outputs = Outputs::new(&[]);
-    let pages = program.get_subcommands().chain([&program]).map(|command| {
-        let target = outputs.open(&dir.join(Man::new(command.clone()).get_filename()))?;
-        Ok((command, target))
-    });
-    for (command, target) in pages.collect::<Result<Vec<_>, CliError>>()? {
-        target.write(|file| write_page(command, file))?;
+    let mut files = Vec::new();
+    for command in program.get_subcommands().chain([&program]) {
+        let mut page = Vec::new();
+        write_page(command, &mut page)?;
+        files.push((Man::new(command.clone()).get_filename(), page));
     }
+    Outputs::new(&[]).write_directory(dir, &files)?;
     status(&format!("wrote the manual pages to {}", display_path(dir)));
     Ok(Exit::Success)
 }

@@ -17,7 +17,7 @@ use crate::args::ShrinkArgs;
 use crate::exit::{CliError, Exit};
 use crate::interrupt::{INTERRUPTED, interrupted};
 use crate::output::{Output, status};
-use crate::output_target::{OutputTarget, Outputs};
+use crate::output_target::{Kind, OutputTarget, Outputs};
 use crate::program::Loaded;
 use crate::progress::Progress;
 use crate::single_run::SingleRun;
@@ -43,7 +43,7 @@ pub(crate) fn shrink(args: &ShrinkArgs, output: &mut Output) -> Result<Exit, Cli
         }
     }
     let mut outputs = Outputs::new(&request.input_files(&source));
-    let target = args.out.as_deref().map(|path| outputs.open(path)).transpose()?;
+    let target = outputs.open_requested(args.out.as_deref(), Kind::Scenario)?;
     let options = program
         .map(|program| program.with_values_of(variant).command_line(output.style).concat())
         .unwrap_or_default();

@@ -1,19 +1,17 @@
 //! `anachron site`: writes the course and the scenario catalogue as a static website.
 
-use std::collections::BTreeMap;
-use std::io::Write as _;
-use std::path::Path;
+use std::path::PathBuf;
 
-use anachron::scenarios::quote_path;
-use anachron::site::{DIRECTORIES, Error, Site, scenario_files};
+use anachron::scenarios::{check_extension, quote_path, scenario_files_with};
+use anachron::site::{DIRECTORIES, Error, Site};
 use anachron_report::{Style, jsonl};
 use serde_json::json;
 
 use crate::args::SiteArgs;
 use crate::exit::{CliError, Exit};
-use crate::interrupt::{INTERRUPTED, interrupted};
+use crate::interrupt::INTERRUPTED;
 use crate::output::Output;
-use crate::output_target::{Outputs, check_directory, create_directory};
+use crate::output_target::{Outputs, check_directory, display_path};
 use crate::progress::Progress;
 use crate::source;
 
@@ -26,18 +24,19 @@ pub(crate) fn site(args: &SiteArgs, output: &mut Output) -> Result<Exit, CliErro
     }
     // The commands on a page must not depend on this terminal.
     let loading = Output::silent(Style::default());
-    for path in args.scenarios.as_deref().map(scenario_files).transpose()?.unwrap_or_default() {
+    for path in custom_scenarios(args, output)? {
         let source = source::open(path.as_os_str(), &loading)?;
         output.notify_all(source.scenario.variants.iter().filter_map(source::option_notice));
         site.add_scenario(source)?;
     }
     output.notify_all(loading.account().notices.clone());
     let files = Progress::during("building the site", output.style, || site.build(&INTERRUPTED))?;
-    write(&args.dir, &files)?;
+    let files = Vec::from_iter(files);
+    Outputs::new(&[]).write_directory(&args.dir, &files)?;
     let (count, dir) = (files.len(), quote_path(&args.dir, output.style));
     output.text(&format!(
         "Wrote {count} files to {dir}. Upload them to any static web host, or preview them with:\n\n  \
-         python3 -m http.server --directory {dir}\n"
+         python3 -m http.server --bind 127.0.0.1 --directory {dir}\n"
     ))?;
     output.json_line(|| {
         jsonl::line("site", json!({ "folder": args.dir.display().to_string(), "files": count }))
@@ -45,23 +44,29 @@ pub(crate) fn site(args: &SiteArgs, output: &mut Output) -> Result<Exit, CliErro
     Ok(Exit::Success)
 }
 
-fn write(root: &Path, files: &BTreeMap<String, Vec<u8>>) -> Result<(), CliError> {
-    // Open every file first, so that an invalid path is reported before any file is replaced.
-    let (mut outputs, mut targets) = (Outputs::new(&[]), Vec::new());
-    for path in files.keys().map(|path| root.join(path)) {
-        create_directory(path.parent().unwrap_or(root))?;
-        targets.push(outputs.open(&path)?);
+/// Returns the scenarios that `catalogue` would run in the directory of `--scenarios`, apart from the site's own copies.
+fn custom_scenarios(args: &SiteArgs, output: &Output) -> Result<Vec<PathBuf>, CliError> {
+    let Some(directory) = &args.scenarios else { return Ok(Vec::new()) };
+    if !directory.is_dir() {
+        let name = display_path(directory);
+        let problem = if directory.exists() {
+            format!("`{name}` is not a directory")
+        } else {
+            format!("directory `{name}` not found")
+        };
+        return Err(
+            CliError::usage(problem).with_hint("pass the directory that contains your scenario files")
+        );
     }
-    for (written, (target, bytes)) in targets.into_iter().zip(files.values()).enumerate() {
-        if interrupted() {
-            return Err(CliError::Message(
-                Exit::Interrupted,
-                format!("interrupted: {written} of {} files were written", files.len()),
-            ));
-        }
-        target.write_uninterruptible(|file| file.write_all(bytes))?;
+    let found = scenario_files_with(directory, true, |notice| output.notify(notice));
+    let mut files = found.map_err(|error| CliError::usage(error.to_string()))?;
+    files.iter().try_for_each(|file| check_extension(file))?;
+    if let Ok(copies) = args.dir.join("scenarios").canonicalize()
+        && !directory.canonicalize().is_ok_and(|directory| directory.starts_with(&copies))
+    {
+        files.retain(|file| !file.canonicalize().is_ok_and(|file| file.starts_with(&copies)));
     }
-    Ok(())
+    Ok(files)
 }
 
 impl From<Error> for CliError {

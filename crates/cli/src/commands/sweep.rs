@@ -19,7 +19,7 @@ use crate::args::SweepArgs;
 use crate::exit::{CliError, Exit};
 use crate::interrupt::{INTERRUPTED, request_stop};
 use crate::output::Output;
-use crate::output_target::{OutputTarget, display_path};
+use crate::output_target::{Kind, OutputTarget, display_path};
 use crate::progress::Progress;
 use crate::study;
 pub(super) use anachron::sweeps::text::exercised;
@@ -84,7 +84,7 @@ pub(super) fn set_detail(is_verbose: bool, has_full_tables: bool, output: &mut O
 
 /// Writes the summaries that an artefact keeps as the data of a command's text.
 pub(super) fn save_summaries(results: &Results, path: Option<&Path>) -> Result<(), CliError> {
-    let target = path.map(|path| OutputTarget::open(path, &[])).transpose()?;
+    let target = path.map(|path| OutputTarget::open(path, Kind::Summaries, &[])).transpose()?;
     study::save(target, || results.rows().map(|row| row.to_json() + "\n").collect())
 }
 

@@ -24,7 +24,7 @@ use crate::args::{Concurrency, TestArgs};
 use crate::exit::{CliError, Context, Exit};
 use crate::interrupt::{INTERRUPTED, exit_on_signal, interrupted};
 use crate::output::{Output, status};
-use crate::output_target::{OutputTarget, Outputs, check_directory, display_path};
+use crate::output_target::{Kind, OutputTarget, Outputs, check_directory, display_path};
 use crate::progress::Progress;
 use crate::report_target::ReportTarget;
 use crate::source;
@@ -69,11 +69,10 @@ pub(crate) fn test(args: &TestArgs, output: &mut Output) -> Result<Exit, CliErro
         .chain(args.nodes_file.as_deref())
         .collect();
     let mut outputs = Outputs::new(&inputs);
-    let mut open = |path: Option<&Path>| path.map(|path| outputs.open(path)).transpose();
     args.logs.as_deref().map(check_directory).transpose()?;
-    let history = open(args.history.as_deref())?;
-    let shrink_target = open(args.shrink.as_deref())?;
-    let log = open(args.log.as_deref())?;
+    let history = outputs.open_requested(args.history.as_deref(), Kind::History)?;
+    let shrink_target = outputs.open_requested(args.shrink.as_deref(), Kind::Scenario)?;
+    let log = outputs.open_requested(args.log.as_deref(), Kind::Log)?;
     let html = ReportTarget::open(args.report.as_deref(), &mut outputs)?;
 
     output.notify_all(ignored_options(args).into_iter().flatten());
@@ -131,7 +130,7 @@ pub(crate) fn test(args: &TestArgs, output: &mut Output) -> Result<Exit, CliErro
         return Ok(Exit::Interrupted);
     }
 
-    history.map(|target| target.write(|file| run.write_history(file))).transpose()?;
+    history.map(|target| target.write_history(|file| run.write_history(file))).transpose()?;
     args.logs.as_deref().map(|directory| run.write_logs(directory)).transpose()?;
     if let Some(target) = log {
         target.write(|file| {

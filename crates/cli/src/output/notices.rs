@@ -148,8 +148,7 @@ impl Output {
         contexts: &[Option<Context>],
         ci: Option<Ci>,
     ) -> Result<Exit, CliError> {
-        // CI needs its files even if stdout was closed early.
-        let released = self.release();
+        self.release()?;
         if let Some(Ci { command, junit }) = ci {
             let published = ci::publish_to_github(&self.account());
             if let Err(error) = published {
@@ -158,7 +157,6 @@ impl Output {
             }
             study::save(junit, || self.account().junit(&format!("anachron {command}")))?;
         }
-        released?;
 
         let account = self.account();
         if account.fails_only_by_warnings() {

@@ -58,6 +58,115 @@ fn github_gets_capped_annotations_and_a_summary() {
     }
 }
 
+const STALE_READ: &str = r#"{"client":"A","f":"write","arg":1,"call":0,"return":10}
+{"client":"A","f":"write","arg":2,"call":20,"return":30}
+{"client":"B","f":"read","ret":1,"call":40,"return":50}
+"#;
+
+#[test]
+fn check_publishes_only_with_junit() {
+    let dir = TestDir::new();
+    dir.write("stale.jsonl", STALE_READ);
+    for (flags, publishes) in [("", false), ("--junit r.xml", true)] {
+        let output =
+            in_github_actions(dir.anachron(&format!("check stale.jsonl {flags}"))).run().assert_code(1);
+        assert_eq!(output.stderr.contains("::error"), publishes, "{}", output.stderr);
+        assert_eq!(dir.path().join("summary.md").exists(), publishes);
+    }
+    assert!(dir.read("r.xml").contains(r#"<testcase name="stale.jsonl" classname="stale_jsonl""#));
+}
+
+#[test]
+fn summary_has_the_timeline_in_a_code_block() {
+    let dir = TestDir::new();
+    dir.write("stale.jsonl", STALE_READ);
+    let output = in_github_actions(dir.anachron("check stale.jsonl --junit r.xml")).run().assert_code(1);
+    let summary = dir.read("summary.md");
+    let [before, block, after] = summary.split("```").collect::<Vec<_>>()[..] else { panic!("{summary}") };
+    for lane in ["client A", "client B"] {
+        assert!(block.lines().any(|line| line == output.find_line(lane)), "{summary}");
+        assert!(!before.contains(lane) && !after.contains(lane), "{summary}");
+    }
+}
+
+/// GitHub discards the summary of a step that exceeds 1 MiB.
+#[test]
+fn summary_gets_only_what_still_fits() {
+    const LIMIT: usize = 1 << 20;
+    let dir = TestDir::new();
+    dir.write("stale.jsonl", STALE_READ);
+    for (room, has_heading, is_whole) in
+        [(0, false, false), (20, false, false), (400, true, false), (9_000, true, true)]
+    {
+        dir.write("summary.md", "\n".repeat(LIMIT - room));
+        in_github_actions(dir.anachron("check stale.jsonl --junit r.xml")).run().assert_code(1);
+        let summary = dir.read("summary.md");
+        let added = summary.trim_start();
+        assert!(summary.len() <= LIMIT && added.matches("```").count().is_multiple_of(2), "{added}");
+        assert_eq!(
+            (added.starts_with("###"), added.contains("| Subject |")),
+            (has_heading, is_whole),
+            "{added}"
+        );
+    }
+}
+
+/// GitHub's runner cuts a message after 4,096 characters.
+#[test]
+fn long_annotation_keeps_its_conclusion() {
+    const TRANSACTIONS: usize = 40;
+    let transaction = |number: usize| {
+        let next = (number + 1) % TRANSACTIONS;
+        let operations =
+            json!([["r", format!("account-{number}"), null], ["w", format!("account-{next}"), 1]]);
+        json!({ "client": number, "f": "txn", "arg": operations, "ret": [null, null], "call": 0, "return": 100 }).to_string()
+    };
+    let dir = TestDir::new();
+    dir.write("cycle.jsonl", (0..TRANSACTIONS).map(transaction).collect::<Vec<_>>().join("\n"));
+    let output = in_github_actions(dir.anachron("check cycle.jsonl --junit r.xml")).run().assert_code(1);
+    assert!(output.stdout.chars().count() > 4_096, "{}", output.stdout);
+
+    let annotation =
+        output.stderr.lines().find_map(|line| line.strip_prefix("::error ")).expect("an annotation");
+    let message = annotation.split_once("::").expect("a message").1.replace("%0A", "\n");
+    assert!(message.encode_utf16().count() <= 4_096 && message.contains("shortened"), "{message}");
+    assert!(
+        message.starts_with("error: ") && message.contains(output.find_line("cycle.jsonl ")),
+        "{message}"
+    );
+}
+
+#[cfg(unix)]
+#[test]
+fn annotation_names_a_file_in_a_linked_workspace() {
+    let (real, other) = (TestDir::new(), TestDir::new());
+    write_failing_scenario(&real, 1);
+    let workspace = other.path().join("link");
+    std::os::unix::fs::symlink(real.path(), &workspace).expect("a link");
+    in_github_actions(TestCommand::in_dir(&workspace, "catalogue scenario.json"))
+        .env("GITHUB_WORKSPACE", workspace.to_str().expect("the path is UTF-8"))
+        .run()
+        .assert_code(1)
+        .assert_stderr_has(&format!("::error file={}/scenario.json,", workspace.display()));
+}
+
+/// GitLab keeps only one test case of each name.
+#[test]
+fn sweeps_that_differ_in_a_flag_have_different_test_names() {
+    let dir = TestDir::new();
+    let name = |flags: &str| {
+        dir.anachron(&format!("sweep --strategy abd --operations 2 {flags} --junit r.xml"))
+            .run()
+            .assert_code(0);
+        dir.read("r.xml").lines().find(|line| line.contains("<testcase")).expect("a test case").to_owned()
+    };
+    let usual = name("--seed 1 --nodes 3");
+    assert_ne!(name("--seed 1 --nodes 5"), usual);
+    assert_ne!(name("--seed 1 --nodes 3 --set duration=9s"), usual);
+    // A nightly job has new seeds each time, and is still the same test.
+    assert_eq!(name("--seed 2 --nodes 3"), usual);
+}
+
 /// Workflow commands that CI systems recognize in a log, either at the start of a line or anywhere in it.
 const COMMANDS: &str = "::error::x ##[error]x ##vso[task.complete]x";
 
@@ -189,7 +298,7 @@ fn a_merged_report_embeds_only_the_scenario_that_was_swept() {
         dir.anachron(&format!("merge s.jsonl --out all.jsonl {option} scenario.json"))
             .run()
             .assert_code(2)
-            .assert_stderr_has("must not overwrite");
+            .assert_stderr_has("`scenario.json`: it exists");
     }
     assert!(uses_file("--scenario moved.json"));
 }

@@ -196,7 +196,8 @@ fn random_kills_lose_nothing() {
         let dir = TestDir::new();
         write_files(&dir, &inputs);
         if has_old {
-            let old = baseline.written.keys().map(|name| (name.clone(), b"old".to_vec())).collect();
+            // Any output may replace an empty file, and none is empty itself.
+            let old = baseline.written.keys().map(|name| (name.clone(), Vec::new())).collect();
             write_files(&dir, &old);
         }
         let mut command = TestCommand::in_dir(dir.path(), job.args).into_command();
@@ -215,7 +216,7 @@ fn random_kills_lose_nothing() {
             assert_eq!(actual.get(name), Some(bytes), "{context}: {name} is an input but was modified");
         }
         if let Some((scenario, args)) = job.partial_result.filter(|_| shell_exit_code(status) == Some(130))
-            && actual.get(scenario).is_some_and(|bytes| bytes != b"old")
+            && actual.get(scenario).is_some_and(|bytes| !bytes.is_empty())
         {
             assert_eq!(dir.anachron(args).run().code, 1, "{context}: the saved scenario no longer fails");
             continue;
@@ -241,7 +242,8 @@ fn random_kills_lose_nothing() {
             }
             let expected =
                 baseline.written.get(name).unwrap_or_else(|| panic!("{context}: {name} is left behind"));
-            let is_old = has_old && bytes == b"old";
+            // A ledger is created before its lines are appended.
+            let is_old = bytes.is_empty() && (has_old || name.ends_with(anachron::output::LEDGER));
             assert!(is_old || bytes == expected, "{context}: {name} is neither old nor new");
         }
         if has_old {

@@ -51,6 +51,8 @@ mod notes;
 #[cfg(target_os = "linux")]
 mod output_files;
 #[cfg(target_os = "linux")]
+mod own_files;
+#[cfg(target_os = "linux")]
 mod persistence;
 mod plain_register;
 mod platforms;
@@ -67,6 +69,7 @@ mod shrink;
 #[cfg(target_os = "linux")]
 mod signals;
 mod small_failures;
+mod stale_results;
 mod statements;
 mod steps;
 #[cfg(target_os = "linux")]

@@ -38,13 +38,14 @@ fn signal_preserves_old_file() {
             continue;
         }
         let dir = TestDir::new();
-        dir.write("report.md", "old");
+        dir.anachron("campaign abd --seed 0 --report report.md").run().assert_code(0);
+        let old = dir.read("report.md");
         let child = spawn_piped(dir.anachron(&format!("{CAMPAIGN} --report report.md")).into_command());
         std::thread::sleep(Duration::from_millis(500));
         send_signal(&child, name);
         let (code, _, stderr) = wait_for_exit(child);
         assert_eq!(code, Some(if name == "KILL" { 137 } else { 130 }), "{name}: {stderr}");
-        assert_eq!((dir.read("report.md"), file_names(dir.path())), ("old".into(), vec!["report.md".into()]));
+        assert_eq!((dir.read("report.md"), file_names(dir.path())), (old, vec!["report.md".into()]));
     }
 }
 
@@ -53,8 +54,9 @@ fn signal_preserves_old_file() {
 fn full_disk_preserves_old_file_and_prints_verdict() {
     let dir = TestDir::new();
     let program = env!("CARGO_BIN_EXE_anachron");
+    let old = r#"{"v":1,"kind":"event"}"#;
     let run_script = format!(
-        "cd small && echo old > trace && {program} {RUN} --trace trace; echo \"code $?\"; cat trace; ls -A"
+        "cd small && echo '{old}' > trace && {program} {RUN} --trace trace; echo \"code $?\"; cat trace; ls -A"
     );
     let disk_script = format!("mkdir -p small && mount -t tmpfs -o size=12k none small && {run_script}");
     let limit_script = format!("mkdir -p small && ulimit -f 8 && {run_script}");
@@ -75,7 +77,7 @@ fn full_disk_preserves_old_file_and_prints_verdict() {
             continue;
         }
         assert!(stdout.contains("NOT LINEARIZABLE"), "{cause}: {stdout}{stderr}");
-        assert!(stdout.ends_with("code 70\nold\ntrace\n"), "{cause}: {stdout}{stderr}");
+        assert!(stdout.ends_with(&format!("code 70\n{old}\ntrace\n")), "{cause}: {stdout}{stderr}");
         assert!(stderr.contains("error: cannot write to `trace`: "), "{cause}: {stderr}");
     }
 }
@@ -83,7 +85,8 @@ fn full_disk_preserves_old_file_and_prints_verdict() {
 #[test]
 fn replacing_a_file_preserves_mode_and_symlinks() {
     let dir = TestDir::new();
-    dir.write("kept.jsonl", "old").write("other.jsonl", "old");
+    dir.anachron("run lecture-7-failover --history kept.jsonl").run().assert_code(1);
+    let old = dir.read("kept.jsonl");
     let path = |name: &str| dir.path().join(name);
     fs::set_permissions(path("kept.jsonl"), fs::Permissions::from_mode(0o640))
         .expect("permissions can be set");
@@ -95,7 +98,7 @@ fn replacing_a_file_preserves_mode_and_symlinks() {
     assert_eq!(fs::metadata(path("kept.jsonl")).expect("the file exists").mode() & 0o777, 0o640);
     assert!(dir.read("kept.jsonl").starts_with("{\"v\":1,\"time_unit\":\"ns\",\"client\""));
     assert!(dir.read("new.jsonl").starts_with("{\"v\":1,\"kind\":\"event\""));
-    assert_eq!(dir.read("snapshot.jsonl"), "old");
+    assert!(dir.read("snapshot.jsonl") == old && dir.read("kept.jsonl") != old);
 }
 
 /// Any two paths to the same file are a usage error, detected before anything is written.
@@ -104,7 +107,7 @@ fn outputs_must_not_alias_other_outputs_or_inputs() {
     let dir = TestDir::new();
     let scenario = include_str!("../../../../scenarios/lost-acked-write-on-failover.json");
     let history = "{\"client\":0,\"f\":\"write\",\"arg\":5,\"call\":0,\"return\":1}\n";
-    dir.write("old", "old").write("scenario.json", scenario).write("history.jsonl", history);
+    dir.write("old", "").write("scenario.json", scenario).write("history.jsonl", history);
     let path = |name: &str| dir.path().join(name);
     fs::create_dir(path("in")).expect("a directory");
     fs::hard_link(path("old"), path("twin")).expect("a hard link");
@@ -126,7 +129,7 @@ fn outputs_must_not_alias_other_outputs_or_inputs() {
             .iter()
             .any(|message| output.stderr.contains(message));
         assert!(is_reported, "{args}: {}", output.stderr);
-        assert_eq!((file_names(dir.path()), dir.read("old")), (before.clone(), "old".into()), "{args}");
+        assert_eq!((file_names(dir.path()), dir.read("old")), (before.clone(), String::new()), "{args}");
     }
     // Shell redirections count as inputs and outputs too.
     for (args, code) in [
@@ -275,6 +278,6 @@ fn site_loads_scenarios_from_directory() {
     dir.anachron("site other --scenarios class/old.json")
         .run()
         .assert_code(2)
-        .assert_stderr_has("no scenarios found in");
+        .assert_stderr_has("no scenario files in");
     assert!(!dir.path().join("other").exists());
 }

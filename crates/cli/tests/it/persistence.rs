@@ -184,12 +184,12 @@ fn artefact_with_different_results_fails() {
         ("output-8.txt", "abd   2", "abd   3"),
         ("output-10.txt", "abd   ✓", "abd   ✗"),
         ("output-11.txt", "after 7 steps", "after 8 steps"),
-        ("output-13.txt", " runs", "0 runs"),
+        ("output-13.txt", "✓  lost", "✗  lost"),
         ("output-14.txt", "after 1 seeds", "after 2 seeds"),
         ("all.csv", "not-linearizable", "linearizable"),
         ("all.jsonl", "\"stale-read\"", "\"phantom\""),
         ("campaign.md", "| abd | 1 |", "| abd | 2 |"),
-        ("junit.xml", "failures=\"0\"", "failures=\"1\""),
+        ("junit.xml", "/>\n  </testsuite>", ">\n<failure/></testcase></testsuite>"),
         ("small.json", "\"nodes\": 2", "\"nodes\": 3"),
     ];
     let dir = old_artefact();
@@ -231,7 +231,7 @@ fn finished_sweep_is_not_overwritten() {
         assert_rejected(&sweep.replace("0..12", "0..9")).assert_stderr_has("it covers seeds 0..12");
         assert_rejected(&format!("{sweep} --variant leader")).assert_stderr_has("--replace");
         assert_rejected(&format!("run scenario.json --history {name}"))
-            .assert_stderr_has("it contains the results of a sweep");
+            .assert_stderr_has("is not a simulated history");
         assert_unchanged();
         dir.anachron(&format!("sweep scenario.json --seeds 0..9 --out {name} --replace"))
             .run()
@@ -239,13 +239,16 @@ fn finished_sweep_is_not_overwritten() {
         assert_ne!(dir.read(name), complete);
     }
     dir.write("notes.jsonl", "mine\n");
-    dir.anachron(&format!("{SWEEP} --out notes.jsonl")).run().assert_code(2).assert_stderr_has("--replace");
+    dir.anachron(&format!("{SWEEP} --out notes.jsonl --replace"))
+        .run()
+        .assert_code(2)
+        .assert_stderr_has("is not a sweep file");
     assert_eq!(dir.read("notes.jsonl"), "mine\n");
     // The plot's data would go to `all.csv`, which already holds a sweep.
     dir.anachron(&format!("{SWEEP} --plot all.svg"))
         .run()
         .assert_code(2)
-        .assert_stderr_has("`all.csv`: it contains the results");
+        .assert_stderr_has("`all.csv`: it exists, and is not a plot's data");
 }
 
 #[test]

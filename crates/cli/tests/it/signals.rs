@@ -272,7 +272,7 @@ fn interrupt_stops_simulation() {
             r#""raft""#,
         );
     assert!(scenario.contains("1000000s") && scenario.contains(r#""raft""#), "{scenario}");
-    dir.write("long.json", scenario).write("seen.jsonl", "old");
+    dir.write("long.json", scenario).write("seen.jsonl", "");
     let args = "run long.json --history seen.jsonl";
     let child = spawn_piped(dir.anachron(args).into_command());
     std::thread::sleep(Duration::from_millis(700));
@@ -282,7 +282,7 @@ fn interrupt_stops_simulation() {
     assert_eq!(code, Some(130), "{stderr}");
     assert!(start.elapsed() < Duration::from_secs(5), "{:?}", start.elapsed());
     assert!(stdout.contains("Interrupted after 2 operations") && !stdout.contains("Replay"), "{stdout}");
-    assert_eq!(dir.read("seen.jsonl"), "old");
+    assert_eq!(dir.read("seen.jsonl"), "");
 }
 
 /// The sweep is blocked on a full pipe and cannot print its summary. A second interrupt must not wait for it.

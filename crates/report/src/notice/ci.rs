@@ -1,6 +1,6 @@
 //! Formats an account for CI systems: as a JUnit file, as annotations and as a summary in Markdown.
 
-use super::markdown::{escape_cell, header, row};
+use super::markdown::{code_block, escape_cell, header, row};
 use super::{Account, Notice, Subject};
 use crate::Style;
 use crate::junit::{self, Case, Outcome, Suite};
@@ -54,32 +54,44 @@ impl Account {
         annotations
     }
 
-    /// Returns the headline, a table of the notices and a table of the subjects, in Markdown.
+    /// Returns the headline, a table of the notices, their details and a table of the subjects, in Markdown.
     pub fn markdown(&self) -> String {
+        self.markdown_parts().concat()
+    }
+
+    /// Returns the [`markdown`](Self::markdown) in parts, after any of which it can end.
+    pub fn markdown_parts(&self) -> Vec<String> {
         let style = Style::default();
         let separator = if self.title.is_empty() { "" } else { ": " };
         let heading = format!("{}{separator}{}", self.title, self.headline(style));
-        let mut text = format!("### {}\n\n", escape_cell(&heading));
+        let mut parts = vec![format!("### {}\n\n", escape_cell(&heading))];
 
         let annotations = self.annotations();
         if !annotations.is_empty() {
-            text += &header(&["About", "Notice"]);
+            parts.push(header(&["About", "Notice"]));
             for (title, notice) in &annotations {
-                let lines: Vec<String> = notice.in_full().lines().map(escape_cell).collect();
-                text += &row(&[&escape_cell(title), &lines.join("<br>")]);
+                let lines: Vec<String> = notice.lines().lines().map(escape_cell).collect();
+                parts.push(row(&[&escape_cell(title), &lines.join("<br>")]));
             }
-            text += "\n";
+            parts.push("\n".to_owned());
         }
 
-        text += &header(&["", "Subject", "Result"]);
+        // A cell collapses spaces, which would move the operations of a timeline.
+        for (title, notice) in annotations.iter().filter(|(_, notice)| !notice.details.trim().is_empty()) {
+            let about = if title.is_empty() { &notice.text } else { title };
+            parts.push(format!("Details of {}:\n\n{}\n", escape_cell(about), code_block(&notice.details)));
+        }
+
+        parts.push(header(&["", "Subject", "Result"]));
         for subject in &self.subjects {
             let level = subject.notices.iter().chain(&self.notices).map(|notice| notice.level).max();
-            text += &row(&[
+            parts.push(row(&[
                 self.mark(level, style),
                 &escape_cell(&subject.label()),
                 &escape_cell(&subject.summary),
-            ]);
+            ]));
         }
-        text + "\n"
+        parts.push("\n".to_owned());
+        parts
     }
 }

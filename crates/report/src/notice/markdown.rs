@@ -1,5 +1,8 @@
 //! Helpers for Markdown reports.
 
+use crate::Style;
+use crate::text::sanitize;
+
 /// Formats a table row.
 pub fn row(cells: &[&str]) -> String {
     format!("| {} |\n", cells.join(" | "))
@@ -25,8 +28,22 @@ pub fn escape_cell(text: &str) -> String {
     out
 }
 
+/// Formats untrusted text as a code block. Its fence is longer than any run of backticks in the text, which cannot close it.
+pub(super) fn code_block(text: &str) -> String {
+    let longest_run = text.split(|c| c != '`').map(str::len).max().unwrap_or(0);
+    let fence = "`".repeat(longest_run.max(2) + 1);
+    let lines: Vec<String> = text.trim_end().lines().map(|line| sanitize(line, Style::default())).collect();
+    format!("{fence}text\n{}\n{fence}\n", lines.join("\n"))
+}
+
 #[cfg(test)]
 mod tests {
+    #[test]
+    fn a_code_block_keeps_its_spaces_and_cannot_be_closed() {
+        assert_eq!(super::code_block("a   b\n"), "```text\na   b\n```\n");
+        assert_eq!(super::code_block("```\n<img>"), "````text\n```\n<img>\n````\n");
+    }
+
     #[test]
     fn an_escaped_cell_has_no_markup() {
         let escaped = super::escape_cell("a|b\n<img> `c` _d_ [e](f)");

@@ -87,9 +87,8 @@ impl Drawing {
             limits,
             ..Options::default()
         };
-        let mut sweep = Sweep::new(&source, &options)?;
+        let sweep = Sweep::new(&source, &options)?;
         let path = directory.join(self.scenario).with_extension("svg");
-        let files = PlotFiles::open(&path, sweep.outputs())?;
         let results = sweep.run_with(interrupted, |_| ControlFlow::Continue(()))?;
         if results.is_interrupted() {
             return Ok(None);
@@ -100,7 +99,7 @@ impl Drawing {
             versus: self.versus.map(str::to_owned),
             ..PlotStyle::default()
         };
-        files.write(&results, &style)?;
+        PlotFiles::write_in(directory, self.scenario, &results, &style)?;
         Ok(Some(path))
     }
 }

@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 
 use super::read::for_each_run;
 use super::{Format, LineWriter, Prefix, StoredSweep};
-use crate::output::{OutputFile, Outputs, Staged, Writer, keep_while_replacing, sweep_state_path};
+use crate::output::{Kind, OutputFile, Outputs, Staged, Writer, keep_while_replacing, sweep_state_path};
 use crate::sweeps::header::Header;
 use crate::sweeps::results::Progress;
 use crate::sweeps::{Error, Results, RunRecord};
@@ -30,9 +30,9 @@ pub(crate) struct SweepFile {
 impl SweepFile {
     pub(crate) fn open(path: &Path, outputs: &mut Outputs) -> Result<Self, Error> {
         let format = Format::from_path(path)?;
-        let main = outputs.open_for_sweep(path)?;
+        let main = outputs.open(path, Kind::Sweep)?;
         let has_state = format == Format::Csv && main.is_regular();
-        let state = has_state.then(|| outputs.open_for_sweep(&sweep_state_path(path))).transpose()?;
+        let state = has_state.then(|| outputs.open(&sweep_state_path(path), Kind::Sweep)).transpose()?;
         Ok(Self { format, main, state })
     }
 
@@ -48,7 +48,10 @@ impl SweepFile {
         interrupted: Option<&AtomicBool>,
         runs: impl FnOnce(&mut LineWriter<&mut Writer<'_>>) -> io::Result<()>,
     ) -> Result<(), Error> {
-        commit(self.stage_complete(results, interrupted, runs)?)
+        let staged = self.stage_complete(results, interrupted, runs)?;
+        let _lock = self.main.lock_existing()?;
+        let _state_lock = self.state.as_ref().map(OutputFile::lock_existing).transpose()?;
+        commit(staged)
     }
 
     /// Stages the file and the state file of a complete sweep.
@@ -239,12 +242,14 @@ impl Appender {
         let staged = self.file.stage_complete(results, None, |out| {
             for_each_run(path, written, format, &results.header, &mut |line| out.write_line(line))
         })?;
+        self.ensure_current().map_err(|error| self.error(error))?;
         let _locks = keep_while_replacing((self.main, self.state));
         commit(staged)
     }
 
     /// Writes a checkpoint durably. CSV records reach the disk before the checkpoint that covers them.
     fn checkpoint(&mut self, kind: &str, progress: &Progress) -> io::Result<()> {
+        self.ensure_current()?;
         if self.file.format == Format::JsonLines {
             self.main.write_checkpoint(kind, progress, None)?;
         }
@@ -254,8 +259,21 @@ impl Appender {
         sync(state, true)
     }
 
+    /// Fails if another program has replaced one of the files, which a lock cannot prevent.
+    fn ensure_current(&self) -> io::Result<()> {
+        self.file.main.ensure_current(self.main.out.get_ref())?;
+        match (&self.file.state, &self.state) {
+            (Some(file), Some(log)) => file.ensure_current(log.out.get_ref()),
+            _ => Ok(()),
+        }
+    }
+
     fn error(&self, error: io::Error) -> Error {
         let error = self.file.main.io_error(error);
-        if self.file.main.is_regular() { Error::Resumable(error) } else { Error::Output(error) }
+        if self.file.main.is_regular() && self.ensure_current().is_ok() {
+            Error::Resumable(error)
+        } else {
+            Error::Output(error)
+        }
     }
 }

@@ -8,7 +8,7 @@ use super::{distinct, problem_names, selected_names, sort_by_parameters};
 use crate::sweeps::header::Case;
 use crate::sweeps::metrics::{self, Statistic, Unit, counts};
 use crate::sweeps::records::{
-    case_cells, cell, csv_line, statistic_values, value_columns, with_metric_columns,
+    case_cells, cell, csv_line, escape_formula, statistic_values, value_columns, with_metric_columns,
 };
 use crate::sweeps::{Results, Row};
 
@@ -152,5 +152,6 @@ fn number(value: Option<f64>) -> String {
 /// Formats a tab-separated line. Whitespace within a cell is replaced, because pgfplots splits at any
 /// whitespace and has no quoting.
 fn line(cells: impl Iterator<Item = String>) -> String {
-    cells.map(|cell| cell.replace(char::is_whitespace, "_")).collect::<Vec<_>>().join("\t") + "\n"
+    cells.map(|cell| escape_formula(&cell).replace(char::is_whitespace, "_")).collect::<Vec<_>>().join("\t")
+        + "\n"
 }

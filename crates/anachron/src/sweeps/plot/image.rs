@@ -4,7 +4,8 @@ use std::io::{self, Write as _};
 use std::path::Path;
 use std::process::{Command, Stdio};
 
-use crate::output::{OutputFile, Outputs};
+use crate::output::marks::ImageFormat;
+use crate::output::{Checksum, Kind, OutputFile, Outputs};
 use crate::sweeps::Error;
 
 const CONVERTER: &str = "rsvg-convert";
@@ -13,8 +14,7 @@ const CONVERTER: &str = "rsvg-convert";
 #[derive(Debug)]
 pub struct ImageFile {
     file: OutputFile,
-    /// The arguments for the converter, unless the file is SVG.
-    conversion: Option<&'static [&'static str]>,
+    format: ImageFormat,
 }
 
 impl ImageFile {
@@ -23,20 +23,18 @@ impl ImageFile {
     /// # Errors
     /// Fails if the path or its extension is unusable, or if the format needs `rsvg-convert` and that is not installed.
     pub fn open(path: &Path, outputs: &mut Outputs) -> Result<Self, Error> {
-        let conversion: Option<&[&str]> =
-            match path.extension().unwrap_or_default().to_ascii_lowercase().to_str() {
-                Some("svg") => None,
-                Some("pdf") => Some(&["--format", "pdf"]),
-                // A zoom of 3 is enough for print.
-                Some("png") => Some(&["--format", "png", "--zoom", "3"]),
-                _ => return Err(Error::ImageFormat(path.to_owned())),
-            };
+        let format = match path.extension().unwrap_or_default().to_ascii_lowercase().to_str() {
+            Some("svg") => ImageFormat::Svg,
+            Some("pdf") => ImageFormat::Pdf,
+            Some("png") => ImageFormat::Png,
+            _ => return Err(Error::ImageFormat(path.to_owned())),
+        };
         let is_installed =
             || Command::new(CONVERTER).arg("--version").output().is_ok_and(|output| output.status.success());
-        if conversion.is_some() && !is_installed() {
+        if format != ImageFormat::Svg && !is_installed() {
             return Err(Error::ConverterMissing(path.to_owned()));
         }
-        Ok(Self { file: outputs.open(path)?, conversion })
+        Ok(Self { file: outputs.open(path, Kind::Image)?, format })
     }
 
     /// Converts an SVG document to the file's format and writes it.
@@ -44,9 +42,20 @@ impl ImageFile {
     /// # Errors
     /// Fails if the converter fails or the file cannot be written.
     pub fn write(self, svg: &str) -> Result<(), Error> {
-        let converted = self.conversion.map(|arguments| convert(svg, arguments)).transpose();
-        let converted = converted.map_err(|error| Error::Converter(error.to_string()))?;
-        Ok(self.file.write(|file| file.write_all(converted.as_deref().unwrap_or(svg.as_bytes())))?)
+        self.write_with_data(svg, &[])
+    }
+
+    /// Like [`write`](Self::write), and records the checksums of the image's data files in it.
+    pub(super) fn write_with_data(self, svg: &str, data: &[Checksum]) -> Result<(), Error> {
+        let converted = match self.format {
+            ImageFormat::Svg => Ok(svg.as_bytes().to_vec()),
+            ImageFormat::Pdf => convert(svg, &["--format", "pdf"]),
+            // A zoom of 3 is enough for print.
+            ImageFormat::Png => convert(svg, &["--format", "png", "--zoom", "3"]),
+        };
+        let mut image = converted.map_err(|error| Error::Converter(error.to_string()))?;
+        self.format.mark(&mut image, data);
+        Ok(self.file.write(|file| file.write_all(&image))?)
     }
 }
 

@@ -3,6 +3,7 @@
 use std::io::{self, Write};
 use std::path::Path;
 
+use anachron_checker::HistoryVerdict;
 use anachron_checker::transactions::IsolationLevel;
 use anachron_page::{Coverage, Page, Source, View, shown_operations};
 use anachron_report::number::count;
@@ -56,8 +57,8 @@ impl Report {
     ///
     /// # Errors
     /// Fails if writing fails, or if a file that must be read again has changed since the check. Also fails if the
-    /// history has no verdict on linearizability. That happens if no operation succeeded, or if a large history was
-    /// checked against an isolation level without [`Checker::certify`](crate::check::Checker::certify).
+    /// history has no verdict on linearizability. That happens if a large history was checked against an isolation level
+    /// without [`Checker::certify`](crate::check::Checker::certify).
     pub fn write_html(&self, out: impl Write) -> io::Result<()> {
         self.write_html_with(Path::new(&self.name), "", false, out)
     }
@@ -123,7 +124,9 @@ impl Report {
             coverage.overview = Some(overview);
             return write(sample.input(self), (file.size.operations, file.size.clients), coverage, None);
         }
-        let verdict = self.findings.verdict.as_ref();
+        // If no operation succeeded, no object was checked, and the page says so.
+        let unchecked = HistoryVerdict::default();
+        let verdict = if self.is_empty { Some(&unchecked) } else { self.findings.verdict.as_deref() };
         let verdict = verdict.ok_or_else(|| io::Error::other("the history has no verdict to show"))?;
         // Checking an edited excerpt would say nothing about the entire input.
         let is_editable = editable && !self.task.is_excerpt && history.records.len() <= MAX_EDITABLE;

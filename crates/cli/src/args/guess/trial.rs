@@ -3,7 +3,7 @@
 use std::ffi::OsStr;
 use std::path::{Path, PathBuf};
 
-use anachron::output::Outputs;
+use anachron::output::{Kind, Outputs};
 use anachron::scenarios::Source;
 use anachron::sweeps::{PlotFiles, Sweep, metrics};
 use anachron_report::Style;
@@ -13,6 +13,7 @@ use crate::args::{Command, NewArgs, RunArgs, ShrinkArgs, SweepArgs};
 use crate::commands::sweep::Subject;
 use crate::output::Output;
 use crate::program::Loaded;
+use crate::report_target::ReportTarget;
 use crate::single_run::SingleRun;
 
 /// Returns whether the words after the program name are a command that would start. One with a node program does not count,
@@ -41,13 +42,15 @@ fn try_run(args: &RunArgs) -> Option<()> {
     let mut experiment = source.experiment(source.variant(variant.as_deref()).ok()?).ok()?;
     experiment.own.clone_from(&args.define);
     metrics::select(&experiment, &args.metrics).ok()?;
-    try_outputs(&mut Outputs::new(&source.input_files()), &[&args.history, &args.trace, &args.report])
+    let report = (&args.report, args.report.as_deref().map_or(Kind::Html, ReportTarget::kind));
+    let files = [(&args.history, Kind::History), (&args.trace, Kind::Trace), report];
+    try_outputs(&mut Outputs::new(&source.input_files()), &files)
 }
 
 fn try_shrink(args: &ShrinkArgs) -> Option<()> {
     let (source, variant) = load(&SingleRun::from(args))?;
     source.experiment(source.variant(variant.as_deref()).ok()?).ok()?;
-    try_outputs(&mut Outputs::new(&source.input_files()), &[&args.out])
+    try_outputs(&mut Outputs::new(&source.input_files()), &[(&args.out, Kind::Scenario)])
 }
 
 fn try_sweep(args: &SweepArgs) -> Option<()> {
@@ -61,7 +64,7 @@ fn try_sweep(args: &SweepArgs) -> Option<()> {
     if let Some(path) = &args.plot {
         PlotFiles::open(path, sweep.outputs()).ok()?;
     }
-    try_outputs(sweep.outputs(), &[&args.report, &args.junit])
+    try_outputs(sweep.outputs(), &[(&args.report, Kind::Html), (&args.junit, Kind::Junit)])
 }
 
 fn try_new(args: &NewArgs) -> Option<()> {
@@ -74,7 +77,7 @@ fn try_new(args: &NewArgs) -> Option<()> {
     }
 
     crate::commands::new::scenario_text(args, path.file_stem()?.to_str()?).ok()?;
-    try_outputs(&mut Outputs::new(&[]), &[&Some(path)])
+    Outputs::new(&[]).open_new(&path).ok().map(drop)
 }
 
 fn load(run: &SingleRun<'_>) -> Option<(Source, Option<String>)> {
@@ -90,9 +93,9 @@ fn can_reread(scenario: Option<&OsStr>) -> bool {
     scenario.is_none_or(|name| name.to_str().is_some_and(is_scenario))
 }
 
-fn try_outputs(outputs: &mut Outputs, paths: &[&Option<PathBuf>]) -> Option<()> {
-    let mut paths = paths.iter().copied().flatten();
-    paths.all(|path| is_stream(path) || outputs.open(path).is_ok()).then_some(())
+fn try_outputs(outputs: &mut Outputs, files: &[(&Option<PathBuf>, Kind)]) -> Option<()> {
+    let mut requested = files.iter().filter_map(|&(path, kind)| Some((path.as_ref()?, kind)));
+    requested.all(|(path, kind)| is_stream(path) || outputs.open(path, kind).is_ok()).then_some(())
 }
 
 /// Returns whether a path is a pipe or a device. Opening one may block, or end its reader's input.

@@ -10,7 +10,8 @@
 
 use std::path::Path;
 
-use anachron::check::{Model, Naming, Report};
+use anachron::check::{Model, Naming, Report, Verdict};
+use anachron_report::notice::Notice;
 use anachron_report::{Style, text};
 
 use super::{history_name, is_stdin};
@@ -18,7 +19,7 @@ use crate::args::CheckArgs;
 use crate::exit::CliError;
 use crate::interrupt::exit_on_signal;
 use crate::output::Output;
-use crate::output_target::{OutputTarget, Outputs};
+use crate::output_target::{Kind, OutputTarget, Outputs};
 use crate::report_target::ReportTarget;
 use crate::source::{quote, quote_path};
 
@@ -36,13 +37,13 @@ impl EvidenceFiles {
             return Ok(Self::default());
         }
         let mut outputs = Outputs::new(&args.inputs());
-        let certificate = args.certificate.as_deref().map(|path| outputs.open(path)).transpose()?;
+        let certificate = outputs.open_requested(args.certificate.as_deref(), Kind::Certificate)?;
         Ok(Self { certificate, html: ReportTarget::open(args.report.as_deref(), &mut outputs)? })
     }
 
     /// Writes the files. If one cannot be written, the other is still attempted.
     pub(super) fn save(
-        self,
+        mut self,
         path: &Path,
         report: &Report,
         args: &CheckArgs,
@@ -50,6 +51,12 @@ impl EvidenceFiles {
     ) -> Result<(), CliError> {
         let style = output.style;
         let name = history_name(path, args, style);
+        if report.verdict() == Verdict::Empty && self.certificate.take().is_some() {
+            output.notify(Notice::note(
+                "no-certificate",
+                "no certificate was written, because there is no verdict to prove",
+            ));
+        }
         let certificate_result = self.certificate.map(|target| {
             let certificate = exit_on_signal(|| report.certificate()).ok_or_else(|| {
                 CliError::usage(format!("cannot write a certificate for {name}: etcd histories, watches and custom specifications have none, and its first operation uses an encoding that is reserved for them"))

@@ -1,7 +1,5 @@
 //! Writes the files of `anachron run`. They are opened before the run, so that a wrong path does not waste it.
 
-use std::path::Path;
-
 use anachron::runs::Report;
 use anachron::scenarios::Source;
 
@@ -9,7 +7,7 @@ use super::slides;
 use crate::args::RunArgs;
 use crate::exit::CliError;
 use crate::output::Output;
-use crate::output_target::{OutputTarget, Outputs};
+use crate::output_target::{Kind, OutputTarget, Outputs};
 use crate::report_target::ReportTarget;
 use crate::single_run::SingleRun;
 use crate::source;
@@ -25,9 +23,8 @@ pub(super) struct Files {
 impl Files {
     pub(super) fn open(args: &RunArgs, source: &Source) -> Result<Self, CliError> {
         let mut outputs = Outputs::new(&SingleRun::from(args).input_files(source));
-        let mut open = |path: Option<&Path>| path.map(|path| outputs.open(path)).transpose();
-        let history = open(args.history.as_deref())?;
-        let trace = open(args.trace.as_deref())?;
+        let history = outputs.open_requested(args.history.as_deref(), Kind::History)?;
+        let trace = outputs.open_requested(args.trace.as_deref(), Kind::Trace)?;
         let html = ReportTarget::open(args.report.as_deref(), &mut outputs)?;
         args.slides.as_deref().map(|directory| slides::check(directory, source)).transpose()?;
         Ok(Self { outputs, history, trace, html })
@@ -47,7 +44,7 @@ impl Files {
         let printed = (output.transcript.take().unwrap_or_default(), output.account().clone());
 
         let results = [
-            self.history.map(|target| target.write(|file| report.write_history(file))),
+            self.history.map(|target| target.write_history(|file| report.write_history(file))),
             self.trace.map(|target| target.write(|file| report.write_trace(file))),
             self.html.map(|target| {
                 let html = report.html()?.editable(!args.small).printed(printed.clone());

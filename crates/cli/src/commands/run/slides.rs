@@ -1,7 +1,6 @@
 //! `anachron run --slides`: writes a slide for each step of a script.
 
 use std::fs;
-use std::io::Write as _;
 use std::path::Path;
 
 use anachron::runs::Report;
@@ -36,19 +35,18 @@ pub(super) fn write(
     output: &Output,
 ) -> Result<(), CliError> {
     let slides = report.html()?.printed(printed).slides();
-    fs::create_dir_all(directory).map_err(|error| {
-        CliError::internal(format!("cannot create `{}`: {error}", display_path(directory)))
-    })?;
 
     // The names have one length, so that they sort in the order of the steps.
     let digits = slides.len().saturating_sub(2).to_string().len().max(2);
-    let mut written = Vec::new();
+    let mut files = Vec::new();
     for (number, slide) in slides.iter().enumerate() {
         let is_verdict = number + 1 == slides.len();
         let name = if is_verdict { "verdict.svg".to_owned() } else { format!("step-{number:0digits$}.svg") };
-        outputs.open(&directory.join(&name))?.write(|file| file.write_all(slide.as_bytes()))?;
-        written.push(name);
+        files.push((name, slide.clone().into_bytes()));
     }
+    outputs.write_directory(directory, &files)?;
+
+    let written: Vec<String> = files.into_iter().map(|(name, _)| name).collect();
     output.notify_all(other_slides(directory, &written));
     Ok(())
 }

@@ -13,7 +13,8 @@ use crate::args::PlotArgs;
 use crate::exit::{CliError, Context, Exit};
 use crate::interrupt::exit_on_signal;
 use crate::output::{Ci, Output, status};
-use crate::output_target::{OutputTarget, display_path};
+use crate::output_target::{Kind, OutputTarget, display_path};
+use crate::report_target::ReportTarget;
 use crate::{source, study};
 
 /// The files and checks that `sweep`, `campaign` and `merge` have in common.
@@ -54,8 +55,12 @@ impl<'a> Reports<'a> {
         // A path may be a named pipe, and opening one can block, so let a signal exit immediately.
         let plot = exit_on_signal(|| requested.plot.map(|path| PlotFiles::open(path, outputs)).transpose())?;
         let html = open(requested.html, outputs)?;
-        let junit = open_text(requested.junit, outputs)?;
-        let markdown = open_text(requested.markdown, outputs)?;
+        let junit =
+            requested.junit.map(|path| OutputTarget::open_in(outputs, path, Kind::Junit)).transpose()?;
+        let markdown = requested
+            .markdown
+            .map(|path| OutputTarget::open_in(outputs, path, Kind::Markdown))
+            .transpose()?;
 
         output.notify_all(requested.style.to_style().notices(planned));
         if !planned.baseline().is_empty() && planned.statistic_names().is_empty() {
@@ -137,23 +142,17 @@ impl<'a> Reports<'a> {
     }
 }
 
-/// Opens a file whose extension does not matter.
-fn open_text(path: Option<&Path>, outputs: &mut Outputs) -> Result<Option<OutputTarget>, CliError> {
-    Ok(exit_on_signal(|| path.map(|path| outputs.open(path)).transpose())?.map(OutputTarget))
-}
-
 /// Opens the file for the report of a sweep or a catalogue.
 pub(crate) fn open(path: Option<&Path>, outputs: &mut Outputs) -> Result<Option<OutputTarget>, CliError> {
     let Some(path) = path else { return Ok(None) };
-    let extension = path.extension().unwrap_or_default().to_ascii_lowercase();
-    if crate::report_target::IMAGE_EXTENSIONS.iter().chain(&["md"]).any(|other| extension == *other) {
+    if ReportTarget::kind(path) == Kind::Image {
         return Err(CliError::usage(format!(
             "cannot write `{}`: the report of many runs is HTML",
             display_path(path)
         ))
         .with_hint("name an .html file; for an image, use `sweep --plot`, or `run --report` for one run"));
     }
-    Ok(Some(OutputTarget(exit_on_signal(|| outputs.open(path))?)))
+    OutputTarget::open_in(outputs, path, Kind::Html).map(Some)
 }
 
 /// Writes the report. It has a plot if the sweep measures or varies something, or if `style` is that of a requested plot.

@@ -5,7 +5,7 @@
 
 use std::ffi::{OsStr, OsString};
 use std::fs;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
 use anachron::scenarios::{Delays, FlagList, Source, built_in, delay_files};
 use anachron::sweeps::{Recorded, Results};
@@ -45,11 +45,6 @@ fn arguments(results: &Results) -> Option<Arguments<'_>> {
     let changes = &mut run.overrides.set;
     changes.truncate(changes.len().checked_sub(row_changes)?);
     Some(Arguments { run, text, delays, lists })
-}
-
-/// Returns the path that a sweep file records for its scenario.
-pub(crate) fn scenario_path(results: &Results) -> Option<PathBuf> {
-    arguments(results)?.run.scenario.map(PathBuf::from)
 }
 
 /// Returns whether a sweep file has a copy of a scenario's file.
