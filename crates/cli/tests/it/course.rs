@@ -20,6 +20,7 @@
 mod claims;
 mod fields;
 mod names;
+mod released;
 mod structure;
 
 use std::fmt::Write as _;
@@ -153,8 +154,13 @@ impl<'a> Session<'a> {
         for directory in ["docs", "examples", "scenarios"] {
             copy_directory(&root().join(directory), &temp_dir.path().join(directory));
         }
+        Self::in_directory(temp_dir, path, page)
+    }
+
+    /// Starts a session in a directory that already holds the files which the page does not supply.
+    fn in_directory(temp_dir: TestDir, path: &'a Path, page: &'a str) -> Self {
         let session = Self { path, page, temp_dir, last_exit_code: 0, stale_plots: Vec::new() };
-        let examples = root().join("docs/examples");
+        let examples = session.working_directory().join("docs/examples");
         if examples.is_dir() {
             copy_directory(&examples, &session.working_directory());
         }
@@ -194,7 +200,8 @@ impl<'a> Session<'a> {
         let (arguments, input) =
             redirect.map_or((arguments, String::new()), |(rest, file)| (rest, self.read(file)));
         let mut command = TestCommand::parse(&self.working_directory(), arguments).stdin(input);
-        if arguments.contains("--bin python3") {
+        let needs_simulated_python = arguments.contains("--bin python3") || arguments.starts_with("cluster ");
+        if needs_simulated_python || arguments.contains("--model-file") {
             let is_supported = cfg!(all(target_os = "linux", target_arch = "x86_64"));
             let Some(directory) = python_directory().filter(|_| is_supported) else {
                 report_skip("node programs in the manual need Python 3 on x86-64 Linux");
