@@ -69,7 +69,7 @@ def check(
     if expect is not None:
         arguments.append(f"--expect={expect}")
     if isinstance(history, (str, os.PathLike)):
-        return Verdict(arguments, os.fspath(history), model=custom, requires_guarantee=expect is not None)
+        return Verdict(arguments, os.fspath(history), model=custom)
     directory = _temporary.Directory()
     file = Path(directory.name, "history.jsonl")
     if isinstance(history, Recorder):
@@ -77,7 +77,7 @@ def check(
     else:
         _write_history(history, file, _columns.declared_fields(arguments))
     try:
-        return Verdict(arguments, file.name, directory, model=custom, requires_guarantee=expect is not None)
+        return Verdict(arguments, file.name, directory, model=custom)
     except InputError as error:
         # The error refers to a temporary file. Point to the caller's operation instead.
         location = re.compile(re.escape(file.name) + r":(\d+):\d+")
@@ -128,9 +128,9 @@ def _write_history(
 
 
 class Verdict(Renderable):
-    """The result of a check. It is truthy only if the history is linearizable, or has the guarantee in `expect`.
+    """The result of a check. It is true exactly if `anachron check` exits with 0, so `assert check(...)` works.
 
-    So `assert check(...)` works. A bank only needs a constant total.
+    The history must then be linearizable, or meet `expect` if that is given. A bank only needs a constant total.
     """
 
     def __init__(
@@ -140,14 +140,12 @@ class Verdict(Renderable):
         directory: _temporary.Directory | None = None,
         *,
         model: object = None,
-        requires_guarantee: bool = False,
     ) -> None:
         # Output files are written only by the first command, not by those that lazy properties run.
         self.arguments, outputs = _split_output_options(arguments)
         """The arguments of the `anachron` command, without the history file and the options that write files."""
         self._file = file
         self._model = model
-        self._requires_guarantee = requires_guarantee
         self._directory = directory  # Deleted when this object is garbage collected.
         output = self._call([*outputs, "--output", "jsonl"])
         self._exit_code = output.code
@@ -227,9 +225,7 @@ class Verdict(Renderable):
         return self.counterexample
 
     def __bool__(self) -> bool:
-        if self.guarantee is not None and self._requires_guarantee:
-            return bool(self.guarantee["state"] == "holds")
-        return self.verdict in ("linearizable", "constant-total", "sequential")
+        return self._exit_code == _executable.PASSED
 
     @property
     def _expectation(self) -> str | None:

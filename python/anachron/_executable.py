@@ -24,7 +24,8 @@ from ._errors import AnachronError, InputError
 
 NAME = "anachron.exe" if os.name == "nt" else "anachron"
 
-RESULT_CODES = (0, 1, 3, 5, 6)
+PASSED = 0
+RESULT_CODES = (PASSED, 1, 3, 5, 6)
 """Exit codes that report a result. Any other code is an error."""
 
 BAD_INPUT = 2
@@ -33,6 +34,10 @@ INTERRUPTED = 130
 
 POLL_INTERVAL = 0.5
 """Seconds between calls to `on_poll`."""
+
+WITHHELD_VARIABLES = ("GITHUB_ACTIONS", "GITHUB_STEP_SUMMARY", "CLICOLOR_FORCE")
+"""The variables that would make the executable publish its result to a CI service, or colour its output on a pipe.
+That output belongs to the caller, for whom a violation may be the expected result."""
 
 
 @dataclass(frozen=True)
@@ -77,6 +82,12 @@ def _find_installed() -> str:
     )
 
 
+def child_environment(base: Mapping[str, str] | None = None) -> dict[str, str]:
+    """Returns the environment in which to run the executable. `base` defaults to that of this process."""
+    variables = os.environ if base is None else base
+    return {name: value for name, value in variables.items() if name not in WITHHELD_VARIABLES}
+
+
 def call(
     arguments: Sequence[str],
     *,
@@ -94,7 +105,7 @@ def call(
     process = subprocess.Popen(
         [find(), *arguments],
         cwd=directory,
-        env=environment,
+        env=child_environment(environment),
         stdin=subprocess.DEVNULL,
         stdout=subprocess.PIPE,
         stderr=subprocess.PIPE,
@@ -122,6 +133,7 @@ def converse(
         process = subprocess.Popen(
             [find(), *arguments],
             cwd=directory,
+            env=child_environment(),
             stdin=subprocess.PIPE,
             stdout=stdout,
             stderr=subprocess.PIPE,

@@ -24,6 +24,7 @@ from functools import cache
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, TypedDict
 
+from . import _files
 from ._errors import InputError
 
 if TYPE_CHECKING:
@@ -176,7 +177,8 @@ def scenario_argument(
     name = f"scenario-{hashlib.sha256(text.encode()).hexdigest()[:16]}.json"
     file = Path(temporary_directory() if directory is None else directory, name).resolve()
     file.parent.mkdir(parents=True, exist_ok=True)
-    file.write_text(text, encoding="utf-8")
+    content = text.encode()
+    _files.write(file, content, _files.Kind("an unedited copy of this scenario", content.startswith))
     return str(file)
 
 

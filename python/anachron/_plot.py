@@ -7,6 +7,10 @@ from collections.abc import Callable
 from dataclasses import dataclass, field
 from pathlib import Path
 
+from . import _files
+
+CONVERTED_KINDS = {".pdf": _files.PDF, ".png": _files.PNG}
+
 
 @dataclass(frozen=True)
 class Plot:
@@ -19,13 +23,13 @@ class Plot:
     def save(self, path: str | os.PathLike[str]) -> None:
         """Writes the plot as PDF or PNG if `path` has that extension, and otherwise as SVG.
 
-        PDF and PNG require `rsvg-convert`.
+        PDF and PNG require `rsvg-convert`. Raises `InputError` instead of replacing a file of another format.
         """
         suffix = Path(path).suffix.lower()
-        if suffix in (".pdf", ".png") and self._convert:
-            Path(path).write_bytes(self._convert(suffix))
+        if suffix in CONVERTED_KINDS and self._convert:
+            _files.write(Path(path), self._convert(suffix), CONVERTED_KINDS[suffix])
         else:
-            Path(path).write_text(self.svg, encoding="utf-8")
+            _files.write(Path(path), self.svg.encode(), _files.SVG)
 
     def _repr_svg_(self) -> str:
         return self.svg

@@ -28,6 +28,7 @@ from pathlib import Path
 from typing import Any, BinaryIO
 from weakref import WeakKeyDictionary
 
+from . import _files
 from ._compat import keyword_aliases
 from ._outcomes import Classifier, ExceptionTypes
 from ._values import Json, MixedTypeDetector, to_json
@@ -52,7 +53,7 @@ class Recorder:
     is recorded as unknown and propagates.
 
     If `file` is given, each call and return is written to it immediately, so the history survives if the
-    process is killed.
+    process is killed. It replaces an earlier history, but any other file at that path raises `InputError`.
 
     Times in that file start at 0. `save` instead writes those of the machine's monotonic clock, so the files of several
     local processes can be concatenated if their client names differ.
@@ -138,7 +139,10 @@ class Recorder:
             return self._clients[caller]
 
     def save(self, path: str | os.PathLike[str]) -> None:
-        """Writes the history atomically as JSON Lines. Operations still in progress have an unknown outcome."""
+        """Writes the history atomically as JSON Lines. Operations still in progress have an unknown outcome.
+
+        Raises `InputError` instead of replacing a file that is not a history.
+        """
         self._write(Path(path), relative_times=False)
 
     def _write(self, target: Path, *, relative_times: bool) -> None:
@@ -146,12 +150,9 @@ class Recorder:
         origin = min((record["call"] for record in records), default=0) if relative_times else 0
         for record in records:
             record |= {name: record[name] - origin for name in ("call", "return") if record[name] is not None}
-        temporary = target.with_name(f".{target.name}.{os.urandom(16).hex()}")
-        try:
-            temporary.write_text("".join(json.dumps(record) + "\n" for record in records), encoding="utf-8")
-            temporary.replace(target)
-        finally:
-            temporary.unlink(missing_ok=True)
+        _files.write(
+            target, "".join(json.dumps(record) + "\n" for record in records).encode(), _files.HISTORY
+        )
 
     def _snapshot(self) -> list[dict[str, Any]]:
         """Returns a validated copy of the operations recorded so far."""
@@ -192,6 +193,7 @@ class Journal:
         """Whether to write Jepsen's events, the only format that has transfers. Set it before the first operation."""
         self._header: dict[str, Json] = {"time_unit": "ns", **(header or {})}
         if isinstance(target, Path):
+            _files.ensure_replaceable(target, _files.HISTORY)
             # Fail early if the path is not writable, and discard any history from an earlier test.
             target.open("wb").close()
             if target.is_file() and not target.is_symlink():

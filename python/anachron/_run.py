@@ -61,10 +61,15 @@ def run(
 
 
 class Run(Renderable):
-    """A simulated run and its verdict. A notebook displays its timeline and explanation."""
+    """A simulated run and its verdict. A notebook displays its timeline and explanation.
+
+    It is true exactly if `anachron run` exits with 0, so `assert run(...)` works.
+    """
 
     def __init__(self, arguments: list[str]) -> None:
-        records = _executable.call([*arguments, "--output", "jsonl"]).records()
+        output = _executable.call([*arguments, "--output", "jsonl"])
+        self._exit_code = output.code
+        records = output.records()
         self._operations = [record for record in records if record["kind"] == "operation"]
         self.explanations: list[dict[str, Any]] = [
             record for record in records if record["kind"] == "explanation"
@@ -144,6 +149,9 @@ class Run(Renderable):
     def _render(self, options: list[str]) -> str:
         output = _executable.call([*self._arguments, *options])
         return output.text + output.diagnostics
+
+    def __bool__(self) -> bool:
+        return self._exit_code == _executable.PASSED
 
     def __repr__(self) -> str:
         facts = self.facts

@@ -13,7 +13,7 @@ from functools import cached_property, partial
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
-from . import _coverage, _executable, _frames, _parameters, _shards
+from . import _coverage, _executable, _files, _frames, _parameters, _shards
 from ._compat import keyword_aliases
 from ._display import Renderable
 from ._errors import InputError
@@ -30,6 +30,9 @@ COUNT_COLUMNS = ["seeds", "violations", "undecided", "first_violation"]
 FAILURE_COLUMNS = ["failed", "no_pass_without_violation", "nothing_observed", "diverged", "stuck", "warnings"]
 RATE_COLUMNS = ["rate", "rate_low", "rate_high"]
 RUN_COLUMNS = ["seed", "verdict", "anomaly", "core", "converged", "progressed", "troubles", "fingerprint"]
+
+MANIFEST = _files.Kind("the manifest of a sweep's directory", re.compile(rb'\["sweep", ').match)
+"""The file that holds the arguments of the sweep to which a directory belongs."""
 
 
 @keyword_aliases("scenario", "metric", "inject_bug", "directory")
@@ -109,9 +112,9 @@ def sweep(
     file = output_dir / "all.jsonl"
     with Progress(len(seed_range), show=progress) as bar:
         if executor is None:
-            _executable.call(
+            exit_code = _executable.call(
                 [*arguments, "--resume", str(file)], on_poll=_progress_callback(file, seed_range.start, bar)
-            )
+            ).code
         else:
 
             def run_shards(part: range, output: Path) -> None:
@@ -123,18 +126,18 @@ def sweep(
 
             if not file.exists() or seed_range == first_range == _saved_seeds(file):
                 run_shards(first_range, file)
-            _add_seeds(file, arguments, run_shards, bar)
-    return Sweep(file, temporary, _constants=_parameters.lists_of_one_value(flags))
+            exit_code = _add_seeds(file, arguments, run_shards, bar)
+    return Sweep(file, temporary, _constants=_parameters.lists_of_one_value(flags), _exit_code=exit_code)
 
 
 def _add_seeds(
     file: Path, arguments: list[str], run_shards: Callable[[range, Path], None], bar: Progress
-) -> None:
-    """Runs the seeds that follow those in `file`, and adds them to it."""
+) -> int:
+    """Runs the seeds that follow those in `file`, adds them to it, and returns the exit code of the whole sweep."""
     saved = _saved_seeds(file)
     wanted = _shards.seeds_of(arguments)
     # `--resume` validates that the file belongs to this sweep, and has no more seeds than it.
-    _executable.call([*_with_seeds(arguments, wanted[: len(saved)]), "--resume", str(file)])
+    output = _executable.call([*_with_seeds(arguments, wanted[: len(saved)]), "--resume", str(file)])
     bar.set_position(len(saved))
     if added := wanted[len(saved) :]:
         directory = file.with_name(f"seeds-{added.start}-{added.stop}")
@@ -144,12 +147,19 @@ def _add_seeds(
             ["merge", str(file), str(directory / "added.jsonl"), "--out", str(directory / file.name)]
         )
         (directory / file.name).replace(file)
+        # Unlike `merge`, this applies the sweep's own options, such as `--strict`. It has no seeds left to run.
+        output = _executable.call([*arguments, "--resume", str(file)])
+    return output.code
 
 
 def _saved_seeds(file: Path) -> range:
     with file.open("rb") as lines:
-        header = json.loads(lines.readline())
-    return range(header["first_seed"], header["end_seed"])
+        first_line = lines.readline()
+    try:
+        header = json.loads(first_line)
+        return range(header["first_seed"], header["end_seed"])
+    except (ValueError, KeyError, TypeError):
+        raise InputError(f"`{file}` is not the file of a sweep\nhint: use another directory") from None
 
 
 def _saved_chaos_version(output_dir: Path) -> int | None:
@@ -176,10 +186,9 @@ def _with_seeds(arguments: list[str], seeds: range) -> list[str]:
 def _claim_directory(output_dir: Path, arguments: list[str], chaos_version: int | None) -> range:
     """Marks a directory as belonging to this sweep, or raises if it has another. Returns the seeds of its first call."""
     manifest = output_dir / "sweep.json"
-    if not manifest.exists():
-        temporary = manifest.with_suffix(f".{os.getpid()}.json")
-        temporary.write_text(json.dumps(arguments), encoding="utf-8")
-        temporary.replace(manifest)
+    _files.ensure_replaceable(manifest, MANIFEST)
+    if not manifest.exists() or manifest.stat().st_size == 0:
+        _files.write(manifest, json.dumps(arguments).encode(), MANIFEST)
     existing = _with_chaos_version(json.loads(manifest.read_text(encoding="utf-8")), chaos_version)
     first_range = _shards.seeds_of(existing)
     if existing != _with_seeds(arguments, _shards.seeds_of(arguments)[: len(first_range)]):
@@ -225,6 +234,9 @@ class Sweep(Renderable):
     """The results of a sweep. A notebook displays the summary table, with paired comparisons.
 
     `Sweep("all.jsonl")` opens a saved sweep. If that is unfinished, the results are those of its finished seeds.
+
+    A sweep is true exactly if `anachron sweep` exits with 0, so `assert sweep(...)` works. One that is opened from a
+    file is true exactly if `anachron merge` exits with 0 for it, which requires it to be finished.
     """
 
     def __init__(
@@ -233,11 +245,13 @@ class Sweep(Renderable):
         directory: Directory | None = None,
         *,
         _constants: Mapping[str, object] | None = None,
+        _exit_code: int | None = None,
     ) -> None:
         self.file = Path(file)
         """The results as JSON Lines. Deleted with this object unless the sweep was given a `directory`."""
         self._directory = directory
         self._constants = dict(_constants or {})
+        self._exit_code = _exit_code
 
     @cached_property
     def summary(self) -> pd.DataFrame:
@@ -426,6 +440,11 @@ class Sweep(Renderable):
     def _render(self, options: list[str]) -> str:
         merged = self._merge(options)
         return merged.text + merged.diagnostics
+
+    def __bool__(self) -> bool:
+        if self._exit_code is None:
+            self._exit_code = self._merge([]).code
+        return self._exit_code == _executable.PASSED
 
     def __repr__(self) -> str:
         rows = []

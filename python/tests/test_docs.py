@@ -1,4 +1,8 @@
-"""Runs the code in the documentation. `UPDATE_EXPECT=1 pytest -k notebook` updates the notebook's outputs."""
+"""Runs the code in the documentation, and in the frozen copy of that of release 2eaee26b.
+
+`UPDATE_EXPECT=1 pytest -k notebook` updates the notebook's outputs. Edit the frozen copy only by following an upgrade step
+in `CHANGELOG.md`.
+"""
 
 import os
 import re
@@ -12,6 +16,26 @@ from typing import Any
 import pytest
 
 import anachron as an
+
+RELEASE = "crates/cli/tests/data/release-2eaee26b"
+
+
+@pytest.fixture(params=[".", f"{RELEASE}/documented"], ids=["current", "released"])
+def docs(root: Path, request: pytest.FixtureRequest) -> Path:
+    """A directory with `README.md` and `docs/`."""
+    return root / str(request.param)
+
+
+def _code_blocks(text: str, language: str = "python") -> list[str]:
+    return re.findall(rf"```{language}\n(.*?)```", text, re.DOTALL)
+
+
+def _run_blocks(text: str) -> dict[str, Any]:
+    """Runs the Python blocks of a page in order, and returns their variables."""
+    namespace: dict[str, Any] = {}
+    for block in _code_blocks(text):
+        exec(block, namespace)
+    return namespace
 
 
 def test_notebook_outputs_are_current(root: Path, tmp_path: Path) -> None:
@@ -36,32 +60,46 @@ def test_notebook_outputs_are_current(root: Path, tmp_path: Path) -> None:
     }
 
 
-def test_readme_example(root: Path) -> None:
-    (code,) = re.findall(r"```python\n(.*?)```", (root / "README.md").read_text(encoding="utf-8"), re.DOTALL)
+def test_released_notebook_runs(root: Path) -> None:
+    namespace = _run_blocks((root / RELEASE / "documented/docs/notebook.md").read_text(encoding="utf-8"))
+    assert namespace["run"].anomaly == namespace["verdict"].anomaly == "stale-read"
+    assert len(namespace["sweep"].summary) == 6
+
+
+@pytest.mark.parametrize("page", ["README.md", "python/README.md"])
+def test_readme_example(docs: Path, page: str) -> None:
+    (code,) = _code_blocks((docs / page).read_text(encoding="utf-8"))
     assert "import anachron as an" in code
     exec(code, {})
 
 
-def test_python_reference_examples(root: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    text, _ = (root / "docs/python.md").read_text(encoding="utf-8").split("## Test a database\n")
+def test_custom_model_example(docs: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    text = (docs / "docs/models.md").read_text(encoding="utf-8")
+    (history,) = (block for block in _code_blocks(text, "json") if "withdraw" in block)
+    (tmp_path / "history.jsonl").write_text(history, encoding="utf-8")
     monkeypatch.chdir(tmp_path)
-    namespace: dict[str, Any] = {}
-    for block in re.findall(r"```python\n(.*?)```", text, re.DOTALL):
-        exec(block, namespace)
+    assert _run_blocks(text)["verdict"].verdict == "not-linearizable"
+
+
+def test_python_reference_examples(docs: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    text, _ = (docs / "docs/python.md").read_text(encoding="utf-8").split("## Test a database\n")
+    monkeypatch.chdir(tmp_path)
+    namespace = _run_blocks(text)
     assert namespace["verdict"].anomaly == "stale-read"
-    (script,) = re.findall(r"```sh\n(.*?)```", text, re.DOTALL)
+    (script,) = _code_blocks(text, "sh")
     script = script.replace("anachron ", '"$ANACHRON_PROGRAM" ')
-    subprocess.run(["sh", "-ec", script], check=True, capture_output=True)
+    process = subprocess.run(["sh", "-ec", script], capture_output=True, text=True)
+    # The sweep has violations, so the final `merge` exits with 1.
+    assert process.returncode == 1, process.stderr
     assert (tmp_path / "all.jsonl").read_bytes() == namespace["sweep"].file.read_bytes()
 
 
 @pytest.mark.long
-def test_redis_example_finds_stale_reads(root: Path, tmp_path: Path) -> None:
+def test_redis_example_finds_stale_reads(docs: Path, tmp_path: Path) -> None:
     pytest.importorskip("redis")
     if shutil.which("redis-server") is None:
         pytest.skip("redis-server not found; run `apt-get install redis-server`")
-    text = (root / "docs/python.md").read_text(encoding="utf-8")
-    blocks = re.findall(r"```python\n(.*?)```", text, re.DOTALL)
+    blocks = _code_blocks((docs / "docs/python.md").read_text(encoding="utf-8"))
     (test,) = (block for block in blocks if "redis-server" in block)
     assert len(test.splitlines()) < 60
     (tmp_path / "test_replica.py").write_text(test, encoding="utf-8")
@@ -75,10 +113,10 @@ def test_redis_example_finds_stale_reads(root: Path, tmp_path: Path) -> None:
     assert "history  " in output
 
 
-def test_postgresql_example_replicates(root: Path, lab: an.Lab) -> None:
+def test_postgresql_example_replicates(docs: Path, lab: an.Lab) -> None:
     pytest.importorskip("psycopg")
-    text = (root / "docs/python.md").read_text(encoding="utf-8")
-    (code,) = (block for block in re.findall(r"```python\n(.*?)```", text, re.DOTALL) if "initdb" in block)
+    text = (docs / "docs/python.md").read_text(encoding="utf-8")
+    (code,) = (block for block in _code_blocks(text) if "initdb" in block)
     namespace: dict[str, Any] = {}
     exec(code, namespace)
     if shutil.which(namespace["BIN"] + "initdb") is None:
@@ -90,6 +128,31 @@ def test_postgresql_example_replicates(root: Path, lab: an.Lab) -> None:
             return
         time.sleep(0.1)
     raise AssertionError("the table was not replicated to the standby")
+
+
+def test_released_database_tests_fit_the_package(root: Path, tmp_path: Path) -> None:
+    """Running them takes minutes, but their types show whether every name and argument still exists."""
+    pytest.importorskip("mypy")
+    files = sorted((root / RELEASE / "documented/examples/stores").glob("*.py"))
+    assert files
+    # Only the package is analysed, because the types of pandas and of the drivers take much longer.
+    (tmp_path / "mypy.ini").write_text(
+        f"[mypy]\nmypy_path = {root / 'python'}\nno_site_packages = True\nignore_missing_imports = True\n"
+        "follow_imports = silent\ncheck_untyped_defs = True\n",
+        encoding="utf-8",
+    )
+    process = subprocess.run(
+        [sys.executable, "-m", "mypy", *files], cwd=tmp_path, capture_output=True, text=True
+    )
+    assert process.returncode == 0, process.stdout + process.stderr
+
+
+def test_released_sweep_directory_continues(root: Path, tmp_path: Path) -> None:
+    directory = shutil.copytree(root / RELEASE / "stored/python-sweep", tmp_path / "sweep")
+    options: dict[str, Any] = {"variant": "asynchronous", "seeds": 5, "metric": "stale-reads"}
+    assert an.Sweep(directory / "all.jsonl").summary["seeds"].tolist() == [3]
+    continued = an.sweep("lost-acked-write-on-failover", directory=directory, **options)
+    assert continued.summary.equals(an.sweep("lost-acked-write-on-failover", **options).summary)
 
 
 VOLATILE_TEXT = re.compile(r"anachron \d[\w.]*|(took|in) [\d.,]+ [mµn]?s(, [\d,]+ per second)?")

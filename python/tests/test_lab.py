@@ -252,14 +252,49 @@ def test_unresponsive_database_does_not_pass(lab: an.Lab, monkeypatch: pytest.Mo
         lab.check()
 
 
+@pytest.mark.parametrize("recovers", [False, True])
+def test_database_must_recover(lab: an.Lab, monkeypatch: pytest.MonkeyPatch, recovers: bool) -> None:
+    monkeypatch.setattr("anachron._lab.clients.FINAL_READ_TIMEOUT", 5 if recovers else 0.5)
+
+    class Store:
+        """Registers that are unavailable after a restart, for a moment or for ever."""
+
+        def __init__(self) -> None:
+            self.values: dict[str, int] = {}
+            self.down_until = 0.0
+
+        def restart(self) -> None:
+            self.down_until = time.monotonic() + (0.3 if recovers else 1000)
+
+        def read(self, key: str) -> int | None:
+            if time.monotonic() < self.down_until:
+                raise ConnectionError
+            return self.values.get(key)
+
+        def write(self, key: str, value: int) -> None:
+            self.read(key)
+            self.values[key] = value
+
+    store = Store()
+    lab.at("500ms", lab.custom("restart", store.restart))
+    lab.clients(1, lambda _: store, seconds=0.8, rate=100)
+    assert lab.verdict()
+    if recovers:
+        assert lab.check()
+    else:
+        with pytest.raises(an.NotLinearizable, match="^the database did not recover"):
+            lab.check()
+
+
 def test_failed_connections_do_not_count_as_operations(lab: an.Lab, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("anachron._lab.clients.RETRY_DELAY", 0.001)
     monkeypatch.setattr("anachron._lab.clients.FINAL_READ_TIMEOUT", 2)
     monkeypatch.setattr("anachron._lab.final_phase.STEP_WAIT", 0.5)
     server = start(lab.node("server"))
+    refused_until = time.monotonic() + 0.5
 
     def connect(index: int) -> Connection:
-        if index == 1:
+        if index == 1 and time.monotonic() < refused_until:
             raise ConnectionRefusedError
         return Connection(server)
 

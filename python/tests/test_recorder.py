@@ -93,7 +93,7 @@ def test_acquire_with_token_zero_succeeds() -> None:
 
 def test_file_is_valid_from_the_first_call(tmp_path: Path) -> None:
     file = tmp_path / "history.jsonl"
-    file.write_text("stale contents")
+    file.write_text('{"client": 0, "f": "read", "ret": 7, "call": 0, "return": 1}\n')
     recorder = an.Recorder(file=file)
     assert not file.exists()
     with recorder.operation("write", arg=1):

@@ -9,7 +9,6 @@ import shutil
 import tempfile
 import threading
 import time
-import warnings
 from collections import Counter
 from collections.abc import Sequence
 from concurrent.futures import ThreadPoolExecutor
@@ -77,6 +76,8 @@ class Lab(Injector):
         super().__init__(SupervisorHandle(namespaces=namespaces), FaultLog(journal))
         self._errors: Counter[str] = Counter()
         self._unanswered = 0
+        self._unrecovered: str | None = None
+        """What was still missing when a final phase gave up, if one did."""
         self._model: str | None = None
         self._initial: object = None
         self._options: list[str] = []
@@ -177,8 +178,7 @@ class Lab(Injector):
         if runner.errors:
             raise runner.errors[0]
         if pool.final_phase.pending and not violated.is_set():
-            problem = min(pool.final_phase.pending.values())
-            warnings.warn(f"the database did not recover after the faults: {problem}", stacklevel=3)
+            self._unrecovered = min(pool.final_phase.pending.values())
 
     def verdict(
         self, *, model: str | None = None, initial: object = None, options: Sequence[str] = ()
@@ -194,7 +194,9 @@ class Lab(Injector):
     def check(
         self, *, model: str | None = None, initial: object = None, options: Sequence[str] = ()
     ) -> Verdict:
-        """Raises `NotLinearizable` unless the history is linearizable and at most 90% of operations raised.
+        """Raises `NotLinearizable` unless the history is linearizable and the database recovered after every workload.
+
+        It also raises if more than 90% of the operations raised an exception.
 
         To require an isolation level instead, pass `options=["--expect", "snapshot-isolation"]`.
         """
@@ -202,13 +204,14 @@ class Lab(Injector):
         verdict = self.verdict(model=model, initial=initial, options=options)
         total = len(self.recorder)
         expectation = verdict._expectation
-        passed = bool(verdict) if expectation is None else verdict._exit_code == 0
-        if passed and self._unanswered > total * MAX_ERROR_RATE:
+        if verdict and self._unanswered > total * MAX_ERROR_RATE:
             responded = total - self._unanswered
             raise NotLinearizable(
                 f"only {responded} of {total} operations returned without an error\n{self._error_summary()}"
             )
-        if passed:
+        if verdict and self._unrecovered is not None:
+            raise NotLinearizable(f"{self._error_summary()}history  {self.history}")
+        if verdict:
             return verdict
         report = self.directory / "page.html"
         verdict.report(report)
@@ -228,9 +231,13 @@ class Lab(Injector):
         )
 
     def _error_summary(self) -> str:
-        if not self._errors:
-            return ""
-        return f"{self._errors.total()} calls raised an error:\n{list_errors(self._errors)}"
+        """Returns the lines that describe a failed recovery and the clients' errors."""
+        summary = ""
+        if self._unrecovered is not None:
+            summary += f"the database did not recover after the faults: {self._unrecovered}\n"
+        if self._errors:
+            summary += f"{self._errors.total()} calls raised an error:\n{list_errors(self._errors)}"
+        return summary
 
     @property
     def operations(self) -> pd.DataFrame:

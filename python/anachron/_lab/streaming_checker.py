@@ -23,6 +23,7 @@ class StreamingChecker:
         self._stopped = threading.Event()
         self._process = subprocess.Popen(
             [_executable.find(), "check", "-", "--output", "jsonl", *options],
+            env=_executable.child_environment(),
             stdin=subprocess.PIPE,
             stdout=subprocess.PIPE,
             stderr=subprocess.DEVNULL,
