@@ -7,9 +7,11 @@
 //! 3. Every scenario that runs can be saved, and loads as the same run. A saved case fails as its run did, and passes
 //!    `catalogue --strict`.
 //! 4. The text, JSON, CSV, JUnit, plots, HTML, `merge`, the Rust library and Python agree on the findings and their counts.
-//! 5. A run that was cut short never passes `--strict`. Every other warning can be accepted by a name that it prints.
+//! 5. A run that was cut short never passes. Every warning can be accepted by a name that it prints.
 //! 6. Changing the ID, name, directory, date or line ends of a saved file changes no result.
 //! 7. Whatever one output of a command says, each of its other outputs says too.
+//! 8. If a command exits with 0, no output of it reports a failure or an unmet statement, apart from an expected one, a shard's, and
+//!    the data of `compare` and `mutants`.
 //!
 //! `ANACHRON_JOURNEYS=0..10000` selects the seeds.
 
@@ -18,12 +20,14 @@ mod examples;
 mod laws;
 mod options;
 mod outputs;
+mod passes;
 mod released;
 mod shell;
 
 use std::collections::BTreeMap;
 use std::ops::Range;
 use std::sync::Mutex;
+use std::sync::atomic::Ordering;
 
 use draw::{Journey, Step};
 use laws::Ending;
@@ -67,7 +71,7 @@ fn random_journeys_break_no_law() {
     });
 
     let endings = endings.into_inner().unwrap();
-    println!("{endings:?}");
+    println!("{endings:?} in {} commands", shell::COMMANDS_RUN.load(Ordering::Relaxed));
     assert_eq!(endings.values().sum::<u64>(), total);
     assert_eq!(endings.get("broken"), None, "the messages above name the journeys");
     // A small sample varies more.
@@ -158,6 +162,13 @@ fn sweep_file_is_enough_without_its_scenario_and_delays() {
         "sweep lecture-7-failover.steps --strategy raft --seeds 0..1 --output jsonl",
         &[Step::OpenRun],
     );
+}
+
+#[test]
+fn false_statement_and_manual_failover_fail_every_command_that_shows_them() {
+    let steps = [Step::Merge, Step::Html, Step::PrintedCommands, Step::OpenRun, Step::Outputs];
+    assert_lawful("sweep false-statement.steps --seeds 2", &steps);
+    assert_lawful("sweep manual.json --seeds 2", &steps);
 }
 
 #[test]

@@ -59,6 +59,9 @@ const STEP_PERCENT: [(Step, u64); 13] = [
 const JSON_PERCENT: u64 = 70;
 const CHAOS_PERCENT: u64 = 35;
 
+/// The share of the searches that give a number of seeds instead of a range.
+const COUNT_PERCENT: u64 = 20;
+
 /// The options that describe the experiment. They are drawn more often, because most faults are where two of them meet.
 const EXPERIMENT: &str = "chaos nodes clients operations keys model duration latency jitter loss clock-skew clock-drift faults \
                           inject-bug set vary benchmark";
@@ -157,7 +160,8 @@ impl Source {
                     .refusing(SCRIPTED_CLIENT_OPTIONS)
             }
             150..162 => Self::new("timed.json".to_owned(), "lamport", find("leaderless")),
-            162..170 => Self::new("lossy.json".to_owned(), "raft", find("raft")),
+            162..164 => Self::new("manual.json".to_owned(), "default", find("single-leader")),
+            164..170 => Self::new("lossy.json".to_owned(), "raft", find("raft")),
             170..174 => Self::new(PIPE.to_owned(), "lamport", find("leaderless")),
             174..189 => {
                 let (file, variant) = *random.choose(&SCRIPTS);
@@ -188,8 +192,10 @@ impl Source {
 /// The name of the strategy in `examples/own-strategy`.
 pub(super) const CUSTOM: &str = "primary-backup";
 
-/// Some of the shipped scripts, each with the name of its variant.
-const SCRIPTS: [(&str, &str); 4] = [
+/// Some scripts, each with the name of its variant.
+const SCRIPTS: [(&str, &str); 6] = [
+    ("false-statement", "default"),
+    ("false-state", "default"),
     ("lecture-7-failover", "single-leader"),
     ("lecture-6-one-five-one", "lamport"),
     ("abd", "abd"),
@@ -238,7 +244,8 @@ impl Journey {
         }
 
         let first = random.below(500);
-        let mut search = format!("{} {} --seeds {first}..{}", source.command, source.arguments, first + 2);
+        let seeds = if random.percent(COUNT_PERCENT) { "2".to_owned() } else { format!("{first}..{}", first + 2) };
+        let mut search = format!("{} {} --seeds {seeds}", source.command, source.arguments);
         for option in &options {
             search = with_options(&search, option);
         }

@@ -148,6 +148,21 @@ impl Trip<'_> {
         self.search.starts_with("campaign")
     }
 
+    /// Returns the number that follows `--seeds`, unless that is a range.
+    fn seed_count(&self) -> Option<u64> {
+        self.search.split_once("--seeds ")?.1.split(' ').next()?.parse().ok()
+    }
+
+    /// Checks that `merge` has exited as the undivided search. It was not asked to be strict, and is no shard.
+    fn compare_merge_code(&self, merged: &Output) -> Result<(), Breach> {
+        let has_failed = self.rows.iter().any(has_failed);
+        ensure_equal(4, "the failure of `merge`", [[1, 6].contains(&merged.code), has_failed], merged)?;
+        if self.has("--shard") || self.has("--strict") {
+            return ensure(4, merged.code != 2, "the file does not merge", merged);
+        }
+        ensure_equal(4, "the exit code of `merge`", [merged.code, self.output.code], merged)
+    }
+
     /// `merge` refuses a file whose search has stopped at a failure.
     fn has_all_seeds(&self) -> bool {
         self.rows
@@ -169,6 +184,10 @@ impl Trip<'_> {
             ensure_equal(4, "a mode's violations", [&row["violations"], &mode["violations"]], output)?;
         }
         self.compare_text(output)?;
+        if let Some(count) = self.seed_count() {
+            let seeds = ["first_seed", "end_seed"].map(|field| number(&rows[0], field));
+            ensure_equal(4, "the seeds", [seeds, [0, count]], output)?;
+        }
 
         let failed = rows.iter().filter(|row| has_failed(row)).count();
         ensure_equal(
@@ -319,7 +338,7 @@ impl Trip<'_> {
         let added = match name {
             "run" if self.random.percent(25) => draw_presentation(&mut self.random, "run"),
             "shrink" => "--max-runs 10",
-            "sweep" => "--seed-count 1 --output jsonl",
+            "sweep" => "--seeds 1 --output jsonl",
             _ => "--output jsonl",
         };
         if name == "sweep" && !self.program.is_empty() {
@@ -436,7 +455,7 @@ impl Trip<'_> {
             return Ok(());
         }
         let output = self.shell.call("merge all.jsonl --out all.csv --junit merged.xml --output jsonl")?;
-        ensure(4, output.code == 0, "the file does not merge", &output)?;
+        self.compare_merge_code(&output)?;
         let counts = |rows: &[Json]| -> Vec<_> {
             let fields =
                 ["judged", "violations", "undecided", "broken_guarantees", "failed", "causes", "result"];
@@ -482,7 +501,7 @@ impl Trip<'_> {
             return Ok(());
         }
         let output = self.shell.call("merge all.jsonl --plot plot.svg")?;
-        ensure(4, output.code == 0, "the file cannot be plotted", &output)?;
+        self.compare_merge_code(&output)?;
         let values = csv_column(&self.shell.dir.read("plot.csv"), "value");
         let shows_failure = values.iter().any(|value| value.parse::<f64>().is_ok_and(|value| value > 0.0));
         let failures =
@@ -544,8 +563,7 @@ impl Trip<'_> {
             (format!("{} --resume all.jsonl", self.search.split(' ').next().unwrap()), "all.jsonl")
         };
         let output = self.shell.call(&rewrite)?;
-        let is_rewritten = if rewrite.starts_with("merge") { output.code == 0 } else { output.code != 2 };
-        ensure(2, is_rewritten, "the file needs its unedited scenario", &output)?;
+        ensure(2, output.code != 2, "the file needs its unedited scenario", &output)?;
 
         let command = format!("run {file} --seed {} --output jsonl", run["seed"]);
         let output = self.shell.call_with(&command, &["--variant", &label])?;
@@ -563,9 +581,6 @@ impl Trip<'_> {
         }
         let search = with_options(&self.search.replace(" --replace", ""), "--strict --output jsonl");
         let output = self.shell.call(&search)?;
-        if output.stderr.contains("step limit") {
-            return ensure(5, output.code == 5, "a run that was cut short passes", &output);
-        }
         if output.code == 0 {
             return Ok(());
         }
@@ -596,7 +611,8 @@ impl Trip<'_> {
         }
         let (strategy, options) = rest.split_once(' ').unwrap();
         let (first, end) = (number(&self.rows[0], "first_seed"), number(&self.rows[0], "end_seed"));
-        let options = options.replace(&format!("--seeds {first}..{end}"), "").replace("--output jsonl", "");
+        let seeds = self.seed_count().map_or(format!("{first}..{end}"), |count| count.to_string());
+        let options = options.replace(&format!("--seeds {seeds}"), "").replace("--output jsonl", "");
 
         let mut command = Command::new("python3");
         command

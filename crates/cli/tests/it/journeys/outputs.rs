@@ -59,7 +59,7 @@ fn add_strings(json: &Json, text: &mut String) {
 }
 
 /// Returns the data of an HTML report.
-fn page_data(html: &str) -> Json {
+pub(super) fn page_data(html: &str) -> Json {
     let (_, data) = html.split_once(r#"<script id="data" type="text/plain">"#).unwrap();
     let gzip = BASE64_STANDARD.decode(data.split_once('<').unwrap().0).unwrap();
     let mut json = String::new();
@@ -67,7 +67,7 @@ fn page_data(html: &str) -> Json {
     serde_json::from_str(&json).unwrap()
 }
 
-fn all_strings(json: &Json) -> String {
+pub(super) fn all_strings(json: &Json) -> String {
     let mut text = String::new();
     add_strings(json, &mut text);
     text
@@ -154,8 +154,8 @@ impl Execution {
 
 /// Runs a command with text and with JSON, and compares all outputs. `is_repeatable` is whether both give the same result.
 fn compare(shell: &Shell, command: &str, is_repeatable: bool, cells: &mut Cells) -> Result<Output, Breach> {
-    // Whether these pass does not depend on the results of their runs.
-    let has_own_exit_code = command.contains("--shard") || command.starts_with("merge");
+    // Whether a shard passes does not depend on the results of its runs.
+    let has_own_exit_code = command.contains("--shard");
     let command = command.replace(" --output jsonl", "");
     let has_verbose = options_of(command.split(' ').next().unwrap()).iter().any(|option| option == "verbose");
     let json = Execution::new(shell, &with_options(&command, "--output jsonl"))?;
@@ -290,7 +290,7 @@ const HISTORIES: [(&str, &str); 4] = [
 /// Commands that fail or qualify their pass, each in another way.
 const PROVOCATIONS: &[&str] = &[
     "sweep --strategy abd --faults none --seed-count 3",
-    "sweep --strategy abd --loss 0,0.01,5% --seed-count 2",
+    "sweep --strategy abd --loss 0,1%,5% --seeds 2",
     "sweep --strategy abd --loss 1% --set cluster.network.drop=0 --seed-count 2",
     "sweep --strategy abd --chaos --nodes 3 --loss 1% --inject-bug abd-writer-skips-query --seed-count 5",
     "matrix abd --seeds 1",
@@ -302,6 +302,9 @@ const PROVOCATIONS: &[&str] = &[
     "check ignored.jsonl",
     "check stale.jsonl --initial 1 --verify",
     "run missing-anomaly.steps",
+    "run false-statement.steps",
+    "sweep false-statement.steps --seed-count 2",
+    "sweep manual.json --seed-count 2",
     "test -w lin-kv --time-limit 1 --node-count 1 --seed-count 2 --keep-going --no-store --logging-json --bin python3 --arg single.py --arg lin-kv",
     "sweep --strategy abd --chaos --faults none --seed-count 5",
     "sweep --strategy single-leader-manual-failover --seed-count 5",
@@ -313,7 +316,7 @@ const PROVOCATIONS: &[&str] = &[
     "run lost-acked-write-on-failover --variant raft --expect not-linearizable",
     "run lost-acked-write-on-failover --expect-run 00000000000000000000000000000000",
     "run timed.json --set faults.0.at=590ms --set faults.0.until=595ms --self-check",
-    "run --strategy raft,abd --faults clock-drift",
+    "run --strategy raft --faults clock-drift",
     "run paxos-own-value",
     "catalogue timed.json lossy.json",
     "catalogue lamport-1-5-1",

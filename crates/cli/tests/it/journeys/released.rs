@@ -187,7 +187,8 @@ struct Comparison<'a> {
 
 impl<'a> Comparison<'a> {
     fn new(program: &Path, origin: &'a str, totals: &'a Mutex<Totals>) -> Self {
-        let released = Shell::new(program.to_owned(), origin);
+        let mut released = Shell::new(program.to_owned(), origin);
+        released.is_release = true;
         Self { released, current: Shell::new(standard_executable(), origin), origin, totals }
     }
 

@@ -4,11 +4,13 @@ use std::fs;
 use std::io::{self, Write};
 use std::path::{Path, PathBuf};
 use std::process::Command;
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, SystemTime};
 
 use serde_json::Value as Json;
 
 use super::laws::{Breach, ensure};
+use super::passes::reported_failures;
 use crate::harness::TestDir;
 
 const TIMED: &str = r#"{
@@ -27,6 +29,24 @@ const LOSSY: &str = r#"{
   "clients": [{"name": "c", "count": 2, "workload": {"operations": 6, "think_time": "20ms"}}]
 }"#;
 
+/// A scenario whose leader is cut off, and that nobody replaces.
+const MANUAL: &str = r#"{
+  "engine": 4,
+  "strategy": "single-leader",
+  "duration": "600ms",
+  "clients": [{"name": "c", "count": 2, "node": "round-robin", "workload": {"operations": 12, "think_time": "40ms"}}],
+  "faults": [{"at": "100ms", "until": "400ms", "isolate": "leader"}]
+}"#;
+
+/// The scripts that are not shipped, because a statement in each is false.
+const FALSE_SCRIPTS: [(&str, &str); 2] = [
+    ("false-statement.steps", "strategy raft\nA writes X=1: is acknowledged\nB reads X: returns 2\n"),
+    ("false-state.steps", "strategy abd\nA writes X=1\nexpect X=2 at n1\nB reads X\n"),
+];
+
+/// The number of commands that all shells have run.
+pub(super) static COMMANDS_RUN: AtomicU64 = AtomicU64::new(0);
+
 /// The files that a sweep file has copies of.
 const INPUTS: [(&str, &str); 3] =
     [("timed.json", TIMED), ("lossy.json", LOSSY), ("delays.txt", "0.5\n2\n9ms\n")];
@@ -37,6 +57,10 @@ pub(super) const PIPE: &str = "/dev/stdin";
 pub(super) struct Shell {
     pub dir: TestDir,
     pub executable: PathBuf,
+    /// The search whose files the later commands open.
+    origin: String,
+    /// Whether the executable is an earlier release, which need not keep the laws that are newer.
+    pub is_release: bool,
 }
 
 pub(super) struct Output {
@@ -74,12 +98,17 @@ impl Shell {
         for (name, text) in INPUTS {
             dir.write(name, text);
         }
+        for (name, text) in FALSE_SCRIPTS.into_iter().chain([("manual.json", MANUAL)]) {
+            dir.write(name, text);
+        }
         dir.write("single.py", include_str!("../../data/programs/single.py"));
-        if let Some(script) = search.split(' ').find(|word| word.rsplit('.').next() == Some("steps")) {
+        if let Some(script) = search.split(' ').find(|word| word.rsplit('.').next() == Some("steps"))
+            && !dir.path().join(script).exists()
+        {
             let shipped = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../scenarios/steps");
             dir.write(script, fs::read(shipped.join(script)).unwrap());
         }
-        Self { dir, executable }
+        Self { dir, executable, origin: search.to_owned(), is_release: false }
     }
 
     pub(super) fn remove_inputs(&self) {
@@ -147,7 +176,7 @@ impl Shell {
         self.run(command, line.to_owned())
     }
 
-    /// Runs any command, and applies the first law.
+    /// Runs any command, and applies the laws that hold for each.
     pub(super) fn run(&self, mut command: Command, line: String) -> Result<Output, Breach> {
         if command.get_envs().all(|(name, _)| name != "GITHUB_ACTIONS") {
             command.env_remove("GITHUB_ACTIONS");
@@ -161,6 +190,12 @@ impl Shell {
             stderr: text(&result.stderr),
         };
         ensure(1, (0..=6).contains(&output.code), "an internal error", &output)?;
+
+        COMMANDS_RUN.fetch_add(1, Ordering::Relaxed);
+        if !self.is_release {
+            let failures = reported_failures(&output, &self.origin, self.dir.path());
+            ensure(8, failures.is_empty(), failures.join("\n"), &output)?;
+        }
         Ok(output)
     }
 }
