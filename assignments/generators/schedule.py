@@ -226,6 +226,7 @@ class Schedule:
             "title": self.title,
             "setup": self.setup,
             "strategy": "program",
+            "simulation": {"program_disk": False},
             "cluster": {"nodes": len(self.all), "network": network, "clocks": clocks},
             "duration": end,
             "recovery": {"heal": False},

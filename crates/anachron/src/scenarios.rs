@@ -27,6 +27,7 @@ mod flag_lists;
 mod flags;
 mod names;
 mod number;
+mod operator;
 mod overrides;
 mod program;
 pub(crate) mod scripts;

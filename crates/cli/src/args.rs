@@ -54,6 +54,7 @@ pub(crate) use guess::suggest;
 pub(crate) use overview::command;
 pub(crate) use program::ProgramArgs;
 pub(crate) use run::{OverrideArgs, RunArgs};
+pub(crate) use search::DEFAULT_SEEDS;
 pub(crate) use serve::ServeArgs;
 pub(crate) use shrink::{ArtefactArgs, MutantsArgs, ReproduceArgs, ShrinkArgs};
 pub(crate) use site::SiteArgs;
@@ -425,7 +426,7 @@ mod tests {
     }
 
     #[test]
-    fn one_seed_equals_its_range() {
+    fn a_number_of_seeds_is_a_count() {
         for command in ["sweep s", "compare s", "campaign"] {
             let selected = |option: &str| {
                 let line = format!("anachron {command} {option}");
@@ -436,10 +437,12 @@ mod tests {
                     other => panic!("unexpected command: {other:?}"),
                 }
             };
-            for option in ["--seed 7", "--seeds 7", "--seeds 7..8"] {
+            for (option, seeds) in
+                [("--seed 7", 7..8), ("--seeds 7..8", 7..8), ("--seeds 7", 0..7), ("--seed-count 7", 0..7)]
+            {
                 assert_eq!(
                     selected(option).map(|seeds| seeds.first..seeds.end),
-                    Some(7..8),
+                    Some(seeds),
                     "{command} {option}"
                 );
             }

@@ -16,16 +16,16 @@ use crate::output;
 pub(crate) enum Exit {
     /// The check passed, or the result was as expected.
     Success = 0,
-    /// A violation was found, an expectation was not met, or a certificate is invalid.
+    /// A violation was found, an expectation or a statement of a script was not met, or a certificate is invalid.
     Violation = 1,
     /// Invalid arguments or input.
     Usage = 2,
-    /// The budget ran out before there was a verdict.
+    /// The evidence is incomplete: a budget ran out, a run reached its step limit, or a merged search is unfinished.
     Undecided = 3,
     /// A replay or a reproduced artefact differs from the original, a replay requires another engine version, or
     /// two runs of one seed differ.
     Diverged = 4,
-    /// Nothing was selected, or no operation succeeded.
+    /// Nothing was selected, or the runs have tested nothing.
     Empty = 5,
     /// The history is linearizable, but the run has an unexpected invariant, liveness or convergence failure.
     RunFailure = 6,
@@ -66,13 +66,14 @@ const EXCEPTIONS: [(Context, &[Exit], Exit); 5] = {
 
 impl Context {
     /// Returns the contexts of a search that has ended.
-    pub(crate) fn of_search(results: &Results) -> [Option<Self>; 3] {
+    pub(crate) fn of_search(results: &Results) -> [Option<Self>; 4] {
         [
             results
                 .is_shard()
                 .then(|| if results.is_complete() { Self::CompleteShard } else { Self::PartialShard }),
             results.nondeterministic_seed().map(|_| Self::Nondeterministic),
             (results.criterion() == Criterion::Guarantees).then_some(Self::Campaign),
+            results.has_broken_test().then_some(Self::BrokenTest),
         ]
     }
 }
@@ -105,13 +106,15 @@ impl From<Exit> for ExitCode {
 pub(crate) const EXIT_CODES_HELP: &str = "\
 Exit codes:
   0    linearizable, matches `--expect`, or the certificate is valid
-  1    violation found, expectation not met, or the certificate is invalid
+  1    violation found, expectation not met, false statement in a script, or
+       the certificate is invalid
   2    invalid arguments or input
-  3    undecided: the time or memory budget ran out
+  3    undecided: the time or memory budget ran out, a run reached its step
+       limit, or a merged search is unfinished
   4    a replay or a reproduced artefact differs from the original, or two
        runs of one seed differ
-  5    no operation succeeded, or nothing was selected (such as an empty
-       seed range); with `--strict`, part of a scenario was not exercised
+  5    no operation succeeded, nobody replaced a lost leader, or nothing was
+       selected; with `--strict`, part of a scenario was not exercised
   6    linearizable, but with an unexpected invariant, liveness or
        convergence failure
   70   internal error, not enough memory, or the results could not be written

@@ -195,12 +195,6 @@ fn dispatch(cli: &Cli, output: &mut Output) -> Result<Exit, CliError> {
             CliError::internal(message).with_hint("free some memory, or raise the process's memory limit")
         );
     }
-    output.notify_all(match &cli.command {
-        Some(Command::Sweep(args)) if args.scenario.is_some() => args.seeds.notice(),
-        Some(Command::Compare(args)) => args.seeds.notice(),
-        Some(Command::Campaign(args)) => args.seeds.notice(),
-        _ => None,
-    });
     match &cli.command {
         None => commands::welcome(output),
         Some(Command::Run(args)) => commands::run::run(args, output),

@@ -107,6 +107,8 @@ pub(crate) struct Loaded {
     pub variant: Option<String>,
     /// The paths in `--set` that only the strategies replaced by the program have.
     replaced_paths: Vec<String>,
+    /// Whether `--strategy` has selected the variants, so that a single run must not ignore any of them.
+    lists_strategies: bool,
 }
 
 impl Request<'_> {
@@ -120,14 +122,20 @@ impl Request<'_> {
     fn open(self, output: &Output) -> Result<Loaded, CliError> {
         let style = output.style;
         let Self { scenario, mut flags, chaos, .. } = self;
+        let lists_strategies = !flags.strategies.is_empty();
         let open = |flags: &Flags, table| source::open_or_build(scenario, flags, chaos, table, output);
         let Some(program) = self.program.to_program()? else {
             let (source, flags) = open(&flags, crate::strategies())?;
             return match self.program.arguments.first() {
                 Some(argument) => Err(unexpected_argument(argument, &source)),
-                None => {
-                    Ok(Loaded { source, flags, program: None, variant: None, replaced_paths: Vec::new() })
-                }
+                None => Ok(Loaded {
+                    source,
+                    flags,
+                    program: None,
+                    variant: None,
+                    replaced_paths: Vec::new(),
+                    lists_strategies,
+                }),
             };
         };
         let mut program = program.trust(self.changes);
@@ -181,7 +189,7 @@ impl Request<'_> {
             flags.strategies.extend_from_slice(&own);
         }
         let variant = listed.or(own.into_iter().next());
-        Ok(Loaded { source, flags, program: Some(program), variant, replaced_paths })
+        Ok(Loaded { source, flags, program: Some(program), variant, replaced_paths, lists_strategies })
     }
 }
 
@@ -189,7 +197,14 @@ impl Loaded {
     /// Wraps the scenario of a saved sweep's row. `flags` are still to be applied.
     pub(crate) fn of_row(source: Source, variant: &str, program: Option<Program>) -> Self {
         let variant = Some(variant.to_owned());
-        Self { source, flags: Flags::default(), program, variant, replaced_paths: Vec::new() }
+        Self {
+            source,
+            flags: Flags::default(),
+            program,
+            variant,
+            replaced_paths: Vec::new(),
+            lists_strategies: false,
+        }
     }
 
     /// Applies the remaining arguments of a single run.
@@ -208,6 +223,10 @@ impl Loaded {
             changes.retain(|change| change.path != *path);
         }
         let source = self.source.with_flags(&self.flags, &changes)?.with_changes(&[], &overrides.bugs)?;
+        if self.lists_strategies && variant.is_none() {
+            let names: Vec<&str> = source.scenario.variants.iter().map(|variant| &*variant.name).collect();
+            ensure_one_strategy(&names)?;
+        }
         let variant = variant.map(str::to_owned).or(self.variant);
         let source = chaos.apply(source, variant.as_deref(), seed)?;
         if self.program.is_some() {
@@ -215,6 +234,18 @@ impl Loaded {
         }
         Ok(Self { source, flags: Flags::default(), variant, ..self })
     }
+}
+
+/// Fails if `--strategy` has selected several variants for a single run.
+pub(crate) fn ensure_one_strategy(variants: &[&str]) -> Result<(), CliError> {
+    let [first, _, ..] = variants else { return Ok(()) };
+    let selection = source::option("variant", first);
+    Err(CliError::usage(format!(
+        "a run has one strategy, but {} were given: {}",
+        variants.len(),
+        variants.join(", ")
+    ))
+    .with_hint(format_args!("select one, as in {selection}, or run them all with `anachron sweep`")))
 }
 
 fn accepts(source: &Source, change: &Change) -> bool {

@@ -15,7 +15,7 @@ use crate::commands::sweep::saved;
 use crate::exit::CliError;
 use crate::output::Output;
 use crate::output_target::display_path;
-use crate::program::{Loaded, Placement, Request};
+use crate::program::{Loaded, Placement, Request, ensure_one_strategy};
 use crate::{source, study};
 
 /// The start of a sweep file in JSON Lines.
@@ -89,6 +89,7 @@ impl SingleRun<'_> {
         let all = Results::open(path)?;
         let first = all.rows().next().expect("a sweep has a row");
         let (mut flags, mut selectors) = self.flags.split(&|name| first.parameters().contains_key(name));
+        let lists_strategies = !flags.strategies.is_empty();
         selectors.append(&mut flags.strategies);
         // The scenario may have variants that the file has no rows of, and hints name those too.
         let is_scenario = !matches!(all.recorded(), Recorded::Modes(_));
@@ -97,6 +98,9 @@ impl SingleRun<'_> {
         });
         selectors.extend(self.variant.filter(|_| unswept.is_none()).map(str::to_owned));
         let selected = all.select(&selectors, &[])?;
+        if lists_strategies && self.variant.is_none() {
+            ensure_one_strategy(&selected.variants())?;
+        }
 
         let row = choose_row(&selected, unswept, output);
         let seed = self.seed.or(row.example_seed()).unwrap_or(all.seeds().start);

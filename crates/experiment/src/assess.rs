@@ -46,6 +46,9 @@ pub const LINEARIZABILITY: &str = "Linearizability";
 /// The rule of the finding that two runs of a seed differ.
 pub const DETERMINISM: &str = "determinism";
 
+/// The rule of the finding that the servers or the client of a cluster did not run properly.
+pub const TEST_ERROR: &str = "test-error";
+
 /// The class of a finding. A run's findings are reported in this order.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub enum Kind {

@@ -38,6 +38,7 @@ pub use notes::CUT_SHORT;
 pub(crate) use notes::{OPTION_EFFECTS, SearchNote};
 pub use programs::{Miss, Request};
 pub use warnings::CoverageWarning;
+pub(crate) use warnings::Doubt;
 
 /// What some runs have exercised: their operations, and either the faults, commands and options of their scenario or the states
 /// that a campaign looks for.
@@ -86,6 +87,10 @@ pub struct Coverage {
     #[doc(hidden)]
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_convergence_unknown: bool,
+    /// Advice on getting a node promoted. It is present if some run has lost a leader that only an operator can replace.
+    #[doc(hidden)]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub failover_hint: Option<String>,
 }
 
 /// How often a [`Subject`] has acted.
@@ -164,6 +169,7 @@ impl Coverage {
         }
         self.message_types.extend(other.message_types.iter().cloned());
         self.is_convergence_unknown |= other.is_convergence_unknown;
+        self.failover_hint = self.failover_hint.take().or_else(|| other.failover_hint.clone());
         self.limitations.extend(other.limitations.iter().cloned());
         self.steps.merge(&other.steps);
         self.merge_idle_hooks(other.idle_hooks.as_deref());

@@ -260,7 +260,7 @@ impl Experiment {
         self.review.is_drawn = true;
     }
 
-    /// Declares that this is not the strategy whose outcomes a script states, so that a difference is no warning.
+    /// Declares that this is not the strategy whose outcomes a script states, so that a difference is no failure.
     #[doc(hidden)]
     pub fn waive_stated_outcomes(&mut self) {
         if let Some(steps) = &mut self.checklist.steps {

@@ -1,4 +1,4 @@
-//! The nodes' files: an ordinary directory each or, with the setting `program_disk`, the disk of a simulated host.
+//! The nodes' files: the disk of a simulated host each or, without the supervisor or the setting `program_disk`, an ordinary directory.
 //!
 //! ```text
 //! program: write    → cx.append(())        simulator: the sync completes → the program's `fsync` returns

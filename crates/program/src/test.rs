@@ -256,6 +256,8 @@ impl Test {
         scenario.cluster = self.cluster();
         scenario.clients = clients.collect();
         faults::add_faults(self, seed, &mut scenario);
+        // A nemesis kills processes, as in Maelstrom, and cuts no power.
+        scenario.remove_program_disk();
         scenario.duration = self.duration();
         scenario.afterwards = Recovery { heal: false, settle: VirtualDuration::secs(2) };
         scenario.variants = vec![variant(seed)];

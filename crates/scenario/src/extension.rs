@@ -212,11 +212,17 @@ impl Scenario {
         settings
     }
 
-    /// Gives node programs a simulated disk, unless the file has decided that.
+    /// Returns whether supervised node programs have a simulated disk, as they do unless the file says otherwise.
     #[doc(hidden)]
-    pub fn prefer_program_disk(&mut self) {
+    pub fn has_program_disk(&self) -> bool {
+        Extension::field::<Simulation>(self, "simulation").program_disk.unwrap_or(true)
+    }
+
+    /// Gives node programs an ordinary directory, so that a crash only kills them.
+    #[doc(hidden)]
+    pub fn remove_program_disk(&mut self) {
         let mut extension = Extension::of(self);
-        extension.simulation.program_disk.get_or_insert(true);
+        extension.simulation.program_disk = Some(false);
         self.settings = extension.store(self.presets());
     }
 

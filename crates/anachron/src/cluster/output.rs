@@ -351,7 +351,11 @@ impl ClusterRun {
         found.extend(self.report.notes().iter().map(|note| Notice::note("history", note)));
         found.extend(unsupported_notes(&self.outcome));
         let coverage = self.account_for_warnings();
-        found.extend(warning_notices(&coverage, &coverage.warnings()));
+        found.extend(warning_notices(
+            &coverage,
+            &coverage.warnings(),
+            anachron_experiment::assess::Policy::RUN,
+        ));
 
         if matches!(self.finding, Some(Finding::TestFailed(_))) && !self.has_started_fault() {
             let hint =

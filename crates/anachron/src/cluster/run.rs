@@ -486,7 +486,7 @@ fn failed_entry(seed: u64, error: &Error) -> Entry {
 }
 
 fn broken_test(problem: &str) -> assess::Finding {
-    assess::Finding::new(Kind::BrokenTest, "test-error", problem)
+    assess::Finding::new(Kind::BrokenTest, assess::TEST_ERROR, problem)
 }
 
 /// Runs the simulation with the hosts' disks in `data`, or else in a temporary directory.

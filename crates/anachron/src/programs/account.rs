@@ -1,5 +1,6 @@
 //! Accounts for the faults that a test lists, and collects the warnings of a run for its sweep.
 
+use anachron_experiment::assess::Policy;
 use anachron_experiment::{Coverage, Miss, Request};
 use anachron_page::notices;
 use anachron_program::Nemesis;
@@ -40,7 +41,9 @@ impl TestRun<'_> {
         let shown = if self.status() == Status::Pass { Shown::Always } else { Shown::IfVerbose };
         let coverage = self.exercised();
         found.extend(
-            warning_notices(&coverage, &coverage.warnings()).into_iter().map(|notice| notice.shown(shown)),
+            warning_notices(&coverage, &coverage.warnings(), Policy::RUN)
+                .into_iter()
+                .map(|notice| notice.shown(shown)),
         );
         found.extend(self.exception_note().map(|note| note.shown(Shown::InResult)));
         if self.is_deterministic() == Some(false) {

@@ -40,10 +40,20 @@ impl Test {
         interrupt: &'a AtomicBool,
         progress: &(dyn Fn() + Sync),
     ) -> Result<(TestRun<'a>, u64), Error> {
+        self.search_until_failure(seeds, interrupt, progress).map(|(run, totals)| (run, totals.runs()))
+    }
+
+    /// Like [`run_until_failure`](Self::run_until_failure), with the totals of all runs.
+    pub(super) fn search_until_failure<'a>(
+        &'a self,
+        seeds: Range<u64>,
+        interrupt: &'a AtomicBool,
+        progress: &(dyn Fn() + Sync),
+    ) -> Result<(TestRun<'a>, Results), Error> {
         let options = Options { seeds: Some(seeds), stop_at: Some(StopAt::Failure), ..Options::default() };
         let sweep = self.plan(&options, &[]).map_err(SearchError::Sweep);
         match sweep.and_then(|sweep| self.search(sweep, interrupt, &|_| progress())) {
-            Ok((results, Some(run))) => Ok((run, results.runs())),
+            Ok((results, Some(run))) => Ok((run, results)),
             Ok((_, None)) => Err(Error::Interrupted),
             Err(SearchError::Test(error)) => Err(error),
             // Without a file, only the range of seeds can be invalid.

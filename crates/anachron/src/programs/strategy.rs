@@ -75,6 +75,8 @@ pub(super) struct ProgramStrategy {
     clock_speed: u16,
     retry_unavailable: bool,
     sends_integers: bool,
+    /// Whether the nodes have a simulated disk if they run under the supervisor.
+    has_disk: bool,
     /// Whether a search has drawn the scenario.
     is_drawn: bool,
     /// Whether the progress shows the run as a second attempt, for nodes that were too slow for the first.
@@ -115,6 +117,7 @@ impl ProgramStrategy {
             clock_speed,
             retry_unavailable: options.flag(RETRY_UNAVAILABLE, is_recent)?,
             sends_integers,
+            has_disk: options.scenario().has_program_disk(),
             is_drawn: options.values().contains_key(ProgramTrial::OPTION),
             is_rescheduled: false,
         })
@@ -131,6 +134,7 @@ impl ProgramStrategy {
     ) -> (Run, SharedState) {
         let mut settings = settings.clone();
         settings.warm_up = self.warm_up;
+        settings.program_disk = self.has_disk;
         let mut environment = environment.clone();
         if let Some((probes, warm_up)) = environment.afterwards.as_mut().zip(self.warm_up) {
             // An election after the faults may take as long as the first one.

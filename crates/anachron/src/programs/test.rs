@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use anachron_check::assertion::save_report;
 use anachron_program::{Test as TestGenerator, from_file_form, variant};
+use anachron_report::Style;
 use anachron_scenario::Scenario;
 use anachron_vocabulary::VirtualDuration;
 use anachron_world::Distribution;
@@ -373,7 +374,8 @@ impl Test {
     ///
     /// # Panics
     /// Panics with the explanation, the path of an HTML report and the seed if a run does not pass, which includes an undecided
-    /// run and one without successful operations. Also panics if the test cannot run.
+    /// run and one without successful operations. Like `anachron test`, it also fails if none of the listed faults occurred, or if
+    /// the test cannot run.
     #[track_caller]
     pub fn assert(&self, seeds: Range<u64>) {
         let interrupt = AtomicBool::new(false);
@@ -382,7 +384,13 @@ impl Test {
                 self.run_with(self.fault_generator.unwrap_or(named), seed, &interrupt)
             }
             (Ok(Some(seed)), Ok(None)) => self.replay(seed, &interrupt),
-            (Ok(None), _) => self.run_until_failure(seeds, &interrupt, &|| {}).map(|(run, _)| run),
+            (Ok(None), _) => match self.search_until_failure(seeds, &interrupt, &|| {}) {
+                Ok((run, totals)) if run.status() == Status::Pass && totals.status() != Status::Pass => {
+                    let account = totals.account(false);
+                    panic!("{}\n{}", account.headline(Style::default()), account.all_remarks())
+                }
+                result => result.map(|(run, _)| run),
+            },
             (Err(message), _) | (_, Err(message)) => panic!("{message}"),
         };
         let run = match result {

@@ -188,7 +188,7 @@ impl Program {
         Err(Error::Invalid(
             "this search needs a node of the workload `lin-kv`, but the program did not answer `read` and `write` like one, so no \
              seed was run\nhint: `anachron test -w lin-kv` shows its responses\nhint: to search another workload, use `anachron test` \
-             with `-w` and `--seed-count`"
+             with `-w` and `--seeds`"
                 .to_owned(),
         ))
     }

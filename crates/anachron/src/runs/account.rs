@@ -10,7 +10,6 @@ use anachron_experiment::{Coverage, CoverageWarning};
 use anachron_page::notices;
 use anachron_report::Style;
 use anachron_report::notice::{Account, Failure, Level, Notice, Shown, Subject};
-use anachron_report::number::count;
 use anachron_vocabulary::VirtualTime;
 
 use super::{Layout, Report};
@@ -32,7 +31,11 @@ impl Report<'_> {
             shown.map_or_else(|| self.warnings(), |layout| self.warnings_after_text(layout.nearby, style));
         let verdict = describe(self.run.verdict(), self.anomaly());
         let mut subject = Subject::new(&self.variant().name, &verdict, self.failure_notices(expectation));
-        subject.notices.extend(warning_notices(&self.coverage, &warnings));
+        subject.notices.extend(warning_notices(
+            &self.coverage,
+            &warnings,
+            Policy::RUN.expecting(expectation),
+        ));
 
         // The text of the run has these in places of their own.
         let promise = self.unkept_promise().map(|text| Notice::note("no-promise", text));
@@ -40,7 +43,7 @@ impl Report<'_> {
             self.unrequired_failures().into_iter().map(|text| Notice::note("after-healing", text));
         let notes = promise.into_iter().chain(aftermath).chain(self.notes(Style::default()));
         let notes =
-            notes.chain(self.listed_violations()).chain(self.coverage_notes()).chain(self.limit_notes());
+            notes.chain(self.listed_violations()).chain(self.coverage_notes()).chain(self.truncation_note());
         subject.notices.extend(notes.map(|note| note.shown(Shown::InResult)));
         let mut account = Account::of(&self.source().scenario.id, subject);
         account.strict = is_strict.then_some(Failure::Empty);
@@ -54,7 +57,7 @@ impl Report<'_> {
 
     /// Returns the findings, of which the worst has the weight of the run's status.
     fn failure_notices(&self, expectation: Option<Expectation>) -> Vec<Notice> {
-        let result = self.status_under(Policy::RUN.expecting(expectation)).severity();
+        let result = self.severity_of_findings(Policy::RUN.expecting(expectation));
 
         // An expectation alone decides about the verdict.
         let mut found = notices::of_findings(&self.assessment, result, expectation.map(|_| LINEARIZABILITY));
@@ -92,26 +95,16 @@ impl Report<'_> {
         })
     }
 
-    /// Says that the run or its trace was cut short.
-    pub(super) fn limit_notes(&self) -> Vec<Notice> {
-        let steps = self.stopped_after_steps().map(|steps| {
-            let text = format!(
-                "The run stopped at the limit of {}, so the verdict covers only the history up to that point",
-                count(steps, "step")
-            );
-            Notice::note("step-limit", text).with_hint(
-                "to stay within the limit, use a shorter `duration`, fewer operations or longer timeouts",
-            )
-        });
-        let trace = self.traced_interval().map(|(from, until)| {
+    /// Says that the trace was truncated, if it was.
+    pub(super) fn truncation_note(&self) -> Option<Notice> {
+        self.traced_interval().map(|(from, until)| {
             let start = if from == VirtualTime::ZERO { "up".to_owned() } else { format!("from {from}") };
             let text = format!(
                 "The trace was truncated: it is complete {start} to {until}, and otherwise records only faults, crashes, \
                  pauses and role changes. The verdict covers the entire run"
             );
             Notice::note("truncated-trace", text).with_hint("`--trace <FILE>` keeps as much as fits in memory")
-        });
-        steps.into_iter().chain(trace).collect()
+        })
     }
 }
 
@@ -122,12 +115,16 @@ fn describe(verdict: VerdictKind, anomaly: Option<AnomalyKind>) -> String {
 }
 
 /// Converts the warnings of a run. Of the idle faults with the same name and remedy, a terminal shows only the first by default.
-pub(crate) fn warning_notices(coverage: &Coverage, warnings: &[CoverageWarning]) -> Vec<Notice> {
+pub(crate) fn warning_notices(
+    coverage: &Coverage,
+    warnings: &[CoverageWarning],
+    policy: Policy,
+) -> Vec<Notice> {
     let convert = |(index, warning): (usize, &CoverageWarning)| {
         let is_alike = |other: &CoverageWarning| other.name == warning.name && other.hint == warning.hint;
         let is_repeated = warning.is_about_idle_fault() && warnings[..index].iter().any(is_alike);
         let shown = if is_repeated { Shown::IfVerbose } else { Shown::Always };
-        notices::of_coverage(coverage, warning, Level::Warning).shown(shown)
+        notices::of_warning(coverage, warning, policy).shown(shown)
     };
     warnings.iter().enumerate().map(convert).collect()
 }

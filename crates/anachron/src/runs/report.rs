@@ -30,12 +30,13 @@ use crate::scenarios::Source;
 pub enum Status {
     /// The history has the expected verdict. If it is linearizable, no other check failed either.
     Pass,
-    /// The history violates its consistency model, or its verdict or anomaly is not the expected one.
+    /// The history violates its consistency model, its verdict or anomaly is not the expected one, or a script has
+    /// a false statement.
     Violation,
     /// An invariant, liveness, availability or convergence check failed, and the history shows no violation.
     /// Also covers a replica that panics in a run whose violation was expected.
     Failure,
-    /// The checker reached no verdict.
+    /// The checker reached no verdict, or the run stopped at its step limit.
     Undecided,
     /// No operation succeeded, so there is nothing to check. Also covers a cluster run in which no write succeeded.
     Empty,
@@ -157,8 +158,11 @@ impl<'a> Report<'a> {
     }
 
     pub(super) fn status_under(&self, policy: Policy) -> Status {
-        let requirements = self.experiment().requirements;
-        Status::new(policy.severity_of(&self.assessment, &self.run.trial, self.anomaly(), requirements))
+        Status::new(self.severity_of_findings(policy).max(policy.severity_of_coverage(&self.coverage)))
+    }
+
+    pub(super) fn severity_of_findings(&self, policy: Policy) -> Severity {
+        policy.severity_of(&self.assessment, &self.run.trial, self.anomaly(), self.experiment().requirements)
     }
 
     /// Returns the kind of anomaly, if the history is not linearizable.

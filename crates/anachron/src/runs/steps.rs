@@ -4,7 +4,6 @@ use anachron_report::script::{StepAccount, add_findings, events_text, qualificat
 use anachron_report::text::paragraph;
 use anachron_report::{Cause, FailureTrace, ReportContent, Style};
 use anachron_scenario::{Script, Variant};
-use anachron_trace::StepProblem;
 
 use super::text::join;
 use super::{Layout, Report, Runner, Status};
@@ -59,17 +58,14 @@ impl Report<'_> {
     #[doc(hidden)]
     pub fn step_accounts(&self, script: &Script, style: Style) -> Vec<StepAccount> {
         let mut accounts = self.scenario_run().step_accounts(self.experiment(), script, style);
-        add_findings(&mut accounts, script, self.coverage.step_findings(), self.traced_interval, style);
+        let (findings, false_statements) = (self.coverage.step_findings(), self.coverage.false_statements());
+        add_findings(&mut accounts, script, findings, &false_statements, self.traced_interval, style);
         accounts
     }
 
     /// Points from the headline of a pass to the steps that make it doubtful.
     fn qualified(&self, verdict: String) -> String {
-        let mut steps = self.coverage.warned_steps();
-        let stop =
-            self.coverage.step_findings().iter().find(|finding| finding.problem == StepProblem::Stopped);
-        steps.extend(stop.map(|finding| finding.step));
-        match qualification(&steps).filter(|_| self.status() == Status::Pass) {
+        match qualification(&self.coverage.warned_steps()).filter(|_| self.status() == Status::Pass) {
             Some(remark) => verdict.replacen('\n', &format!(", BUT {}\n", remark.to_uppercase()), 1),
             None => verdict,
         }

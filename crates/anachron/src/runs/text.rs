@@ -66,7 +66,7 @@ impl Report<'_> {
     pub(super) fn text_with_cause(&self, cause: Option<Cause>, layout: Layout, wording: Wording) -> String {
         join(vec![
             self.result_sections(cause, layout, wording),
-            notes_text(&self.limit_notes(), wording.style),
+            notes_text(self.truncation_note().as_slice(), wording.style),
         ])
     }
 

@@ -219,7 +219,11 @@ impl Source {
             .iter()
             .find(|entry| entry.name == variant.strategy.name)
             .ok_or_else(|| Error::Flag(format!("unknown strategy `{}`", variant.strategy.name)))?;
-        Runner::around(entry, &self.scenario, variant, self.chaos_paths(variant)).map_err(|error| {
+        // The seed draws the operator's commands.
+        let source = self.without_operator_of_flags();
+        let variant =
+            if self.added_promotions.is_empty() { variant } else { source.variant(Some(&variant.name))? };
+        Runner::around(entry, &source.scenario, variant, self.chaos_paths(variant)).map_err(|error| {
             Error::Flag(format!("`--chaos` cannot run `{}` on this cluster: {error}", entry.name))
         })
     }

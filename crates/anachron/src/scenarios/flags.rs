@@ -129,6 +129,7 @@ impl Flags {
         self.to_string().trim_start().clone_into(&mut source.name);
         source.options.clear();
         source.named = Named::only_flags(self);
+        source.add_operator_of_flags()?;
         Ok(source)
     }
 
@@ -309,7 +310,7 @@ impl fmt::Display for Flags {
 impl Source {
     /// Returns a copy to which `flags` and then `changes` have been applied.
     ///
-    /// Strategies replace the variants, except that a variant of the same name is kept. Faults are added to the fault plan, and
+    /// Strategies replace the variants. A variant of the same name is kept, and so are the options of one that names the strategy. Faults are added to the fault plan, and
     /// `none` removes the scenario's own faults.
     ///
     /// # Errors

@@ -63,6 +63,8 @@ pub struct Source {
     pub(crate) delay_files: Arc<DelayFiles>,
     /// The scenarios of a sweep's other rows, if some flags have several values.
     pub(super) flag_lists: Arc<FlagLists>,
+    /// The names of the [commands](super::operator) that flags have added for manual failover.
+    pub(super) added_promotions: Vec<String>,
     injected_bugs: Vec<String>,
     has_duration: TextCache<bool>,
 }
@@ -168,6 +170,7 @@ impl Source {
             delay_files: Arc::default(),
             flag_lists: Arc::default(),
             has_duration: TextCache::default(),
+            added_promotions: Vec::new(),
             injected_bugs: Vec::new(),
         }
     }
@@ -225,15 +228,13 @@ impl Source {
     /// # Errors
     /// Fails if a change does not apply, or if the scenario is invalid after the last one. [`experiment`](Self::experiment) validates the bugs.
     pub fn with_changes(&self, changes: &[Change], bugs: &[String]) -> Result<Self, Error> {
-        let mut new = self.clone();
-        new.text = self.changed_text(changes)?;
+        let mut new = self.before_changes(changes);
+        new.set_text(new.changed_text(changes)?)?;
         new.record_changes(changes);
         if changes.iter().any(|change| change.path.starts_with("steps")) {
             new.script_text = None;
         }
-        new.scenario = Scenario::parse_named(&new.text, &self.scenario.id)
-            .map_err(|errors| invalid(&self.name, &errors))?;
-        new.resolve_strategy_names();
+        new.add_operator_of_flags()?;
         for bug in bugs {
             new.options = format!("{} --inject-bug {}", new.options, quote(bug.as_ref(), Style::default()));
         }
@@ -252,12 +253,22 @@ impl Source {
         Ok(new)
     }
 
+    /// Replaces the text and parses it, which drops any injected bugs.
+    pub(super) fn set_text(&mut self, text: String) -> Result<(), Error> {
+        self.scenario =
+            Scenario::parse_named(&text, &self.scenario.id).map_err(|errors| invalid(&self.name, &errors))?;
+        self.text = text;
+        self.resolve_strategy_names();
+        Ok(())
+    }
+
     /// Replaces the variants without adding to the replay commands.
     #[cfg(feature = "programs")]
     pub(crate) fn replace_variants(&mut self, variants: Vec<serde_json::Value>) -> Result<(), Error> {
         let new =
             self.with_changes(&[Change { path: "variants".to_owned(), value: variants.into() }], &[])?;
         self.text = new.text;
+        self.added_promotions = new.added_promotions;
         self.scenario.variants = new.scenario.variants;
         Ok(())
     }

@@ -46,7 +46,8 @@ impl Campaign {
     ///
     /// # Panics
     /// Panics with a replay command and any counterexample if a run fails or is undecided. Also panics if the campaign tests nothing,
-    /// because the range of seeds is empty, the settings or `ANACHRON_SEED` are invalid, or no operation ever succeeds.
+    /// because the range of seeds is empty, the settings or `ANACHRON_SEED` are invalid, no operation ever succeeds, or every run is
+    /// outside the fault model. These are the cases in which `anachron campaign` does not exit with 0.
     #[track_caller]
     pub fn assert(&self) {
         match self.try_assert() {
@@ -65,7 +66,12 @@ impl Campaign {
                 let _ = self.try_assert_with(other, replayed)?;
             }
         }
-        Ok(findings)
+        match findings.reason_untested() {
+            Some(reason) => {
+                Err(format!("{reason} in {}, so nothing was tested", count(findings.runs, "run")))
+            }
+            None => Ok(findings),
+        }
     }
 
     fn try_assert_with(&self, generator: Generator, replayed: Option<u64>) -> Result<Findings, String> {
@@ -73,13 +79,7 @@ impl Campaign {
         let seeds = replayed.map_or(plan.seeds.clone(), |seed| seed..seed + 1);
         let findings = self.run_seeds(&plan, seeds, true);
         let Some(failure) = findings.failures.first() else {
-            let runs = count(findings.runs, "run");
-            // A single replayed seed may have no successful operations because of its faults, so that is not an error.
-            return if findings.passed() || replayed.is_some() {
-                Ok(findings)
-            } else {
-                Err(format!("no operation succeeded in {runs}, so nothing was tested"))
-            };
+            return Ok(findings);
         };
         if replayed.is_some() && failure.kind == FailureKind::Panic {
             let environment = plan.runner.case(failure.seed).experiment.environment(failure.seed);

@@ -277,7 +277,7 @@ impl Campaign {
         search.run(&run, &mut |entries| {
             let entry = &entries[0];
             tally.add_totals(entry);
-            failures.extend(Failure::new(entry.seed, &entry.assessment));
+            failures.extend(Failure::of_entry(entry));
             if stop_at_failure && !failures.is_empty() {
                 ControlFlow::Break(())
             } else {

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::fmt;
 
-use anachron_experiment::assess::{Assessment, Kind};
+use anachron_experiment::assess::{Assessment, Finding, Kind, LINEARIZABILITY, Severity};
 use anachron_experiment::campaign::{Cause, Coverage};
 use anachron_report::number::{count, thousands};
 
@@ -11,6 +11,7 @@ use super::Model;
 use crate::coverage_text;
 use crate::coverage_text::coverage_lines;
 use crate::grouping::group;
+use crate::sweeps::Entry;
 
 /// The results of a campaign.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
@@ -33,9 +34,21 @@ pub struct Findings {
 }
 
 impl Findings {
-    /// Returns whether every run passed and at least one operation succeeded.
+    /// Returns whether `anachron campaign` would exit with 0: every run passed, an operation succeeded, and a run was within the fault
+    /// model.
     pub fn passed(&self) -> bool {
-        self.failures.is_empty() && self.successful_operations > 0
+        self.failures.is_empty() && self.reason_untested().is_none()
+    }
+
+    /// Returns why the runs show nothing, if they do not.
+    pub(super) fn reason_untested(&self) -> Option<&'static str> {
+        if self.successful_operations == 0 {
+            Some("no operation succeeded")
+        } else if self.coverage.runs_outside_fault_model() == self.runs {
+            Some("the faults exceeded the fault model")
+        } else {
+            None
+        }
     }
 
     /// Groups the failures by cause, in the order of each cause's first seed.
@@ -109,7 +122,22 @@ pub enum FailureKind {
 }
 
 impl Failure {
-    /// Returns how a run failed, if it did.
+    /// Returns how the run of an entry failed, if it did.
+    pub(super) fn of_entry(entry: &Entry) -> Option<Self> {
+        let failure = Self::new(entry.seed, &entry.assessment);
+        if failure.is_some() || entry.severity != Severity::Undecided {
+            return failure;
+        }
+
+        // The run has no finding, but was cut short, or has no verdict under a mode that promises less than linearizability.
+        let mut finding = Finding::undecided(LINEARIZABILITY);
+        if entry.ending.is_cut_off {
+            "the run reached its step limit".clone_into(&mut finding.text);
+        }
+        Self::new(entry.seed, &Assessment::from_iter([finding]))
+    }
+
+    /// Returns the first failure of an assessment, if it has one.
     pub(super) fn new(seed: u64, assessment: &Assessment) -> Option<Self> {
         let (cause, first) = (Cause::of(assessment)?, assessment.findings().first()?);
         let kind = match first.kind {

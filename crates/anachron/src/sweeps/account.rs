@@ -14,6 +14,7 @@ use anachron_report::Style;
 use anachron_report::notice::{Account, Failure, Level, Notice, Shown, Subject};
 use anachron_report::text::sanitize;
 
+use super::criterion::NO_FAILOVER;
 use super::{Results, Row, text};
 
 /// The number of notes on what was not tested that a terminal shows without `-v`.
@@ -100,6 +101,11 @@ impl Row<'_> {
     fn failure(self) -> Option<Notice> {
         Some(match self.severity() {
             Severity::Pass => return None,
+            Severity::Empty if self.lacks_failover() => {
+                let remedy = self.coverage().failover_hint.as_deref().unwrap_or_default();
+                Notice::failure(Failure::Empty, NO_FAILOVER, self.reason_untested())
+                    .with_hint(format!("{remedy}; or accept `{NO_FAILOVER}` in `allow_idle`"))
+            }
             Severity::Empty => failure(Failure::Empty, "nothing-tested", self.reason_untested()),
             Severity::Undecided => failure(Failure::Undecided, "undecided", self.totals()),
             Severity::Failure => failure(Failure::Run, "run-failure", self.totals()),
@@ -107,10 +113,17 @@ impl Row<'_> {
         })
     }
 
+    /// Returns whether the row shows nothing about failover, because nobody has promoted a node.
+    pub(super) fn lacks_failover(self) -> bool {
+        self.tally().lacks_failover(self.header())
+    }
+
     /// Returns why the row has tested too little to pass.
     pub(super) fn reason_untested(self) -> &'static str {
         if self.tally().is_outside_fault_model() {
             "no guarantee applied, because every run was outside the fault model"
+        } else if self.lacks_failover() {
+            "failover is manual, and no run replaced a lost leader"
         } else if self.coverage().has_reached_no_fault() {
             "none of the listed faults occurred"
         } else {

@@ -143,17 +143,15 @@ impl Comparison {
         Ok((comparison, Sweep::from_rows(header, rows, limits)?))
     }
 
-    /// Returns the account of this comparison's sweep. Violations are among its results, so only a panic fails it: that ends a
-    /// run early, and so distorts the metrics.
+    /// Returns the account of this comparison's sweep. Violations are among its results, so only a panic or the step
+    /// limit fails it: those end a run early, and so distort the metrics.
     #[doc(hidden)]
     pub fn account(&self, results: &Results, is_strict: bool) -> Account {
         let mut account = results.account(is_strict);
         for (row, subject) in results.rows().zip(&mut account.subjects) {
             let warnings = row.coverage_warnings();
             for notice in &mut subject.notices {
-                if notice.level != Level::Warning
-                    || warnings.iter().all(|warning| warning.code != notice.code)
-                {
+                if warnings.iter().all(|warning| warning.code != notice.code) {
                     notice.level = Level::Note;
                 }
             }

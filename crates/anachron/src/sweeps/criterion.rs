@@ -8,7 +8,11 @@ use serde::{Deserialize, Serialize};
 use super::Error;
 use super::header::Header;
 use super::modes::ANSWERED;
+use super::notes::ONE_LEADER;
 use super::tally::{BROKEN_GUARANTEE, EMPTY_RUN, Tally};
+
+/// The name by which `allow_idle` accepts that nobody replaces a lost leader.
+pub(super) const NO_FAILOVER: &str = "no-failover";
 
 /// What a sweep requires of each run.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
@@ -124,11 +128,26 @@ impl Tally {
         self.summary.seeds > 0 && self.coverage.runs_outside_fault_model() == self.summary.seeds
     }
 
+    /// Returns whether runs have lost a leader that only an operator can replace, and no run has had another.
+    pub(super) fn lacks_failover(&self, header: &Header) -> bool {
+        self.coverage.failover_hint.is_some()
+            && self.count(ONE_LEADER) == self.summary.seeds
+            && !header.accepted_warnings.contains(NO_FAILOVER)
+    }
+
     /// Returns the result of the row.
     pub(super) fn severity(&self, header: &Header) -> Severity {
+        let policy = header.policy();
         let is_empty = self.has_too_many_empty_runs(header, false)
             || self.coverage.has_reached_no_fault()
-            || header.policy().needs_tolerable_run && self.is_outside_fault_model();
-        self.severities(header).worst.max(if is_empty { Severity::Empty } else { Severity::Pass })
+            || self.lacks_failover(header)
+            || policy.needs_tolerable_run && self.is_outside_fault_model();
+
+        // The severities that an earlier release has saved omit false statements and the step limit.
+        self.severities(header)
+            .worst
+            .max(policy.severity_of_coverage(&self.coverage))
+            .max(if self.summary.cut_off > 0 { policy.severity_if_cut_short() } else { Severity::Pass })
+            .max(if is_empty { Severity::Empty } else { Severity::Pass })
     }
 }

@@ -19,7 +19,7 @@ use anachron_experiment::sweep::{SameRun, Summary};
 use anachron_trace::Fingerprint;
 
 use super::provenance::{FileHashes, RunIdentity};
-use super::tally::{EMPTY_RUN, SavedCase};
+use super::tally::{EMPTY_RUN, FALSE_STATEMENT, STEP_LIMIT, SavedCase};
 use crate::released::{ModeRun, OutcomeCell};
 
 /// One run of a sweep.
@@ -133,12 +133,20 @@ impl Entry {
             is_cut_off: result.run.step_limit_reached,
             is_empty: result.run.history.is_vacuous(),
         };
+        let has_false_statement = !run.observed.account.false_statements().is_empty();
+        let milestones = [
+            (EMPTY_RUN, ending.is_empty),
+            (STEP_LIMIT, ending.is_cut_off),
+            (FALSE_STATEMENT, has_false_statement),
+        ];
+        let reached = milestones.into_iter().filter(|(_, is_reached)| *is_reached);
         Self {
             failures: result.findings().collect(),
             ending,
             severity: policy.severity(run),
             cause: None,
-            milestones: ending.is_empty.then(|| EMPTY_RUN.to_owned()).into_iter().collect(),
+            counts: has_false_statement.then_some((FALSE_STATEMENT, 1)).into_iter().collect(),
+            milestones: reached.map(|(name, _)| name.to_owned()).collect(),
             ..entry
         }
     }

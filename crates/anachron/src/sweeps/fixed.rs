@@ -8,6 +8,7 @@ use anachron_experiment::assess::{Assessor, UNANSWERED, Variants};
 use anachron_experiment::metrics::Selection;
 use anachron_experiment::shrink::{ShrinkError, Size};
 use anachron_scenario::Variant;
+use anachron_vocabulary::VirtualDuration;
 
 use super::notes::ONE_LEADER;
 use super::rows::{RunSettings, SmallCase};
@@ -26,12 +27,16 @@ pub(super) struct FixedRow {
     pub metrics: Selection,
     /// Whether the clients that get a response in the scenario's other variants must get one in this row.
     pub compares_variants: bool,
+    /// The advice for a sweep in which nobody replaces a lost leader, if that takes an operator.
+    pub failover_hint: Option<String>,
 }
 
 impl FixedRow {
     pub(super) fn new(source: impl Into<Arc<Source>>, variant: Variant, experiment: Experiment) -> Self {
+        let source = source.into();
         Self {
-            source: source.into(),
+            failover_hint: source.failover_hint(&variant),
+            source,
             variant,
             experiment,
             metrics: Selection::default(),
@@ -66,6 +71,9 @@ impl FixedRow {
         entry.counts.push((ONE_LEADER, (leaders == Some(1)).into()));
 
         entry.coverage = run.observed.account;
+        if run.result.seen.leaderless > VirtualDuration::ZERO {
+            entry.coverage.failover_hint.clone_from(&self.failover_hint);
+        }
         if seed.is_multiple_of(CONTROL_INTERVAL) {
             // An interrupt must not change the account of a seed that is recorded.
             entry.coverage.run_controls(variant, false, &|control| {

@@ -43,7 +43,7 @@ pub(super) fn hashes(source: &Source) -> Hashes {
 
 /// Like [`hashes`], but also covers which fields are named, because naming a default keeps it from being drawn.
 pub(super) fn chaos_hashes(source: &Source) -> Hashes {
-    let Hashes { text, behavior } = hashes(source);
+    let Hashes { text, behavior } = hashes(&source.without_operator_of_flags());
     let with_paths = |base: String| hash(&serde_json::json!([base, source.overridden_paths()]));
     Hashes { text: with_paths(text), behavior: with_paths(behavior) }
 }

@@ -105,7 +105,7 @@ impl Row<'_> {
         format!("{runs} had no successful operations to check{}", first.unwrap_or_default())
     }
 
-    /// Returns a note if the sweep has stopped before its last seed. A merge of such a sweep has a warning instead.
+    /// Returns a note if the sweep has stopped before its last seed. A merge of such a sweep has a failure instead.
     pub(super) fn unfinished_note(self) -> Option<Notice> {
         let results = self.results;
         let seeds = results.seeds();

@@ -86,12 +86,16 @@ impl Row<'_> {
             (summary.violations, violation),
             (if broken.is_some() { 0 } else { summary.unsound }, "with a run failure"),
             (summary.undecided, "undecided"),
+            (summary.cut_off, "cut short"),
             (summary.nothing_observed, "with nothing to check"),
             (self.coverage().runs_outside_fault_model(), "outside the fault model"),
         ];
         let parts = counts.iter().filter(|(runs, _)| *runs > 0);
-        let parts: Vec<String> =
+        let mut parts: Vec<String> =
             parts.map(|(runs, problem)| format!("{} {problem}", thousands(*runs))).collect();
+        if !self.coverage().false_statements().is_empty() {
+            parts.push("a false statement in the script".to_owned());
+        }
         if parts.is_empty() {
             format!("no violation in {}", count(summary.seeds, "run"))
         } else {

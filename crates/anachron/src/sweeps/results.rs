@@ -3,7 +3,7 @@
 use std::ops::Range;
 use std::path::Path;
 
-use anachron_experiment::assess::{DETERMINISM, Severity};
+use anachron_experiment::assess::{DETERMINISM, Severity, TEST_ERROR};
 use anachron_report::jsonl;
 use anachron_trace::Fingerprint;
 use anachron_vocabulary::VirtualDuration;
@@ -110,7 +110,17 @@ impl Results {
         self.rows().filter_map(|row| Some(row.summary().troubles.get(DETERMINISM)?.1)).min()
     }
 
-    /// Returns the most severe result of any run. An interrupted sweep is at best undecided.
+    /// Returns whether the first failure of a cluster's search is that its servers or its client did not run properly.
+    #[doc(hidden)]
+    pub fn has_broken_test(&self) -> bool {
+        self.rows().any(|row| {
+            let broken = row.summary().troubles.get(TEST_ERROR).map(|(_, seed, _)| *seed);
+            broken.is_some() && broken == row.first_failure().map(|(seed, _)| seed)
+        })
+    }
+
+    /// Returns the most severe result of any run. An interrupted sweep, and the merge of an unfinished one, is at best
+    /// undecided.
     pub fn status(&self) -> Status {
         Status::new(self.severity())
     }
@@ -119,7 +129,7 @@ impl Results {
     #[doc(hidden)]
     pub fn severity(&self) -> Severity {
         let least = match self.runs() {
-            _ if self.is_interrupted() => Severity::Undecided,
+            _ if self.is_interrupted() || self.header.is_partial => Severity::Undecided,
             0 => Severity::Empty,
             _ => Severity::Pass,
         };

@@ -65,6 +65,11 @@ pub struct Sweep {
 }
 
 impl Sweep {
+    /// Returns whether the sweep may run out of [time](super::Options::time) before its last seed.
+    pub fn has_time_limit(&self) -> bool {
+        self.time.is_some()
+    }
+
     /// Sets the function that [`run_with`](Self::run_with) calls for each seed.
     #[cfg(feature = "clusters")]
     pub(crate) fn with_runner(self, runner: Runner) -> Self {

@@ -20,6 +20,12 @@ use super::saved::{SAMPLES, Sample};
 /// The milestone of a scenario's run in which no operation succeeded.
 pub(super) const EMPTY_RUN: &str = "no successful operation";
 
+/// The count and the milestone of the runs in which a statement of a script is false.
+pub(super) const FALSE_STATEMENT: &str = "false statement";
+
+/// The milestone of a run that has stopped at its step limit.
+pub(super) const STEP_LIMIT: &str = "step limit reached";
+
 /// The count of the chaos runs that broke a guarantee of their own configuration.
 pub(super) const BROKEN_GUARANTEE: &str = "broken guarantee";
 
@@ -96,8 +102,8 @@ impl Tally {
         let problems = [
             is_unexpected,
             entry.verdict_kind() == VerdictKind::NotLinearizable,
-            entry.has_run_failure(),
-            is_undecided,
+            entry.has_run_failure() || !entry.coverage.false_statements().is_empty(),
+            is_undecided || entry.ending.is_cut_off,
             entry.ending.has_progressed == Some(false),
             entry.ending.has_converged == Some(false),
         ];

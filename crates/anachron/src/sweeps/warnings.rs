@@ -1,12 +1,13 @@
 //! The warnings that qualify the pass of a row, and that `--strict` rejects.
 //!
-//! Each has a name by which `allow_idle` accepts it, except for the warnings that a run was cut short or the sweep is unfinished.
+//! Each has a name by which `allow_idle` accepts it. Three doubts could change the result, and are therefore failures: a false
+//! statement in a script, a run that was cut short, and an unfinished sweep. The last two cannot be accepted.
 
 use anachron_experiment::CUT_SHORT;
 use anachron_experiment::assess::{Severity, UNANSWERED};
 use anachron_history::describe_unanswered;
-use anachron_page::notices::of_coverage;
-use anachron_report::notice::{Level, Notice};
+use anachron_page::notices::{self, of_warning};
+use anachron_report::notice::{Failure, Level, Notice};
 use anachron_report::number::{count, thousands};
 
 use super::Row;
@@ -20,22 +21,27 @@ impl Row<'_> {
 
     /// Returns the warnings about what the runs have exercised.
     pub(super) fn coverage_warnings(self) -> Vec<Notice> {
-        let coverage = self.coverage();
+        let (coverage, policy) = (self.coverage(), self.header().policy());
         let mut found = coverage.warnings();
-        found.retain(|warning| warning.name == CUT_SHORT || !self.accepts(&warning.name));
+        // A run has failed or passed when it ended, so `merge` cannot accept a failure afterwards.
+        found.retain(|warning| {
+            warning.name == CUT_SHORT
+                || policy.severity_of_warning(warning) > Severity::Pass
+                || !self.accepts(&warning.name)
+        });
         let mut warnings: Vec<Notice> =
-            found.iter().map(|warning| of_coverage(self.coverage(), warning, Level::Warning)).collect();
+            found.iter().map(|warning| of_warning(coverage, warning, policy)).collect();
 
         // The totals of an earlier release have only the count.
         let cut_off = self.summary().cut_off;
         if cut_off > 0 && found.iter().all(|warning| warning.name != CUT_SHORT) {
-            warnings.push(Notice::warning(
-                CUT_SHORT,
-                format!("{} reached the step limit", count(cut_off, "run")),
-            ));
+            let level =
+                notices::failure(policy.severity_if_cut_short()).map_or(Level::Warning, Level::Failure);
+            let text = format!("{} reached the step limit", count(cut_off, "run"));
+            warnings.push(Notice::new(level, CUT_SHORT, text));
         }
         warnings.extend(self.unanswered_warning());
-        warnings.extend(self.partial_warning());
+        warnings.extend(self.unfinished_failure());
         warnings.extend(self.unrecorded_warning());
 
         if self.header().modes().is_some() && self.severity() < Severity::Failure {
@@ -81,7 +87,7 @@ impl Row<'_> {
         )
     }
 
-    fn partial_warning(self) -> Option<Notice> {
+    fn unfinished_failure(self) -> Option<Notice> {
         let header = self.header();
         if !header.is_partial {
             return None;
@@ -95,7 +101,7 @@ impl Row<'_> {
         };
         let text = format!("the sweep is unfinished, so the results cover only {seeds}");
         let hint = format!("unless it is still running, continue it with `--resume`{limit}");
-        Some(Notice::warning("unfinished", text).with_hint(hint))
+        Some(Notice::failure(Failure::Undecided, "unfinished", text).with_hint(hint))
     }
 
     fn accepts(self, name: &str) -> bool {

@@ -6,8 +6,8 @@ use std::sync::atomic::AtomicBool;
 use std::time::Duration;
 
 use anachron::check::{
-    AnomalyKind, Certificate, Checker, ConsistencyLevel, Error, History, Input, IsolationLevel, Model,
-    OperationId, ReadOptions, Report, Verdict, VerdictKind, VerifyError, verify,
+    AnomalyKind, Certificate, Checker, ConsistencyLevel, Error, Expected, History, Input, IsolationLevel,
+    Model, OperationId, ReadOptions, Report, Verdict, VerdictKind, VerifyError, verify,
 };
 use anachron_history::Timestamp;
 use anachron_vocabulary::{ClientId, Outcome, Reply, Value};
@@ -68,6 +68,18 @@ fn a_violation_has_a_kind_and_a_counterexample() {
         assert!(path.ends_with("a_violation_has_a_kind_and_a_counterexample.html"), "{path}");
         assert!(std::fs::read_to_string(path).unwrap().contains("</html>"));
     }
+}
+
+#[test]
+fn an_assertion_follows_the_expected_verdict() {
+    let checker = Checker::new().expected(Expected::Verdict(VerdictKind::NotLinearizable, None));
+    checker.check_str(STALE).unwrap().assert();
+    checker.check_stream(std::io::Cursor::new(STALE)).finish().unwrap().assert();
+
+    let checker = checker.initial(7);
+    assert!(panic_message(&checker.check_str(READS_SEVEN).unwrap()).contains("not met"));
+    let summary = checker.check_stream(std::io::Cursor::new(READS_SEVEN)).finish().unwrap();
+    assert!(catch_unwind(AssertUnwindSafe(|| summary.assert())).is_err());
 }
 
 #[test]

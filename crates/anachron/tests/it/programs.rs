@@ -55,6 +55,12 @@ fn a_test_without_operations_fails() {
 }
 
 #[test]
+fn a_test_whose_faults_never_occur_fails() {
+    let test = unique_ids_test("unique").duration(Duration::from_secs(4)).nemesis(Nemesis::Duplicate);
+    assert!(panic_message(&test.nodes(1)).contains("none of the listed faults occurred"));
+}
+
+#[test]
 fn shrunk_scenario_fails_only_with_the_buggy_program() {
     let buggy = unique_ids_test("same");
     let shrunk = buggy.run(0, &NEVER_INTERRUPTED).unwrap().shrink(&|_| {}).unwrap();

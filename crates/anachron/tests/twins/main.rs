@@ -159,6 +159,19 @@ fn unsynced_writes_survive_a_kill_but_not_a_power_loss() {
 }
 
 #[test]
+fn a_program_has_a_simulated_disk_by_default() {
+    for (bug, fault, expected) in [
+        (Bug::Disk, "crash", VerdictKind::NotLinearizable),
+        (Bug::Disk, "kill", VerdictKind::Linearizable),
+        (Bug::None, "crash", VerdictKind::Linearizable),
+    ] {
+        let mut file = scenario(bug, &schedule(fault, &json!("n2")), true);
+        file.as_object_mut().unwrap().remove("simulation");
+        assert_eq!(run_python(bug, file).0.verdict_kind(), expected, "{bug:?} under {fault}");
+    }
+}
+
+#[test]
 fn a_program_pays_for_its_syncs_or_gets_a_warning() {
     for has_disk in [true, false] {
         let mut file = scenario(Bug::None, &[], has_disk);

@@ -160,13 +160,14 @@ impl Report {
         }
     }
 
-    /// Panics with the report's text unless the verdict is [`Verdict::Pass`].
+    /// Panics with the report's text unless `anachron check` would exit with 0, as it does for [`Verdict::Pass`] or else for the
+    /// [expected](Checker::expected) verdict.
     ///
     /// With the `html` feature, a failure also saves the HTML report, if there is a verdict to show, and prints its path. The
     /// file is named after the test, and goes in `$ANACHRON_REPORT_DIR`, or else in `target/anachron`.
     #[track_caller]
     pub fn assert(&self) {
-        assert!(self.verdict() == Verdict::Pass, "{}", self.failure_message());
+        assert!(self.account(&self.name).failure().is_none(), "{}", self.failure_message());
         self.print_warning();
     }
 

@@ -181,13 +181,13 @@ impl Summary {
         history_account(file, &summary, notices)
     }
 
-    /// Panics with the summary's text unless the verdict is [`Verdict::Pass`].
+    /// Panics with the summary's text unless `anachron check` would exit with 0. See [`Report::assert`].
     #[track_caller]
     pub fn assert(&self) {
         if let (Some(report), None) = (&self.report, &self.violation) {
             report.assert();
         }
-        assert!(self.verdict == Verdict::Pass, "{self}");
+        assert!(self.account("").failure().is_none(), "{self}");
     }
 
     /// Renders the part of the result that precedes the text of [`report`](Self::report).

@@ -17,10 +17,10 @@ use super::values::{
 
 pub(super) const CAMPAIGN_HELP: &str = "\
 Examples:
-  anachron campaign --seed-count 100
+  anachron campaign --seeds 100
   anachron campaign raft-lease chain --time 10min
   anachron campaign raft --chaos --nodes 5 --loss 0.05
-  anachron campaign --seed-count 10_000 --report campaign.html
+  anachron campaign --seeds 10_000 --report campaign.html
 
 Exit codes: 0 all guarantees held, 1 a run failed, 2 invalid input,
 3 undecided, 5 no seeds, or a mode with no successful operations";

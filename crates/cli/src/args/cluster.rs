@@ -8,12 +8,11 @@ use clap::Args;
 
 use super::Budget;
 use super::search::{ReplayArgs, SEARCH_IDS, SearchArgs};
-use super::test::parse_seeds_or_count;
-use super::values::{Seeds, parse_guarantee, parse_integer, parse_time};
+use super::values::{Seeds, parse_guarantee, parse_integer, parse_seeds, parse_time};
 
 pub(super) const HELP: &str = "\
 Examples:
-  anachron cluster etcd.toml --seed-count 200
+  anachron cluster etcd.toml --seeds 200
   anachron cluster etcd.toml --guided --time 10m
   anachron cluster etcd.toml --seed 17 --report run.html
   anachron cluster etcd.toml --seed 17 --shrink smallest.toml
@@ -42,8 +41,8 @@ pub(crate) struct ClusterArgs {
     /// Random seed [default: the file's seed, or 0 if it has none]
     #[arg(long, value_name = "N", value_parser = parse_integer, conflicts_with_all = SEARCH_IDS)]
     pub seed: Option<u64>,
-    /// Seeds to run: A..B, or N for 0..N
-    #[arg(long, value_name = "RANGE", value_parser = parse_seeds_or_count, help_heading = "Search")]
+    /// Seeds to run: a count N for 0..N, or A..B
+    #[arg(long, visible_alias = "seed-count", value_name = "N|RANGE", value_parser = parse_seeds, help_heading = "Search")]
     pub seeds: Option<Seeds>,
     /// Search from the rare states that earlier runs have reached
     ///

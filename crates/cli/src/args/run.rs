@@ -21,9 +21,9 @@ Examples:
   anachron run lamport-1-5-1 --expect not-linearizable:stale-read
   anachron run lost-acked-write-on-failover --bin ./node
 
-Exit codes: 0 linearizable, 1 violation, 2 invalid input, 3 undecided,
-4 replay differs, 5 no successful operations, 6 invariant, liveness or
-convergence failure";
+Exit codes: 0 linearizable, 1 violation or false statement in a script,
+2 invalid input, 3 undecided or step limit reached, 4 replay differs,
+5 no successful operations, 6 invariant, liveness or convergence failure";
 
 /// Arguments of `run`.
 #[allow(clippy::struct_excessive_bools)] // each is a separate command-line flag

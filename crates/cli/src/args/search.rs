@@ -9,46 +9,26 @@ use anachron::sweeps::{self, Options, Results, RunIdentity, Shard, StopAt, Stora
 use anachron_report::notice::{Failure, Notice};
 use clap::Args;
 
-use super::values::{Seeds, parse_count, parse_seeds, parse_shard, parse_time};
+use super::values::{Seeds, parse_seed, parse_seeds, parse_shard, parse_time};
 use crate::exit::CliError;
 
-/// The seeds of a command for which `--seeds N` selects one seed.
+/// The seeds of `sweep`, `campaign` and `compare`.
 #[derive(Args, Debug)]
 pub(crate) struct SeedArgs {
-    /// Seeds to run: A..B (excluding B) or A..=B
+    /// Seeds to run: a count N for 0..N, or A..B (excluding B), or A..=B
     ///
-    /// A bare number selects only that seed. In a sweep without a scenario, it is the number of seeds.
-    #[arg(long, value_name = "RANGE", value_parser = parse_range_or_seed, help_heading = "Search")]
-    seeds: Option<(Seeds, bool)>,
+    /// The default is 1000 for `sweep`, and 100 for any other search.
+    #[arg(long, visible_alias = "seed-count", value_name = "N|RANGE", value_parser = parse_seeds, help_heading = "Search")]
+    seeds: Option<Seeds>,
     /// Run only this seed
-    #[arg(long, value_name = "N", value_parser = parse_seeds, conflicts_with = "seeds", help_heading = "Search")]
+    #[arg(long, value_name = "N", value_parser = parse_seed, conflicts_with = "seeds", help_heading = "Search")]
     seed: Option<Seeds>,
 }
 
-/// Parses the seeds, and returns whether they were given as a bare number.
-fn parse_range_or_seed(text: &str) -> Result<(Seeds, bool), String> {
-    Ok((parse_seeds(text)?, !text.contains("..")))
-}
-
 impl SeedArgs {
-    /// Like [`selected`](Self::selected), but a bare number is a count.
-    pub(crate) fn counted(&self) -> Option<Seeds> {
-        match self.seeds {
-            Some((Seeds { first: count, .. }, true)) => Some(Seeds { first: 0, end: count }),
-            _ => self.selected(),
-        }
-    }
-
     /// Returns the selected seeds.
     pub(crate) fn selected(&self) -> Option<Seeds> {
-        self.seeds.map(|(seeds, _)| seeds).or(self.seed)
-    }
-
-    /// Returns a note if a number that selects one seed may have been meant as a count.
-    pub(crate) fn notice(&self) -> Option<Notice> {
-        let Some((Seeds { first: seed @ 1.., .. }, true)) = self.seeds else { return None };
-        let hint = format!("use `--seed-count {seed}` for that many seeds, or `--seed {seed}` for this one");
-        Some(Notice::note("one-seed", format!("`--seeds {seed}` runs only seed {seed}")).with_hint(hint))
+        self.seeds.or(self.seed)
     }
 }
 
@@ -76,14 +56,9 @@ impl ReplayArgs {
 /// The options of a search over many seeds.
 #[derive(Args, Debug)]
 pub(crate) struct SearchArgs {
-    /// Number of seeds to run, starting from 0
-    ///
-    /// The default is 1000 for `sweep`, and 100 for any other search.
-    #[arg(long, value_name = "N", value_parser = parse_count, conflicts_with_all = ["seeds", "seed"], help_heading = "Search")]
-    seed_count: Option<u64>,
     /// Start no further seed after this much real time
     ///
-    /// The number of seeds is unlimited unless `--seed-count`, `--seeds` or `--shard` is given.
+    /// The number of seeds is unlimited unless `--seeds` or `--shard` is given.
     #[arg(id = "search_time", long = "time", value_name = "TIME", value_parser = parse_time, help_heading = "Search")]
     pub time: Option<Duration>,
     /// Continue after a failure, and group the failures by cause
@@ -112,17 +87,17 @@ pub(crate) struct SearchArgs {
     /// Run only one shard of the seed range, e.g. 3/10
     ///
     /// A shard that is saved exits with code 0 when it is complete, even if some runs failed. Combine the shards' files with
-    /// `anachron merge`.
+    /// `anachron merge`, which exits as the undivided search would.
     #[arg(long, value_name = "N/TOTAL", value_parser = parse_shard, help_heading = "Search")]
     shard: Option<Shard>,
 }
 
 /// The IDs of the arguments that make `test` or `cluster` run many seeds.
-pub(super) const SEARCH_IDS: [&str; 8] =
-    ["seeds", "seed_count", "search_time", "keep_going", "fail_fast", "out", "resume", "shard"];
+pub(super) const SEARCH_IDS: [&str; 7] =
+    ["seeds", "search_time", "keep_going", "fail_fast", "out", "resume", "shard"];
 
 /// The seeds of a search other than `sweep` that has no range, count or time.
-const DEFAULT_SEEDS: Range<u64> = 0..100;
+pub(crate) const DEFAULT_SEEDS: Range<u64> = 0..100;
 
 impl SearchArgs {
     /// Returns the file for the results.
@@ -145,7 +120,7 @@ impl SearchArgs {
     /// Returns the options for `sweep`.
     pub(crate) fn sweep_options(&self, seeds: Option<Seeds>) -> Options {
         let mut options = Options::default();
-        options.seeds = seeds.map(|seeds| seeds.first..seeds.end).or(self.seed_count.map(|count| 0..count));
+        options.seeds = seeds.map(|seeds| seeds.first..seeds.end);
         options.time = self.time;
         options.commit = super::COMMIT;
         options.shard = self.shard;
@@ -184,7 +159,7 @@ impl SearchArgs {
     /// Returns the options for `test` or `cluster`, or `None` if it is to run a single seed.
     pub(crate) fn options_if_requested(&self, seeds: Option<Seeds>) -> Result<Option<Options>, CliError> {
         let options = self.program_options(seeds)?;
-        let has_extent = seeds.is_some() || self.seed_count.is_some() || self.time.is_some();
+        let has_extent = seeds.is_some() || self.time.is_some();
         Ok((has_extent || self.runs_all_seeds() || self.fail_fast).then_some(options))
     }
 

@@ -5,9 +5,9 @@ use clap::{Arg, Command};
 /// The options that `-h` shows for each command, in order. A command that is not listed shows all its own options.
 const COMMON_OPTIONS: [(&str, &str); 15] = [
     ("run", "variant seed strategy nodes faults chaos set verbose report strict"),
-    ("sweep", "strategy seed-count chaos nodes faults benchmark metric plot out"),
-    ("campaign", "chaos seed-count time inject-bug cases bin report junit out resume strict"),
-    ("compare", "strategy benchmark nodes latency loss faults set seed-count plot"),
+    ("sweep", "strategy seeds chaos nodes faults benchmark metric plot out"),
+    ("campaign", "chaos seeds time inject-bug cases bin report junit out resume strict"),
+    ("compare", "strategy benchmark nodes latency loss faults set seeds plot"),
     ("merge", "out variant metric plot label report junit strict"),
     ("shrink", "variant seed strategy chaos set inject-bug out max-runs"),
     ("explore", "variant set inject-bug timeouts crashes out budget"),
@@ -16,8 +16,8 @@ const COMMON_OPTIONS: [(&str, &str); 15] = [
     ("verify", "expect input-format mapping"),
     ("catalogue", "baseline update-baseline strict claims junit report max-seeds bin"),
     ("new", "node crate clone strategy nodes clients model faults set"),
-    ("test", "bin workload nodes time-limit nemesis seed seed-count report shrink"),
-    ("cluster", "seed seed-count time guided expect report logs shrink strict"),
+    ("test", "bin workload nodes time-limit nemesis seed seeds report shrink"),
+    ("cluster", "seed seeds time guided expect report logs shrink strict"),
     ("grade", "bin case verbose junit gradescope timeout"),
 ];
 

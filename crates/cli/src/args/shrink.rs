@@ -160,7 +160,8 @@ Examples:
   anachron reproduce --figures my-figures.json
 
 Exit codes: 0 reproduced, 1 a result differs from the published value,
-2 invalid input, 4 an artefact's output differs, 5 no match";
+2 invalid input, 3 a result needs more seeds, 4 an artefact's output differs,
+5 no match";
 
 /// Arguments of `reproduce`.
 #[derive(Args, Debug)]

@@ -12,24 +12,24 @@ use super::Budget;
 use super::run::OverrideArgs;
 use super::search::{SearchArgs, SeedArgs};
 use super::values::{
-    Expected, VariedParameter, parse_axis, parse_change, parse_count, parse_expected, parse_extra_nodes,
-    parse_label, parse_vary,
+    Expected, VariedParameter, parse_axis, parse_change, parse_expected, parse_extra_nodes, parse_label,
+    parse_vary,
 };
 
 pub(super) const SWEEP_HELP: &str = "\
 Examples:
-  anachron sweep lost-acked-write-on-failover --seed-count 1000
+  anachron sweep lost-acked-write-on-failover --seeds 1000
   anachron sweep --strategy single-leader,lamport,version-vectors,raft
   anachron sweep --strategy raft,lamport --nodes 3,5,7 --loss 0,5%
-  anachron sweep --strategy raft --seed-count 20 --bin python3 -- raft.py
+  anachron sweep --strategy raft --seeds 20 --bin python3 -- raft.py
   anachron sweep my-scenario.json --vary cluster.network.latency=1ms,5ms,20ms
-  anachron sweep my-scenario.json --seed-count 1_000_000 --out all.jsonl
+  anachron sweep my-scenario.json --seeds 1_000_000 --out all.jsonl
   anachron sweep --resume all.jsonl
-  anachron sweep my-scenario.json --seed-count 1_000_000 --shard 3/10 --out shard-3.jsonl
+  anachron sweep my-scenario.json --seeds 1_000_000 --shard 3/10 --out shard-3.jsonl
 
-Exit codes: 0 all linearizable, 1 violation, 2 invalid input, 3 undecided,
-5 no seeds or no successful operations, 6 invariant, liveness or convergence
-failure";
+Exit codes: 0 all linearizable, 1 violation or false statement in a script,
+2 invalid input, 3 undecided or step limit reached, 5 nothing was tested,
+6 invariant, liveness or convergence failure";
 
 /// Arguments of `sweep`.
 #[derive(Args, Debug)]
@@ -156,8 +156,7 @@ pub(crate) struct SweepArgs {
 
 impl SweepArgs {
     pub(crate) fn to_options(&self) -> Options {
-        let seeds = if self.scenario.is_some() { self.seeds.selected() } else { self.seeds.counted() };
-        let mut options = self.search.sweep_options(seeds);
+        let mut options = self.search.sweep_options(self.seeds.selected());
         options.variants.clone_from(&self.variant);
         options.parameters = self.vary.iter().map(VariedParameter::to_parameter).collect();
         options.extra_nodes.clone_from(&self.extra_nodes);
@@ -268,8 +267,8 @@ Examples:
   anachron compare --strategy raft,abd --nodes 5
   anachron compare my-scenario.json raft-read-index abd lamport-one --plot costs.svg
 
-Exit codes: 0 finished (even with violations), 2 invalid input, 5 empty seed range
-or a warning with --strict";
+Exit codes: 0 finished (even with violations), 2 invalid input, 3 step limit
+reached, 5 empty seed range or a warning with --strict";
 
 /// Arguments of `compare`.
 #[derive(Args, Debug)]
@@ -289,9 +288,6 @@ pub(crate) struct CompareArgs {
     /// The seeds.
     #[command(flatten)]
     pub seeds: SeedArgs,
-    /// Number of seeds to run, starting from 0
-    #[arg(long, value_name = "N", default_value = "100", value_parser = parse_count, conflicts_with_all = ["seeds", "seed"], help_heading = "Search")]
-    pub seed_count: u64,
     /// Override a scenario field, e.g. cluster.network.latency=5ms
     #[arg(long = "set", value_name = "PATH=VALUE", value_parser = parse_change)]
     pub set: Vec<Change>,
@@ -323,8 +319,8 @@ Examples:
   anachron merge all.jsonl --metric throughput --plot a.svg
   anachron merge all.jsonl --variant raft --out raft.csv
 
-Exit codes: 0 merged (even with violations), 2 invalid input; with --strict,
-those of `sweep --strict` or `campaign --strict`, and 5 if the search is unfinished";
+Exit codes: those of the undivided search, such as 1 for a violation;
+2 invalid input, 3 the search is unfinished";
 
 /// Arguments of `merge`.
 #[derive(Args, Debug)]
@@ -338,9 +334,7 @@ pub(crate) struct MergeArgs {
     /// Overwrite the `--out` file even if it contains seeds missing from the inputs
     #[arg(long, requires = "out")]
     pub replace: bool,
-    /// Exit as the search would have with --strict, for all the seeds
-    ///
-    /// A violation then gives code 1. Code 5 means that a fault, command, option or operation was not exercised.
+    /// Exit with code 5 if a fault, command, option or operation was not exercised
     #[arg(long)]
     pub strict: bool,
     /// Accept a warning under --strict, e.g. allow_idle.partition=intended

@@ -10,14 +10,12 @@ use clap::{ArgAction, Args};
 
 use super::Budget;
 use super::search::{ReplayArgs, SEARCH_IDS, SearchArgs};
-use super::values::{
-    Seeds, named_value_parser, parse_count, parse_integer, parse_seeds, parse_time, unknown_guarantee,
-};
+use super::values::{Seeds, named_value_parser, parse_integer, parse_seeds, parse_time, unknown_guarantee};
 
 pub(super) const HELP: &str = "\
 Examples:
   anachron test -w lin-kv --bin ./node --nodes 5 --time-limit 10 --rate 100 --nemesis partition
-  anachron test -w broadcast --bin ./node --seed-count 200
+  anachron test -w broadcast --bin ./node --seeds 200
   anachron test -w lin-kv --bin ./node --seed 17 --report run.html
   anachron test -w echo --bin python3 -- node.py
 
@@ -91,10 +89,10 @@ pub(crate) struct TestArgs {
     /// The option that confirms a replay.
     #[command(flatten)]
     pub replay: ReplayArgs,
-    /// Seeds to run: A..B, or N for 0..N
+    /// Seeds to run: a count N for 0..N, or A..B
     ///
     /// Maelstrom's `--test-count` is also accepted.
-    #[arg(long, alias = "test-count", value_name = "RANGE", value_parser = parse_seeds_or_count, help_heading = "Search")]
+    #[arg(long, visible_alias = "seed-count", alias = "test-count", value_name = "N|RANGE", value_parser = parse_seeds, help_heading = "Search")]
     pub seeds: Option<Seeds>,
     /// The options of a search.
     #[command(flatten)]
@@ -286,14 +284,6 @@ pub(crate) enum Concurrency {
     Clients(u16),
     /// For each node.
     PerNode(u16),
-}
-
-/// Parses a seed range, or a count `N` as `0..N`.
-pub(super) fn parse_seeds_or_count(text: &str) -> Result<Seeds, String> {
-    match parse_count(text) {
-        Ok(end) => Ok(Seeds { first: 0, end }),
-        Err(_) => parse_seeds(text),
-    }
 }
 
 fn parse_small_count(text: &str) -> Result<u16, String> {

@@ -303,26 +303,35 @@ pub(super) fn parse_count(text: &str) -> Result<u64, String> {
 
 /// Parses `N` or the equivalent range `0..N`, for commands that always start at seed 0.
 pub(super) fn parse_seed_count(text: &str) -> Result<u64, String> {
-    let range = || parse_seeds(text).ok().filter(|seeds| text.contains("..") && seeds.first == 0);
-    let count = parse_count(text).ok().or_else(|| Some(range()?.end)).filter(|&count| count > 0);
-    count
+    let seeds = parse_seeds(text).ok().filter(|seeds| seeds.first == 0 && seeds.end > 0);
+    seeds
+        .map(|seeds| seeds.end)
         .ok_or_else(|| "expected a positive count, or a range that starts at 0, such as `0..1000`".to_owned())
 }
 
+/// Parses a range of seeds, or a count `N` as `0..N`.
 pub(super) fn parse_seeds(text: &str) -> Result<Seeds, String> {
-    let invalid = || "expected a seed or a range, such as `42`, `0..1000` or `0..=999`".to_owned();
-    let number = |text: &str| parse_integer(text).map_err(|_| invalid());
+    let invalid = |_| {
+        "expected a positive count or a range, such as `1000`, `0..1000` or `0..=999`; `--seed N` runs one seed".to_owned()
+    };
+    let number = |text: &str| parse_integer(text).map_err(invalid);
     if let Some((first, last)) = text.split_once("..=") {
-        let (first, last) = (number(first)?, number(last)?);
-        let end = last.checked_add(1).ok_or_else(|| format!("seeds must not exceed {}", u64::MAX - 1))?;
-        return Ok(Seeds { first, end });
+        return Ok(Seeds { first: number(first)?, end: seed_after(number(last)?)? });
     }
     if let Some((first, end)) = text.split_once("..") {
         return Ok(Seeds { first: number(first)?, end: number(end)? });
     }
-    let first = number(text)?;
-    let end = first.checked_add(1).ok_or_else(|| format!("seeds must not exceed {}", u64::MAX - 1))?;
-    Ok(Seeds { first, end })
+    Ok(Seeds { first: 0, end: parse_count(text).map_err(invalid)? })
+}
+
+/// Parses one seed as a range.
+pub(super) fn parse_seed(text: &str) -> Result<Seeds, String> {
+    let first = parse_integer(text)?;
+    Ok(Seeds { first, end: seed_after(first)? })
+}
+
+fn seed_after(seed: u64) -> Result<u64, String> {
+    seed.checked_add(1).ok_or_else(|| format!("seeds must not exceed {}", u64::MAX - 1))
 }
 
 #[cfg(test)]
@@ -333,14 +342,15 @@ mod tests {
     fn parses_seed_ranges_and_integers() {
         assert_eq!(parse_seeds("0..1_000"), Ok(Seeds { first: 0, end: 1000 }));
         assert_eq!(parse_seeds("5..=9"), Ok(Seeds { first: 5, end: 10 }));
-        assert_eq!(parse_seeds("42"), Ok(Seeds { first: 42, end: 43 }));
+        assert_eq!(parse_seeds("42"), Ok(Seeds { first: 0, end: 42 }));
+        assert_eq!(parse_seed("42"), Ok(Seeds { first: 42, end: 43 }));
         assert_eq!(parse_seeds("0.0..3.0"), Ok(Seeds { first: 0, end: 3 }));
         assert_eq!(
             (parse_integer("7.00"), parse_integer("7.5").ok(), parse_integer("7.").ok()),
             (Ok(7), None, None)
         );
         assert!(parse_count("0.0").is_err());
-        for text in ["", "..", "1..", "a..b", "-1..3", "1...3", "18446744073709551615"] {
+        for text in ["", "..", "1..", "a..b", "-1..3", "1...3", "0", "0..=18446744073709551615"] {
             assert!(parse_seeds(text).is_err(), "{text}");
         }
     }

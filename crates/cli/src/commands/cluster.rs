@@ -185,7 +185,7 @@ fn exit_code(run: &ClusterRun, totals: Option<&Results>, output: &mut Output) ->
         return Ok(Exit::Interrupted);
     }
     let error = run.test_error();
-    let [shard, nondeterministic, _] = totals.map(Context::of_search).unwrap_or_default();
+    let [shard, nondeterministic, ..] = totals.map(Context::of_search).unwrap_or_default();
     let differs = (run.is_deterministic() == Some(false)).then_some(Context::Nondeterministic);
     let contexts = [shard, nondeterministic, differs, error.as_ref().map(|_| Context::BrokenTest)];
     match (output.finish_in(&contexts, None)?, error) {
@@ -373,12 +373,14 @@ fn search(
     Ok(Some((results, saved)))
 }
 
-/// Saves the notable runs of a search. If that fails, warns and uses a temporary directory, so that neither they nor the summary
-/// are lost.
+/// Saves the notable runs of a search. If that fails, adds a failure and uses a temporary directory, so that neither they nor the
+/// summary are lost.
 fn save_runs(runs: &GuidedRuns, results: &Results, directory: &Path, output: &Output) -> SavedRuns {
     let save = |directory: &Path| {
         runs.save(results, directory)
-            .inspect_err(|error| output.notify(Notice::note("not-saved", error.to_string())))
+            .inspect_err(|error| {
+                output.notify(Notice::failure(Failure::Internal, "not-saved", error.to_string()))
+            })
             .ok()
     };
     let fallback = || save(&tempfile::Builder::new().prefix("anachron-runs-").tempdir().ok()?.keep());

@@ -7,7 +7,7 @@ use anachron_report::notice::Notice;
 use serde_json::json;
 
 use super::sweep;
-use crate::args::{ChaosArg, CompareArgs};
+use crate::args::{ChaosArg, CompareArgs, DEFAULT_SEEDS};
 use crate::exit::{CliError, Exit};
 use crate::interrupt::exit_on_signal;
 use crate::output::Output;
@@ -16,7 +16,7 @@ use crate::program::{self, Loaded, Placement, Request};
 pub(crate) fn compare(args: &CompareArgs, output: &mut Output) -> Result<Exit, CliError> {
     sweep::set_detail(args.verbose, args.tables.full_tables, output);
     let (source, modes) = load(args, output)?;
-    let seeds = args.seeds.selected().map_or(0..args.seed_count, |seeds| seeds.first..seeds.end);
+    let seeds = args.seeds.selected().map_or(DEFAULT_SEEDS, |seeds| seeds.first..seeds.end);
     let plan = if args.rewrite_scenario { Comparison::plan_rewritten } else { Comparison::plan };
     let planned = plan(&source, &modes, seeds, args.budget.limits());
     if let Ok((Comparison { skipped, .. }, _)) | Err(Error::NoModes { skipped, .. }) = &planned {

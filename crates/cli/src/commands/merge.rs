@@ -89,8 +89,7 @@ pub(crate) fn merge(args: &MergeArgs, output: &mut Output) -> Result<Exit, CliEr
         let hint = "merge in the sweep's directory, or pass the original file with `--scenario`";
         output.notify(Notice::note("missing-scenario", text).with_hint(hint));
     }
-    let exit = reports.finish(&results, &Context::of_search(&results), output)?;
-    Ok(if args.strict { exit } else { Exit::Success })
+    reports.finish(&results, &Context::of_search(&results), output)
 }
 
 /// Returns whether a scenario has the variant of every row. That of an edited file may not.

@@ -155,6 +155,10 @@ fn rerun_published(args: &ReproduceArgs, output: &mut Output) -> Result<Exit, Cl
     } else if !drawings.is_empty() {
         status("hint: to draw the curves of these experiments, add `--plots .`");
     }
-    let differs = measurements.iter().any(|measurement| measurement.agreement == Agreement::Differs);
-    Ok(if differs { Exit::Violation } else { Exit::Success })
+    let failures = measurements.iter().filter_map(|measurement| match measurement.agreement {
+        Agreement::Agrees => None,
+        Agreement::Close => Some(Failure::Undecided),
+        Agreement::Differs => Some(Failure::Violation),
+    });
+    Ok(Exit::of(failures.max(), &[]))
 }

@@ -35,7 +35,7 @@ const VERSION: &str = env!("CARGO_PKG_VERSION");
 pub(crate) fn run(args: &RunArgs, output: &mut Output) -> Result<Exit, CliError> {
     output.is_verbose = args.verbose;
     let (loaded, seed) = SingleRun::from(args).load(output)?;
-    let variant = select_variant(&loaded, args, output)?;
+    let variant = loaded.source.variant(loaded.variant.as_deref())?;
     let (runner, metrics) = prepare(&loaded.source, variant, seed, args, output)?;
     let files = Files::open(args, &loaded.source)?;
 
@@ -56,17 +56,6 @@ pub(crate) fn run(args: &RunArgs, output: &mut Output) -> Result<Exit, CliError>
 
     let exit = output.finish(None)?;
     Ok(if interrupted() && exit != Exit::Diverged { Exit::Interrupted } else { exit })
-}
-
-fn select_variant<'a>(loaded: &'a Loaded, args: &RunArgs, output: &Output) -> Result<&'a Variant, CliError> {
-    let variant = loaded.source.variant(loaded.variant.as_deref())?;
-    if args.variant.is_none() && loaded.program.is_none() && args.flags.to_flags().strategies.len() > 1 {
-        output.notify(
-            Notice::note("first-strategy", "only the first strategy is run")
-                .with_hint("select another with `--variant`, or compare them with `sweep`"),
-        );
-    }
-    Ok(variant)
 }
 
 fn has_figures(args: &RunArgs) -> bool {

@@ -112,7 +112,7 @@ pub(super) fn show_progress(task: &str, sweep: &Sweep, output: &Output) -> Progr
 
 /// Prints a heading and runs a sweep, showing its progress.
 pub(super) fn run(sweep: &mut Sweep, output: &mut Output) -> Result<Results, CliError> {
-    print_heading(sweep.results(), output)?;
+    print_heading(sweep, output)?;
     let progress = show_progress(sweep.results().scenario(), sweep, output);
     let mut printed = Ok(());
     let results = sweep.search(&INTERRUPTED, &mut |runs| {
@@ -131,7 +131,8 @@ pub(super) fn run(sweep: &mut Sweep, output: &mut Output) -> Result<Results, Cli
     Ok(results?)
 }
 
-fn print_heading(results: &Results, output: &mut Output) -> Result<(), CliError> {
+fn print_heading(sweep: &Sweep, output: &mut Output) -> Result<(), CliError> {
+    let results = sweep.results();
     let (version, scenario, seeds) = (env!("CARGO_PKG_VERSION"), results.scenario(), results.seeds());
     let start = jsonl::Start {
         command: "sweep",
@@ -150,6 +151,7 @@ fn print_heading(results: &Results, output: &mut Output) -> Result<(), CliError>
         0 => "no seeds".to_owned(),
         1 => format!("seed {}", seeds.start),
         u64::MAX => "seeds from 0".to_owned(),
+        length if sweep.has_time_limit() => format!("up to {} seeds from {}", thousands(length), seeds.start),
         length => format!("{} seeds ({} to {})", thousands(length), seeds.start, seeds.end - 1),
     });
     parts.push(format!("anachron {version}"));

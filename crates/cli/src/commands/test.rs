@@ -12,7 +12,7 @@ use anachron::programs::{Error, Generator, Program, SearchError, Test, TestRun, 
 use anachron::runs::Status;
 use anachron::scenarios::quote;
 use anachron::sweeps::{Options, Results, RunIdentity};
-use anachron_report::notice::{Level, Notice};
+use anachron_report::notice::{Failure, Level, Notice};
 use anachron_report::number::{count, format_elapsed};
 use anachron_report::text::{paragraph, sanitize};
 use anachron_report::{Style, verdict};
@@ -336,14 +336,14 @@ fn print_result(
 }
 
 /// Saves the run under the `--store` directory and returns the run's own directory. If that fails, adds a
-/// note (unless interrupted) and returns `None`, so that the exit code still reports the verdict.
+/// failure (unless interrupted) and returns `None`, so that the verdict and the other files are not lost.
 fn save(run: &TestRun<'_>, args: &TestArgs, command: String, output: &Output) -> Option<PathBuf> {
     let saved = (!args.no_store).then(|| run.save(&args.store, command))?;
     match &saved {
         Ok(directory) => status(&format!("Saved the results in {}", display_path(directory))),
         Err(_) if interrupted() => {}
         Err(error) => output.notify(
-            Notice::note("not-saved", format!("the results were not saved: {error}"))
+            Notice::failure(Failure::Internal, "not-saved", format!("the results were not saved: {error}"))
                 .with_hint("choose another directory with `--store DIR`, or pass `--no-store`"),
         ),
     }

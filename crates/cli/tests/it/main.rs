@@ -18,6 +18,7 @@ mod course;
 mod crash_safety;
 mod equal_timestamps;
 mod exercised;
+mod exit_codes;
 mod explanations;
 mod explore;
 mod faults;

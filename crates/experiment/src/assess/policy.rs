@@ -4,7 +4,8 @@ use anachron_checker::VerdictKind;
 use anachron_checker::explain::AnomalyKind;
 
 use super::{AssessedRun, Assessment, Expectation, Finding, Kind, LINEARIZABILITY, Requirements, Severity};
-use crate::RunResult;
+use crate::coverage::Doubt;
+use crate::{Coverage, CoverageWarning, RunResult};
 
 /// The rule of the finding that a client received no response, although it does in another variant.
 pub const UNANSWERED: &str = "unanswered";
@@ -83,9 +84,40 @@ impl Policy {
     /// Returns the result of a run.
     pub fn severity(self, run: &AssessedRun) -> Severity {
         self.severity_of(&run.assessment, &run.result, run.anomaly, run.requirements)
+            .max(self.severity_of_coverage(&run.observed.account))
+            .max(self.severity_of_coverage(&run.observed.states))
     }
 
-    /// Like [`severity`](Self::severity), for a caller that holds the parts of an [`AssessedRun`].
+    /// Returns the best result that runs can have, given their false statements and whether they were cut short.
+    pub fn severity_of_coverage(self, coverage: &Coverage) -> Severity {
+        if !coverage.false_statements().is_empty() {
+            Severity::Violation
+        } else if coverage.is_cut_short() {
+            self.severity_if_cut_short()
+        } else {
+            Severity::Pass
+        }
+    }
+
+    /// Returns the best result that a run with this warning can have.
+    pub fn severity_of_warning(self, warning: &CoverageWarning) -> Severity {
+        match warning.doubt {
+            Doubt::Remark => Severity::Pass,
+            Doubt::CutShort => self.severity_if_cut_short(),
+            Doubt::FalseStatement => Severity::Violation,
+        }
+    }
+
+    /// Returns the best result of a run that has stopped at its step limit. The rest of the run could add a violation, but could
+    /// not undo one.
+    pub fn severity_if_cut_short(self) -> Severity {
+        match self.expectation {
+            Some(Expectation { verdict: VerdictKind::NotLinearizable, .. }) => Severity::Pass,
+            _ => Severity::Undecided,
+        }
+    }
+
+    /// Returns the result of a run's verdict and findings alone.
     pub fn severity_of(
         self,
         assessment: &Assessment,

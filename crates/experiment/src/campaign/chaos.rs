@@ -619,7 +619,6 @@ impl Chaos<'_> {
             scenario.keep_fault_times();
         }
         if self.full.declared.is_program {
-            scenario.prefer_program_disk();
             // Observing it would take a second run.
             checks.retain(|&check| check != Check::StableLeader);
         }

@@ -6,8 +6,7 @@ use anachron_trace::Limitation;
 
 use super::{Coverage, CoverageWarning};
 
-pub(super) const DISK_HINT: &str =
-    r#"add `"simulation": {"program_disk": true}` to the scenario (under the supervisor only)"#;
+pub(super) const DISK_HINT: &str = "a simulated disk needs the supervisor, and a scenario that does not set `simulation.program_disk` to false";
 
 struct Description {
     limitation: Limitation,

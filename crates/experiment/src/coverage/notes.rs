@@ -3,9 +3,9 @@
 use serde::{Deserialize, Serialize};
 
 use super::agenda::{CHECKS_OFF, SITUATIONS_OFF};
-use super::{Coverage, CoverageWarning, FaultClasses};
+use super::{Coverage, CoverageWarning, Doubt, FaultClasses};
 
-/// The name of the warning that a run was cut short, which no scenario can accept.
+/// The name of the failure that a run was cut short, which no scenario can accept.
 #[doc(hidden)]
 pub const CUT_SHORT: &str = "cut-short";
 
@@ -94,7 +94,8 @@ impl SearchNote {
         } else {
             self.hint.clone()
         };
-        CoverageWarning::new(&self.name, text, hint)
+        let doubt = if self.name == CUT_SHORT { Doubt::CutShort } else { Doubt::Remark };
+        CoverageWarning { doubt, ..CoverageWarning::new(&self.name, text, hint) }
     }
 }
 
@@ -159,6 +160,12 @@ impl Coverage {
     pub fn observed_seed(&self) -> Option<u64> {
         let observations = self.notes.iter().filter(|note| note.is_observation());
         observations.filter_map(|note| note.runs).map(|runs| runs.first_seed).min()
+    }
+
+    /// Returns whether a run has stopped at its step limit.
+    #[doc(hidden)]
+    pub fn is_cut_short(&self) -> bool {
+        self.notes.iter().any(|note| note.name == CUT_SHORT)
     }
 
     /// Returns the number of runs that had more faults than their strategy tolerates.

@@ -1,4 +1,4 @@
-//! Warns about the steps of a script that have not done what it states, or what they are usually for.
+//! Reports the steps of a script that have not done what it states, or what they are usually for.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -7,7 +7,7 @@ use anachron_trace::{StepFinding, StepProblem};
 use serde::{Deserialize, Serialize};
 
 use super::checklist::{Kind, Subject};
-use super::{Coverage, CoverageWarning};
+use super::{Coverage, CoverageWarning, Doubt};
 
 /// A warning about one line of a script.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
@@ -29,7 +29,8 @@ impl StepWarning {
     pub fn describe(&self) -> CoverageWarning {
         let name = warning_name(self.step);
         let hint = format!("{}, or accept `{name}` in `allow_idle`", self.hint);
-        CoverageWarning { name, text: self.text.clone(), hint, idle: None }
+        let doubt = if self.difference.is_some() { Doubt::FalseStatement } else { Doubt::Remark };
+        CoverageWarning { doubt, ..CoverageWarning::new(&name, self.text.clone(), hint) }
     }
 }
 
@@ -149,7 +150,7 @@ impl StepChecklist {
                     hint: format!("{remedy}if this is intended, {advice}"),
                 })
             }
-            // A run that is cut short has a warning of its own.
+            // A run that is cut short has a failure of its own.
             StepProblem::Differs { .. } | StepProblem::Stopped => None,
         }
     }
@@ -166,6 +167,16 @@ impl Coverage {
     #[doc(hidden)]
     pub fn step_warnings(&self) -> impl Iterator<Item = &StepWarning> {
         self.steps.warnings.iter()
+    }
+
+    /// Returns the indices of the lines whose statements are false. A difference that the script accepts, or that another strategy
+    /// makes, is not among them.
+    #[doc(hidden)]
+    pub fn false_statements(&self) -> BTreeSet<usize> {
+        self.step_warnings()
+            .filter(|warning| warning.difference.is_some())
+            .map(|warning| warning.line)
+            .collect()
     }
 
     /// Returns the numbers of the steps that qualify a pass, in order.

@@ -38,11 +38,24 @@ pub struct CoverageWarning {
     /// What was idle, unless the scenario's text alone shows the problem and its remedy.
     #[serde(skip)]
     pub(super) idle: Option<Kind>,
+    #[serde(skip)]
+    pub(crate) doubt: Doubt,
+}
+
+/// What a warning means for the result of a run.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum Doubt {
+    /// The result is true, but a part of the scenario has not contributed to it.
+    Remark,
+    /// The run has stopped at its step limit, and the rest of it might have failed.
+    CutShort,
+    /// A statement of a script is false.
+    FalseStatement,
 }
 
 impl CoverageWarning {
     pub(super) fn new(name: &str, text: String, hint: String) -> Self {
-        Self { name: name.to_owned(), text, hint, idle: None }
+        Self { name: name.to_owned(), text, hint, idle: None, doubt: Doubt::Remark }
     }
 
     /// Returns whether a fault or command had no effect in the run.

@@ -8,6 +8,7 @@ use anachron_explore::{Nodes, Setup};
 use anachron_scenario::{Change, Check, Scenario, Variant};
 use anachron_sim::{Duties, Environment, Run};
 use anachron_trace::{Event, Observer};
+use anachron_vocabulary::NodeId;
 
 use super::description::{Description, Roles, Rules};
 use super::draw::{Preserve, draw_options};
@@ -40,6 +41,16 @@ pub struct Declared {
     pub(crate) duties: Duties,
     /// Whether the nodes are processes, which are slow to simulate and cannot declare anything.
     pub(crate) is_program: bool,
+}
+
+/// The nodes between which an operator moves the leadership.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[doc(hidden)]
+pub struct ManualFailover {
+    /// The first leader.
+    pub leader: NodeId,
+    /// The node after it, which is the same node in a cluster of one.
+    pub successor: NodeId,
 }
 
 impl Declared {
@@ -187,6 +198,19 @@ impl Declared {
     pub fn rules(self, scenario: &Scenario, variant: &Variant) -> Option<Rules> {
         let subject = self.subject(scenario, variant)?;
         Some(subject.description.rules?(subject))
+    }
+
+    /// Returns the first leader of a variant and its successor, if only an operator can replace a leader.
+    #[doc(hidden)]
+    pub fn manual_failover(self, scenario: &Scenario, variant: &Variant) -> Option<ManualFailover> {
+        if !self.rules(scenario, variant)?.has_manual_failover {
+            return None;
+        }
+        let nodes = &scenario.cluster.nodes;
+        let named = self.value_for(Purpose::InitialLeader, &variant.strategy);
+        let leader = named.and_then(|name| nodes.iter().position(|node| name == node)).unwrap_or(0);
+        let successor = NodeId::from_index((leader + 1) % nodes.len());
+        Some(ManualFailover { leader: NodeId::from_index(leader), successor })
     }
 
     /// Returns the name of the option that has a purpose. A strategy without a description may lack that option.

@@ -48,7 +48,7 @@ use crate::watch::InvariantMonitor;
 use built_in::ENTRIES;
 
 pub use crate::renamed::strategy::*;
-pub use declared::Declared;
+pub use declared::{Declared, ManualFailover};
 pub use description::Description;
 #[doc(hidden)]
 pub use description::Rules;

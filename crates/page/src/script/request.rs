@@ -129,7 +129,7 @@ pub(crate) fn run(ScriptParams { text, strategy, width }: &ScriptParams) -> Resu
     let mut coverage = run.coverage_without_captions();
     coverage.cause = run.cause(&view.telling, experiment, true, Style::default());
     let mut accounts = run.step_accounts(experiment, script, style);
-    add_findings(&mut accounts, script, observed.step_findings(), None, style);
+    add_findings(&mut accounts, script, observed.step_findings(), &observed.false_statements(), None, style);
     let fix = Fix::new(&original.scenario_run(), &shown.assessed, script, &accounts);
     let mut script_figure = run.script_figure(script, &accounts);
     script_figure.withdraw_captions(observed.step_findings());

@@ -15,12 +15,14 @@ use crate::text::sanitize;
 /// The number of steps that a verdict names.
 const MAX_NAMED_STEPS: usize = 3;
 
-/// Adds a run's findings to its accounts. `traced` is the interval in which the trace is complete, if it was truncated.
+/// Adds a run's findings to its accounts. A difference is marked as a failure only if its line is among the `false_statements`.
+/// `traced` is the interval in which the trace is complete, if it was truncated.
 #[doc(hidden)]
 pub fn add_findings(
     accounts: &mut [StepAccount],
     script: &Script,
     findings: &BTreeSet<StepFinding>,
+    false_statements: &BTreeSet<usize>,
     traced: Option<(VirtualTime, VirtualTime)>,
     style: Style,
 ) {
@@ -50,7 +52,7 @@ pub fn add_findings(
     for group in script.expectations.chunk_by(|a, b| a.step == b.step).filter(|group| group[0].step < stop) {
         // What is stated of the start has no step of its own.
         let index = group[0].step.saturating_sub(1);
-        accounts[index].mark(&script.steps[index], group, &differences, style);
+        accounts[index].mark(&script.steps[index], group, &differences, false_statements, style);
     }
 }
 
@@ -74,14 +76,20 @@ impl StepAccount {
         step: &ScriptStep,
         group: &[Expectation],
         differences: &[(usize, &String)],
+        false_statements: &BTreeSet<usize>,
         style: Style,
     ) {
         let when = if group[0].step == 0 { "at the start, " } else { "" };
         let mut met = Vec::new();
         for Expectation { line, text, claim, .. } in group {
             if let Some((_, found)) = differences.iter().find(|(other, _)| other == line) {
-                let sentence = format!("{when}the script states `{text}`, but {found}");
-                self.details.push(format!("{} {}", style.verdict(false), sanitize(&sentence, style)));
+                let detail = if false_statements.contains(line) {
+                    let sentence = format!("{when}the script states `{text}`, but {found}");
+                    format!("{} {}", style.verdict(false), sanitize(&sentence, style))
+                } else {
+                    sanitize(&format!("{when}in place of the script's `{text}`, {found}"), style)
+                };
+                self.details.push(detail);
                 continue;
             }
 

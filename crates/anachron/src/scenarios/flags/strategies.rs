@@ -87,7 +87,19 @@ fn unknown(table: &[StrategyEntry], name: &str) -> Error {
     ))
 }
 
-/// Returns the variants that run an existing scenario on `nodes`. New ones keep the routing, commands and seed of its first.
+/// Returns the first variant of a timed scenario's `file` that has this name for its strategy, which it may give options.
+fn variant_naming<'a>(source: &Source, file: &'a Json, name: &str) -> Option<&'a Json> {
+    let has_name = |variant: &&Json| {
+        let strategy = &variant["strategy"];
+        strategy.as_str().or(strategy["name"].as_str()).is_some_and(|written| normalize(written) == name)
+    };
+    if source.scenario.has_steps() { None } else { file["variants"].as_array()?.iter().find(has_name) }
+}
+
+/// Returns the variants that run an existing scenario on `nodes`.
+///
+/// A strategy that the scenario already names keeps the options, routing, commands and seed of that variant. Any other gets the last
+/// three from the first variant.
 pub(super) fn variants(source: &Source, typed: &[String], nodes: &[String]) -> Result<Json, Error> {
     let file = Json::Object(source.fields());
     let mut variants = Vec::new();
@@ -97,16 +109,17 @@ pub(super) fn variants(source: &Source, typed: &[String], nodes: &[String]) -> R
             variant.clone_from(&file["variants"][source.variant_index(existing)]);
         } else {
             let choice = choose(source.strategies, std::slice::from_ref(name))?.remove(0);
-            let first = &file["variants"][0];
+            let own = variant_naming(source, &file, name);
+            let first = own.unwrap_or(&file["variants"][0]);
             let option = choice.entry.declared().option_for(Purpose::LockServers);
             let lock_servers = option.and_then(|name| first["strategy"]["options"].get(name));
             let size = names::mode_size(choice.mode, lock_servers, nodes);
             variant["name"] = choice.name.as_str().into();
             // A name means the same in the flag as in a script's `strategy` line.
-            variant["strategy"] = if source.scenario.has_steps() {
-                name.as_str().into()
-            } else {
-                choice.strategy_in_scenario(size, nodes)
+            variant["strategy"] = match own {
+                Some(own) => own["strategy"].clone(),
+                None if source.scenario.has_steps() => name.as_str().into(),
+                None => choice.strategy_in_scenario(size, nodes),
             };
             for field in ["client_nodes", "operator", "seed"] {
                 if let Some(value) = first.get(field) {
@@ -131,8 +144,15 @@ impl Source {
     /// Returns a note for each name in `--strategy` that replaces the scenario's own options for the same strategy.
     #[doc(hidden)]
     pub fn replaced_options(&self, typed: &[String]) -> Vec<Notice> {
-        let selected = if self.scenario.has_steps() { Vec::new() } else { expand(self.strategies, typed) };
-        let notes = selected.iter().filter(|name| self.scenario.variant(name).is_none()).filter_map(|name| {
+        if typed.is_empty() || self.scenario.has_steps() {
+            return Vec::new();
+        }
+        let selected = expand(self.strategies, typed);
+        let file = Json::Object(self.fields());
+        let is_new = |name: &&String| {
+            self.scenario.variant(name).is_none() && variant_naming(self, &file, name).is_none()
+        };
+        let notes = selected.iter().filter(is_new).filter_map(|name| {
             let choice = choose(self.strategies, std::slice::from_ref(name)).ok()?.pop()?;
             let entry = choice.entry;
             let own = self.scenario.variants.iter().find(|variant| variant.strategy.name == entry.name)?;

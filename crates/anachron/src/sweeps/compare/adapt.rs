@@ -69,6 +69,16 @@ pub(super) fn adapt(source: &Source, strategy: &StrategyEntry, mode: &Mode) -> A
         );
     }
     changes.push(change("variants", json!([variant])));
+
+    // A scenario that flags have built gets its operator by itself.
+    if strategy.has_manual_failover(mode)
+        && !source.is_from_flags()
+        && let Ok(adapted) = source.with_changes(&changes, &[])
+        && let Some(promotion) = adapted.missing_promotion(&adapted.scenario.variants[0])
+    {
+        changes.extend(promotion.changes(0));
+        overrides.push(format!("an operator {promotion}, because failover is manual"));
+    }
     (changes, overrides)
 }
 

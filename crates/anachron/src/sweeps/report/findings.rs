@@ -14,6 +14,7 @@ use super::result::{
     EMPTY, Rules, UNANSWERED_CLIENT, UNDECIDED, UNEXPECTED, anomaly_label, failure_label, status_of_cause,
 };
 use crate::scenarios::quote_path;
+use crate::sweeps::tally::{FALSE_STATEMENT, STEP_LIMIT};
 use crate::sweeps::{Results, Row};
 
 struct Group {
@@ -117,6 +118,11 @@ fn groups(row: Row<'_>) -> Vec<Group> {
             let group = Group::new(&failure_label(key), status, *runs, Some(*seed));
             groups.push(Group { detail: format!("; seed {seed}: {text}"), ..group });
         }
+
+        let first_seed = |milestone| row.first_seeds().get(milestone).copied();
+        let false_runs = row.count(FALSE_STATEMENT);
+        groups.push(Group::new(FALSE_STATEMENT, Status::Failed, false_runs, first_seed(FALSE_STATEMENT)));
+        groups.push(Group::new(STEP_LIMIT, Status::Inconclusive, summary.cut_off, first_seed(STEP_LIMIT)));
     }
     if causes.iter().all(|&(cause, ..)| status_of_cause(cause) == Status::Failed) {
         groups.push(Group::new(UNDECIDED, Status::Inconclusive, summary.undecided, summary.first_undecided));

@@ -11,6 +11,7 @@ use serde_json::Value as Json;
 
 use crate::sweeps::RunRecord;
 use crate::sweeps::header::Header;
+use crate::sweeps::tally::{FALSE_STATEMENT, STEP_LIMIT};
 
 /// The labels that an assessment also gives to these findings.
 pub(super) const UNDECIDED: &str = "undecided result";
@@ -168,6 +169,12 @@ impl<'a> RunResult<'a> {
             VerdictKind::Linearizable => {}
         }
         labels.extend(self.failures.iter().map(|key| failure_label(key)));
+        // A record has no field for these two, which are the only other reasons for such a result.
+        match self.severity {
+            Severity::Violation if labels.is_empty() => labels.push(FALSE_STATEMENT.to_owned()),
+            Severity::Undecided if labels.is_empty() => labels.push(STEP_LIMIT.to_owned()),
+            _ => {}
+        }
         labels.extend(self.is_unanswered.then(|| UNANSWERED_CLIENT.to_owned()));
         labels.dedup();
         labels

@@ -29,17 +29,29 @@ pub(in crate::sweeps) fn summary<'a>(results: &'a Results) -> String {
     };
     // Report the first problem in this list that occurred. With `--expect`, a violation counts only if it is
     // unexpected.
+    let counted = |problem: &str, times: u64| {
+        (times > 0).then(|| format!("{problem} in {} of {runs}", thousands(times)))
+    };
+    let stated =
+        |problem: &str, has: fn(Row<'a>) -> bool| results.rows().any(has).then(|| problem.to_owned());
+    let cut_short = counted(
+        "Step limit reached",
+        sum(|row| if row.severity() == Severity::Undecided { row.summary().cut_off } else { 0 }),
+    );
     let problems = [
-        ("Unexpected verdict", sum(Row::unexpected)),
-        (violation, if has_expectation { 0 } else { sum(|row| row.summary().violations) }),
-        ("Invariant, liveness or convergence failure", sum(|row| row.summary().unsound)),
-        ("Guarantee broken", sum(|row| row.broken_guarantees().unwrap_or(0))),
-        ("Undecided", sum(if has_expectation { Row::unconfirmed } else { Row::undecided })),
-        (
+        counted("Unexpected verdict", sum(Row::unexpected)),
+        counted(violation, if has_expectation { 0 } else { sum(|row| row.summary().violations) }),
+        stated("False statement in the script", |row| !row.coverage().false_statements().is_empty()),
+        counted("Invariant, liveness or convergence failure", sum(|row| row.summary().unsound)),
+        counted("Guarantee broken", sum(|row| row.broken_guarantees().unwrap_or(0))),
+        counted("Undecided", sum(if has_expectation { Row::unconfirmed } else { Row::undecided })),
+        cut_short.clone(),
+        stated("INCONCLUSIVE: no run replaced a lost leader", Row::lacks_failover),
+        counted(
             "INCONCLUSIVE: none of the listed faults occurred",
             sum(|row| if row.coverage().has_reached_no_fault() { row.summary().seeds } else { 0 }),
         ),
-        (
+        counted(
             "No successful operations",
             sum(|row| if row.has_few_empty_runs() { 0 } else { row.summary().nothing_observed }),
         ),
@@ -52,18 +64,21 @@ pub(in crate::sweeps) fn summary<'a>(results: &'a Results) -> String {
         match worst.severity() {
             Severity::Pass => format!("No guarantee violated in {runs}"),
             Severity::Empty => format!("{} was not tested: {}", worst.label(), worst.reason_untested()),
-            Severity::Undecided => format!("Undecided in {} of {runs}", thousands(sum(Row::undecided))),
+            Severity::Undecided => counted("Undecided", sum(Row::undecided))
+                .or(cut_short)
+                .unwrap_or_else(|| "Undecided".to_owned()),
             Severity::Failure | Severity::Violation => {
                 format!("Guarantees violated in {} of {runs}", thousands(sum(Row::broken)))
             }
         }
-    } else if let Some((problem, times)) = problems.into_iter().find(|(_, times)| *times > 0) {
-        format!("{problem} in {} of {runs}", thousands(times))
+    } else if let Some(problem) = problems.into_iter().flatten().next() {
+        problem
     } else if has_expectation {
         format!("Expected verdict in {} of {runs}", thousands(total))
     } else {
         format!("No violations in {runs}")
     };
+    let summary = if results.header.is_partial { format!("UNFINISHED: {summary}") } else { summary };
     match outside {
         0 => summary,
         _ => format!("{summary} ({} outside the fault model)", count(outside, "run")),

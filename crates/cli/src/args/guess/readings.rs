@@ -5,7 +5,7 @@ use serde_json::json;
 
 /// Arguments, and the names that other tools have for them. The last ones need none.
 const SYNONYMS: [(&str, &[&str]); 9] = [
-    ("--seed-count", &["runs", "iterations", "trials", "count", "num-seeds", "test-count"]),
+    ("--seeds", &["runs", "iterations", "trials", "count", "num-seeds", "test-count"]),
     ("--inject-bug", &["bug", "inject"]),
     ("--report", &["html"]),
     ("--out", &["csv"]),
@@ -98,7 +98,6 @@ fn reformat(name: &str, value: &str) -> Option<Reading> {
             let (path, values) = value.split_once('=')?;
             pair(name, &format!("{}={values}", path_of(path)?))
         }
-        ("seeds", Some(_), _) => pair("seed-count", value),
         ("seeds", _, Some((first, last))) if value.contains('-') => pair(name, &format!("{first}..={last}")),
         ("output" | "format", ..) if value.starts_with("json") => pair("output", "jsonl"),
         ("output" | "format", ..) if value == "csv" => pair("out", "results.csv"),

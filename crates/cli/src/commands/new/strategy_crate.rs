@@ -76,7 +76,7 @@ pub(super) fn create(directory: &Path, clone: Option<&Path>, output: &mut Output
         "Created the crate {quoted}. Its replica is in src/replica.rs. To test it, run:\n\n"
     ))?;
     output.verbatim(&format!(
-        "  cd {quoted}\n  cargo test --no-default-features\n  cargo run -- sweep --strategy {name},raft --chaos --seed-count 100\n"
+        "  cd {quoted}\n  cargo test --no-default-features\n  cargo run -- sweep --strategy {name},raft --chaos --seeds 100\n"
     ))?;
     output.json_line(|| jsonl::line("new", json!({ "file": replica.display().to_string() })))?;
     Ok(Exit::Success)

@@ -63,7 +63,7 @@ fn hint(error: &Error) -> Option<String> {
         }
         Error::NotASweep(_) => "sweep files are written by `anachron sweep --out`",
         Error::ResumeMismatch { mismatch: Mismatch::Seeds(seeds), .. } => &format!(
-            "omit `--seeds`, `--seed-count` and `--shard` to use the range in the file\nhint: {}",
+            "omit `--seeds` and `--shard` to use the range in the file\nhint: {}",
             adding_seeds(seeds)
         ),
         Error::ResumeMismatch { mismatch: Mismatch::Definitions(_), .. } => {
@@ -81,7 +81,7 @@ fn hint(error: &Error) -> Option<String> {
             "use the original scenario, programs and options, or start over with `--out` and `--replace`"
         }
         Error::Endless(path) => &format!(
-            "add `--time` or `--seed-count`, or show the seeds that it has with `anachron merge {}`",
+            "add `--time` or `--seeds`, or show the seeds that it has with `anachron merge {}`",
             quote_path(path, Style::default())
         ),
         Error::ResumeCorrupted { .. } => "start over with `--out` and `--replace`",

@@ -2,6 +2,7 @@
 
 use std::io;
 
+use anachron::studies::Severity;
 use anachron::sweeps::text::{describe_group, notes, summary_json, totals, verdict};
 use anachron::sweeps::{Results, Row};
 use anachron_report::notice::Notice;
@@ -46,7 +47,8 @@ pub(super) fn note_harmless_replays(results: &Results, output: &Output) {
     let is_harmless = |variant: &&str| {
         let mut rows = results.rows().filter(|row| row.variant() == *variant);
         rows.find(|row| row.first_failure().is_some()).is_some_and(|row| {
-            row.summary().violations + row.summary().undecided + row.failed() + row.unexpected() == 0
+            row.severity() <= Severity::Empty
+                && row.summary().violations + row.summary().undecided + row.failed() + row.unexpected() == 0
         })
     };
     for variant in results.variants().into_iter().filter(is_harmless) {

@@ -65,7 +65,7 @@ impl Subject<'_> {
         self.scenario.map_or(Ok(()), refuse_strategy_name)?;
         let source = self.load_with(output, &|_| {})?;
         let lists: Vec<VariedParameter> = self.lists.iter().map(VariedParameter::from).collect();
-        output.notify_all(lists.iter().chain(self.vary).filter_map(describe_mixed_percentages));
+        lists.iter().chain(self.vary).try_for_each(refuse_mixed_percentages)?;
         Ok(source)
     }
 
@@ -182,30 +182,25 @@ fn refuse_strategy_name(name: &OsStr) -> Result<(), CliError> {
     }
 }
 
-/// Shows how a list such as `0,1,5%` is read, because its `1` means 100%.
-fn describe_mixed_percentages(VariedParameter { path, changes }: &VariedParameter) -> Option<Notice> {
-    let mut has_percentage = false;
-    let mut has_bare_number = false;
-    let mut readings = Vec::new();
-    for Change { value, .. } in changes {
-        let text = value.as_str().map_or_else(|| value.to_string(), str::to_owned);
-        has_percentage |= text.ends_with('%');
-        match text.parse::<f64>() {
-            Ok(number) => {
-                has_bare_number |= number > 0.0;
-                // Rounding hides the error of a product such as 0.07 × 100.
-                readings.push(format!("{}%", (number * 1e11).round() / 1e9));
-            }
-            Err(_) => readings.push(text),
-        }
+/// Fails for a list such as `0,1,5%`, whose `1` would mean 100%.
+fn refuse_mixed_percentages(VariedParameter { path, changes }: &VariedParameter) -> Result<(), CliError> {
+    let text =
+        |Change { value, .. }: &Change| value.as_str().map_or_else(|| value.to_string(), str::to_owned);
+    let values: Vec<String> = changes.iter().map(text).collect();
+    let is_bare = |value: &String| value.parse::<f64>().is_ok_and(|number| number > 0.0);
+    if !values.iter().any(is_bare) || !values.iter().any(|value| value.ends_with('%')) {
+        return Ok(());
     }
 
-    (has_percentage && has_bare_number).then(|| {
-        let readings = readings.join(", ");
-        let text =
-            format!("the values of `{path}` mix percentages with bare numbers, and are read as {readings}");
-        Notice::note("mixed-percentages", text).with_hint("write `%` after each percentage")
-    })
+    let percentages: Vec<String> =
+        values.iter().map(|value| if is_bare(value) { format!("{value}%") } else { value.clone() }).collect();
+    let [path, percentages] = [path, &percentages.join(",")].map(|text| source::backticked(text.as_ref()));
+    Err(CliError::usage(format!(
+        "the values of {path} mix percentages with bare numbers, and a bare 1 is 100%"
+    ))
+    .with_hint(format!(
+        "write `%` after each percentage, as in {percentages}, or write every value as a fraction"
+    )))
 }
 
 /// Fails if two values of a field are the same number, such as `0.01` and `1/100`. Data files could not tell their rows apart.

@@ -244,7 +244,8 @@ impl Journey {
         }
 
         let first = random.below(500);
-        let seeds = if random.percent(COUNT_PERCENT) { "2".to_owned() } else { format!("{first}..{}", first + 2) };
+        let seeds =
+            if random.percent(COUNT_PERCENT) { "2".to_owned() } else { format!("{first}..{}", first + 2) };
         let mut search = format!("{} {} --seeds {seeds}", source.command, source.arguments);
         for option in &options {
             search = with_options(&search, option);

@@ -58,17 +58,6 @@ fn list_is_refused_where_it_would_mislead() {
 }
 
 #[test]
-fn list_that_mixes_percentages_with_bare_numbers_shows_how_it_is_read() {
-    let stderr =
-        |list: &str| anachron(&format!("sweep --strategy abd --operations 2 --seed 0 {list}")).run().stderr;
-    assert!(stderr("--loss 0,1,5%").contains("0%, 100%, 5%"));
-    assert!(stderr("--vary loss=0.07,5%").contains("7%, 5%"));
-    for list in ["--loss 0,5%", "--loss 0.01,0.05"] {
-        assert!(!stderr(list).contains("bare numbers"), "{list}");
-    }
-}
-
-#[test]
 fn saved_sweep_is_selected_by_value() {
     let dir = TestDir::new();
     let search = "sweep --strategy lamport,abd --loss 0,5% --operations 4 --seed-count 2 --every-run";
@@ -274,7 +263,7 @@ fn a_run_of_a_sweep_file_keeps_its_generator_and_takes_any_variant() {
 }
 
 #[test]
-fn run_that_was_cut_short_never_passes_strict() {
+fn run_that_was_cut_short_is_undecided() {
     let dir = TestDir::new();
     let steps = ["A writes X=1", "A reads X", "wait 300s"];
     let scenario = serde_json::json!({
@@ -282,10 +271,14 @@ fn run_that_was_cut_short_never_passes_strict() {
         "steps": steps, "allow_idle": {"cut-short": "This has no effect."},
     });
     dir.write("long.json", scenario.to_string());
-    let command = "sweep long.json --seed 0 --strict --out all.jsonl";
-    dir.anachron(command).run().assert_code(5).assert_stderr_has("step limit");
-    dir.anachron("merge all.jsonl --strict").run().assert_code(5);
-    dir.anachron("run long.json --strict --output jsonl --memory 64MiB").run().assert_code(5);
+    let command = "sweep long.json --seed 0 --out all.jsonl";
+    let swept = dir.anachron(command).run().assert_code(3).assert_stderr_has("step limit");
+    swept.assert_stdout_has("? Step limit reached in 1 of 1 run").assert_stdout_has("Replay: ");
+    dir.anachron("merge all.jsonl").run().assert_code(3);
+    dir.anachron("run long.json --output jsonl --memory 64MiB").run().assert_code(3);
+
+    dir.write("short.json", scenario.to_string().replace("300s", "1s"));
+    dir.anachron("run short.json").run().assert_code(0);
 }
 
 #[test]

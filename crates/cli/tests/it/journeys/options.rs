@@ -86,7 +86,7 @@ pub(super) const SAMPLES: &[(&str, &[&str])] = &[
     ("lockstep", &["--lockstep"]),
     ("clean-env", &["--clean-env"]),
     ("env", &["--env LEVEL=1"]),
-    ("seed-count", &["--seed-count 2"]),
+    ("seeds", &["--seeds 2", "--seed-count 2"]),
     ("time", &["--time 10min"]),
     ("keep-going", &["--keep-going"]),
     ("fail-fast", &["--fail-fast"]),

@@ -41,7 +41,40 @@ struct Correction {
 /// The built-in scenarios that did not list an invariant which their bug violates.
 const CORRECTED_SCENARIOS: [&str; 2] = ["paxos-own-value", "raft-half-is-majority"];
 
+/// The start of every path, for a command that makes other runs.
+const EVERYTHING: &[&str] = &[""];
+
 const CORRECTIONS: &[Correction] = &[
+    Correction {
+        command: &["--seeds 2 "],
+        paths: EVERYTHING,
+        applies: |released, _| !released.command.starts_with("sweep --"),
+        wrong_result: "`--seeds N` ran only the seed N, unless flags built the scenario of a sweep.",
+    },
+    Correction {
+        command: &["false-stat"],
+        paths: &["exit 0 to 1", "exit 5 to 1", "seed", "sweep."],
+        applies: |_, current| current.code == 1,
+        wrong_result: "A script with a false statement passed.",
+    },
+    Correction {
+        command: &[],
+        paths: &["exit 0 to 5", "sweep.result", "sweep.notices"],
+        applies: |_, current| current.stdout.contains(r#""code":"no-failover""#),
+        wrong_result: "A sweep passed although nobody had replaced a lost leader.",
+    },
+    Correction {
+        command: &["--strategy single-leader-manual-failover"],
+        paths: EVERYTHING,
+        applies: |released, _| !released.command.contains("--chaos"),
+        wrong_result: "Flags built a scenario with manual failover and random faults, but without an operator.",
+    },
+    Correction {
+        command: &["--bin "],
+        paths: EVERYTHING,
+        applies: |_, _| true,
+        wrong_result: "A crash of a node program kept its unsynced writes, because the program had no simulated disk.",
+    },
     Correction {
         command: &["catalogue "],
         paths: &["exit 0 to 6", "exit 1 to 6", "exit 5 to 6", "expectation.", "catalogue."],

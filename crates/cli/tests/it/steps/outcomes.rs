@@ -61,15 +61,16 @@ fn statement_fails_at_its_line_unless_it_holds() {
 #[test]
 fn difference_is_marked_and_fails_only_under_the_own_strategy() {
     let script = "A writes X=1\nB reads X: returns 2\nexpect n1 leads";
-    let output = run(script, "").assert_code(0).assert_stdout_has("BUT SEE STEP 2");
+    let output = run(script, "").assert_code(1).assert_stdout_has("✗ FAILED: for step 2");
     assert_has(&output, "✓ n1 leads ✗ the script states `returns 2`, but it returns 1");
     assert_eq!(fingerprint(&output), fingerprint(&run("A writes X=1\nB reads X", "")));
-    run(script, "--strict").assert_code(5).assert_stderr_has("`step-2`");
+    run(script, "--strict").assert_code(1).assert_stderr_has("`step-2`");
     run(script, "--strict --set allow_idle.step-2=intended").assert_code(0);
 
     let output = run(shipped("lecture-7-failover"), "--strategy raft --strict").assert_code(0);
     assert_has(&output, "✓ LINEARIZABLE 1");
-    assert_has(&output, "the script states `is acknowledged`, but it stays open");
+    assert_has(&output, "in place of the script's `is acknowledged`, it stays open");
+    assert!(!output.stdout.contains('✗'), "{}", output.stdout);
 }
 
 #[test]

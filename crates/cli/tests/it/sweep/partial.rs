@@ -12,7 +12,7 @@ fn summaries(output: &TestOutput) -> Vec<Json> {
 
 /// Returns the number of seeds that each row of a file has.
 fn seeds_in(dir: &TestDir, file: &str) -> u64 {
-    let rows = summaries(&dir.anachron(&format!("merge {file} --output jsonl")).run().assert_code(0));
+    let rows = summaries(&dir.anachron(&format!("merge {file} --output jsonl")).run());
     assert!(rows.iter().all(|row| row["judged"] == rows[0]["judged"]), "{rows:?}");
     rows[0]["judged"].as_u64().expect("a count")
 }
@@ -59,13 +59,13 @@ fn unfinished_file_has_the_results_of_its_finished_seeds() {
 
         let warning = format!("unfinished, so the results cover only {seeds} of 100,000 seeds");
         let outputs = "--plot p.svg --report r.html --out copy.csv";
-        dir.anachron(&format!("merge {file} {outputs}")).run().assert_code(0).assert_stderr_has(&warning);
+        dir.anachron(&format!("merge {file} {outputs}")).run().assert_code(3).assert_stderr_has(&warning);
         assert_eq!(dir.read("p.csv"), dir.read("whole.csv"));
         assert!(dir.read("p.svg").contains("unfinished"));
 
         // A copy is as unfinished as its original.
         for file in [file, "copy.csv"] {
-            dir.anachron(&format!("merge {file} --strict --junit j.xml")).run().assert_code(5);
+            dir.anachron(&format!("merge {file} --junit j.xml")).run().assert_code(3);
             assert!(dir.read("j.xml").contains("<error"), "{}", dir.read("j.xml"));
         }
     }
@@ -84,7 +84,7 @@ fn file_opens_at_every_length_that_a_running_sweep_leaves() {
     for (length, seeds) in [(header, 0), (header + 9, 0), (checkpoint, first), (text.len() - 9, first)] {
         dir.write("cut.jsonl", &text[..length]);
         assert_eq!(seeds_in(&dir, "cut.jsonl"), seeds, "{length}");
-        dir.anachron("merge cut.jsonl --strict --plot p.svg --report r.html").run().assert_code(5);
+        dir.anachron("merge cut.jsonl --plot p.svg --report r.html").run().assert_code(3);
     }
 
     // Fewer seeds must not replace more.
@@ -98,7 +98,7 @@ fn unfinished_search_without_a_last_seed_needs_a_limit_to_resume() {
     dir.anachron(&format!("{SWEEP} --time 1ms --out all.jsonl")).run().assert_code(0);
     dir.write("all.jsonl", dir.read("all.jsonl").split_inclusive('\n').next().expect("a header"));
 
-    dir.anachron("merge all.jsonl").run().assert_code(0).assert_stderr_has("`--resume` and `--time`");
+    dir.anachron("merge all.jsonl").run().assert_code(3).assert_stderr_has("`--resume` and `--time`");
     dir.anachron("sweep --resume all.jsonl").run().assert_code(2).assert_stderr_has("add `--time`");
     dir.anachron("sweep --resume all.jsonl --seed-count 2").run().assert_code(0);
     dir.anachron("merge all.jsonl --strict").run().assert_code(0);
@@ -116,7 +116,7 @@ fn unfinished_shards_are_added_up_but_not_saved() {
     }
 
     assert_eq!(seeds_in(&dir, "1.jsonl 2.jsonl"), seeds);
-    dir.anachron("merge 1.jsonl 2.jsonl --strict --plot p.svg").run().assert_code(5);
+    dir.anachron("merge 1.jsonl 2.jsonl --plot p.svg").run().assert_code(3);
     for output in ["--out all.jsonl", "--report r.html"] {
         dir.anachron(&format!("merge 1.jsonl 2.jsonl {output}"))
             .run()

@@ -4,9 +4,9 @@
 //! nodes could give one epoch two leaders, through no fault of the strategy. This operator therefore promotes only one standby.
 
 use anachron_scenario::Scenario;
-use anachron_vocabulary::{NodeId, OperatorCommand};
+use anachron_vocabulary::OperatorCommand;
 
-use crate::strategy::{Declared, Purpose};
+use crate::strategy::{Declared, ManualFailover};
 
 /// The name that selects version 3 of `--chaos` as release 78a96d8f had it, among the named fields of a scenario. Its operator
 /// sent no commands under manual failover.
@@ -14,20 +14,15 @@ pub const WITHOUT_STANDBY: &str = "without-standby";
 
 /// Aims all promotions at the first promoted node that is not the initial leader, if failover is manual.
 pub(in crate::campaign) fn promote_one_standby(declared: Declared, scenario: &mut Scenario) {
-    let variant = &scenario.variants[0];
-    if !declared.rules(scenario, variant).is_some_and(|rules| rules.has_manual_failover) {
+    let Some(ManualFailover { leader, successor }) =
+        declared.manual_failover(scenario, &scenario.variants[0])
+    else {
         return;
-    }
-
-    let nodes = &scenario.cluster.nodes;
-    let named =
-        declared.option_for(Purpose::InitialLeader).and_then(|name| variant.strategy.options.get(name));
-    let leader = named.and_then(|name| nodes.iter().position(|node| name == node)).unwrap_or(0);
-    let successor = NodeId::from_index((leader + 1) % nodes.len());
+    };
 
     let mut promotions: Vec<_> =
         scenario.operator.iter_mut().filter(|action| action.command == OperatorCommand::Promote).collect();
-    let standby = promotions.iter().map(|action| action.node).find(|node| node.index() != leader);
+    let standby = promotions.iter().map(|action| action.node).find(|node| *node != leader);
     for action in &mut promotions {
         action.node = standby.unwrap_or(successor);
     }
