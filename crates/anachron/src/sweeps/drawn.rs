@@ -45,7 +45,10 @@ impl DrawnRow {
     }
 
     pub(super) fn of_scenario(own: FixedRow) -> Result<Self, Error> {
-        let FixedRow { source, variant, experiment, .. } = &own;
+        // The seed draws the operator's commands.
+        let source = own.source.without_operator_of_flags();
+        let variant = source.variant(Some(&own.variant.name))?;
+        let experiment = source.experiment(variant)?;
         let runner = source.chaos_runner(variant)?;
         let strategy = source.strategies.iter().find(|entry| entry.name == variant.strategy.name);
         let strategy = strategy.expect("the runner has found the strategy");

@@ -41,8 +41,10 @@ pub(crate) struct ClusterArgs {
     /// Random seed [default: the file's seed, or 0 if it has none]
     #[arg(long, value_name = "N", value_parser = parse_integer, conflicts_with_all = SEARCH_IDS)]
     pub seed: Option<u64>,
-    /// Seeds to run: a count N for 0..N, or A..B
-    #[arg(long, visible_alias = "seed-count", value_name = "N|RANGE", value_parser = parse_seeds, help_heading = "Search")]
+    /// Number of seeds, or a range A..B
+    ///
+    /// `--seed-count` is also accepted.
+    #[arg(long, alias = "seed-count", value_name = "N|RANGE", value_parser = parse_seeds, help_heading = "Search")]
     pub seeds: Option<Seeds>,
     /// Search from the rare states that earlier runs have reached
     ///

@@ -15,9 +15,9 @@ use crate::exit::CliError;
 /// The seeds of `sweep`, `campaign` and `compare`.
 #[derive(Args, Debug)]
 pub(crate) struct SeedArgs {
-    /// Seeds to run: a count N for 0..N, or A..B (excluding B), or A..=B
+    /// Number of seeds, or a range: A..B (excluding B) or A..=B
     ///
-    /// The default is 1000 for `sweep`, and 100 for any other search.
+    /// A number N runs the seeds 0..N. The default is 1000 for `sweep`, and 100 for any other search.
     #[arg(long, visible_alias = "seed-count", value_name = "N|RANGE", value_parser = parse_seeds, help_heading = "Search")]
     seeds: Option<Seeds>,
     /// Run only this seed

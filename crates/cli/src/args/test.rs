@@ -89,10 +89,10 @@ pub(crate) struct TestArgs {
     /// The option that confirms a replay.
     #[command(flatten)]
     pub replay: ReplayArgs,
-    /// Seeds to run: a count N for 0..N, or A..B
+    /// Number of seeds, or a range A..B
     ///
-    /// Maelstrom's `--test-count` is also accepted.
-    #[arg(long, visible_alias = "seed-count", alias = "test-count", value_name = "N|RANGE", value_parser = parse_seeds, help_heading = "Search")]
+    /// `--seed-count` and Maelstrom's `--test-count` are also accepted.
+    #[arg(long, aliases = ["seed-count", "test-count"], value_name = "N|RANGE", value_parser = parse_seeds, help_heading = "Search")]
     pub seeds: Option<Seeds>,
     /// The options of a search.
     #[command(flatten)]

@@ -59,7 +59,7 @@ fn a_clean_campaign_reports_its_coverage_and_names_the_gaps() {
         output.stdout
     );
     let has_gap = |seed| {
-        anachron(&format!("campaign raft-log --seeds {seed}"))
+        anachron(&format!("campaign raft-log --seed {seed}"))
             .run()
             .stderr
             .contains("note: not tested, because no run reached it: ")
@@ -71,7 +71,7 @@ fn a_clean_campaign_reports_its_coverage_and_names_the_gaps() {
 fn a_mode_without_a_successful_operation_does_not_pass() {
     let output = anachron("campaign raft-log --seeds 0..30 --output jsonl").run().assert_code(0);
     let empty = output.json_objects().into_iter().find(|object| object["answered"] == 0).unwrap();
-    let campaign = format!("campaign raft-log --seeds {}", empty["seed"]);
+    let campaign = format!("campaign raft-log --seed {}", empty["seed"]);
     anachron(&campaign).run().assert_code(5).assert_stdout_has("raft-log was not tested");
 }
 

@@ -157,7 +157,7 @@ fn a_merged_campaign_has_a_replay_command() {
     dir.anachron("campaign abd --inject-bug abd-writer-skips-query --seed-count 3 --out s.jsonl")
         .run()
         .assert_code(1);
-    let merged = dir.anachron("merge s.jsonl --out all.jsonl").run().assert_code(0);
+    let merged = dir.anachron("merge s.jsonl --out all.jsonl").run().assert_code(1);
     dir.anachron(replay_arguments(&merged)).run().assert_code(1);
 }
 
@@ -170,7 +170,7 @@ fn a_merged_report_embeds_only_the_scenario_that_was_swept() {
         let merged = dir
             .anachron(&format!("merge s.jsonl --out all.jsonl --report r.html {options}"))
             .run()
-            .assert_code(0);
+            .assert_code(1);
         assert!(dir.read("r.html").contains("<script id=\"engine\""), "{}", merged.stderr);
         !merged.stderr.contains("the sweep's own copy")
     };

@@ -112,6 +112,7 @@ fn false_statement_fails_a_run_and_a_sweep_of_its_own_strategy() {
     for command in ["run", "sweep --seeds 2"] {
         for options in ["", "--strategy raft", "--expect linearizable"] {
             let output = dir.anachron(&format!("{command} false.steps {options}")).run().assert_code(1);
+            assert!(!output.stdout.contains("for a fix"), "{}", output.stdout);
             output.assert_stderr_has("the script states `returns 2`").assert_stdout_has("Replay: ");
             dir.anachron(&format!("{command} true.steps {options}")).run().assert_code(0);
         }
@@ -161,6 +162,12 @@ fn flags_give_manual_failover_an_operator() {
     let rows = dir.anachron(&format!("sweep {manual},abd --seeds 1 --output jsonl")).run();
     let commands = |row: &Json| row["coverage"]["commands"].as_array().unwrap().len();
     assert_eq!(records(&rows, "sweep").iter().map(commands).collect::<Vec<_>>(), [1, 0]);
+
+    let drawn =
+        dir.anachron(&format!("sweep {manual} --chaos --faults partition --seeds 1 --output jsonl")).run();
+    assert_eq!(commands(&records(&drawn, "sweep")[0]), 0);
+    let compared = dir.anachron(&format!("compare {manual} --operations 10 --seeds 1 --strict")).run();
+    assert!(!compared.assert_code(0).stdout.contains("failover*"));
 
     dir.write("manual.json", MANUAL_FAILOVER);
     for subject in [manual, "manual.json single-leader-manual-failover"] {
@@ -213,7 +220,7 @@ fn published_result_that_needs_more_seeds_is_undecided() {
         dir.write("figures.json", figure(published).to_string());
         dir.anachron("reproduce --figures figures.json --output jsonl").run()
     };
-    let measured = records(&reproduce(5_000).assert_code(1), "figure")[0]["value"].as_f64().unwrap();
+    let measured = records(&reproduce(5_000).assert_code(1), "figure")[0]["ours"].as_f64().unwrap();
     let measured: u32 = format!("{measured:.0}").parse().unwrap();
     reproduce(measured).assert_code(0);
     reproduce(measured + 20).assert_code(3);

@@ -84,7 +84,7 @@ fn guessed_commands_print_the_command_that_works() {
     for (guess, command) in [
         ("run raft --nodes 5", "run --strategy raft --nodes 5"),
         ("simulate --protocol paxos --partition", "run --strategy paxos --faults partition"),
-        ("run --strategy raft --runs 10", "sweep --strategy raft --seed-count 10"),
+        ("run --strategy raft --runs 10", "sweep --strategy raft --seeds 10"),
         ("compare raft lamport", "sweep --strategy raft,lamport"),
         ("compare raft vs lamport", "sweep --strategy raft,lamport"),
         ("sweep --param nodes --range 3..7 --step 2", "sweep --strategy raft --nodes 3,5,7"),
@@ -134,9 +134,9 @@ fn no_command_is_suggested_that_fails_too() {
     dir.anachron("sweep raft --metric latency --out all.jsonl --plot a.svg --report a.html")
         .run()
         .assert_stderr_has("hint: try `anachron sweep --strategy raft --metric latency --out all.jsonl");
-    let output = dir.anachron("sweep lamport-1-5-1 --seeds 7 --metric nonsense").run();
+    let output = dir.anachron("sweep --strategy raft --faults clock-drift --metric nonsense").run();
     assert_eq!(
-        output.stderr.matches("runs only seed 7").count(),
+        output.stderr.matches("is brief and at most 1%").count(),
         1,
         "a trial prints nothing: {}",
         output.stderr

@@ -129,14 +129,14 @@ fn violation_of_every_workload_is_saved() {
 }
 
 #[test]
-fn unwritable_store_keeps_the_verdict() {
+fn unwritable_store_fails_after_the_verdict() {
     let dir = TestDir::new();
     let Some(output) = test(&dir, "-w unique-ids --nodes 1 --no-store", "unique") else { return };
     output.assert_code(0);
     assert_eq!(entries(&dir, "."), ["node.sh"]);
-    for (mode, code, verdict) in [("unique", 0, "all IDs are unique"), ("same", 1, "Duplicate ID")] {
+    for (mode, verdict) in [("unique", "all IDs are unique"), ("same", "Duplicate ID")] {
         let output = test(&dir, "-w unique-ids --nodes 1 --store node.sh", mode).expect("not skipped");
-        output.assert_code(code).assert_stdout_has(verdict).assert_stderr_has("the results were not saved");
+        output.assert_code(70).assert_stdout_has(verdict).assert_stderr_has("the results were not saved");
     }
 }
 

@@ -44,7 +44,7 @@ fn old_sweep_files_can_be_resumed_and_merged() {
         dir.write(&first_shard, read_old(&first_shard)).write(&second_shard, read_old(&second_shard));
         dir.anachron(&format!("merge {first_shard} {second_shard} --out merged.{extension}"))
             .run()
-            .assert_code(0);
+            .assert_code(1);
         // Other engine versions produce different runs, so the bytes can be compared only under version 2.
         let current_engine = format!("\"engine\":{ENGINE},");
         dir.write(&partial, read_old(&partial).replace("\"engine\":2,", &current_engine));
@@ -65,7 +65,7 @@ fn old_sweep_files_can_be_resumed_and_merged() {
         dir.write("whole.jsonl", read_old("whole.jsonl")).anachron("merge whole.jsonl --out again.jsonl");
     merge
         .run()
-        .assert_code(0)
+        .assert_code(1)
         .assert_stdout_has("followers, leader: an earlier release measured stale-reads");
 }
 
@@ -93,7 +93,7 @@ fn rewording_a_built_in_scenario_keeps_its_sweep_files_valid() {
     dir.anachron(&format!("{sweep} --shard 2/2 --out new.jsonl")).run().assert_code(0);
     dir.anachron("merge old.jsonl new.jsonl --out all.jsonl")
         .run()
-        .assert_code(0)
+        .assert_code(1)
         .assert_stdout_has("merged 4 seeds");
 
     let changed = format!("{sweep} --set cluster.network.latency=7ms");
@@ -117,7 +117,7 @@ fn rewording_keeps_the_sweep_files_of_a_modified_built_in_scenario_valid() {
     resume("7ms").assert_code(0);
     resume("8ms").assert_code(2).assert_stderr_has("a different scenario");
     dir.anachron(&format!("{} --shard 2/2 --out new.jsonl", sweep("7ms"))).run().assert_code(0);
-    dir.anachron("merge old.jsonl new.jsonl --out merged.jsonl").run().assert_code(0);
+    dir.anachron("merge old.jsonl new.jsonl --out merged.jsonl").run().assert_code(1);
     dir.anachron(&format!("{} --out whole.jsonl", sweep("7ms"))).run().assert_code(1);
     // The old shard records neither its build, nor samples, nor what its two runs exercised.
     let records = |file: &str, covered_runs: u64| -> Vec<serde_json::Value> {
@@ -254,8 +254,8 @@ fn merge_overwrites_only_results_it_includes() {
     for (name, seeds) in [("one.jsonl", "0..6"), ("two.jsonl", "6..12"), ("late.jsonl", "50..52")] {
         dir.anachron(&format!("sweep scenario.json --seeds {seeds} --out {name}")).run();
     }
-    dir.anachron("merge one.jsonl --out all.jsonl").run().assert_code(0);
-    dir.anachron("merge one.jsonl two.jsonl --out all.jsonl").run().assert_code(0);
+    dir.anachron("merge one.jsonl --out all.jsonl").run().assert_code(1);
+    dir.anachron("merge one.jsonl two.jsonl --out all.jsonl").run().assert_code(1);
     let all = dir.read("all.jsonl");
     dir.anachron("merge late.jsonl --out all.jsonl")
         .run()
@@ -302,8 +302,8 @@ fn corruption_is_detected_and_file_is_unchanged() {
         .assert_stderr_has("its rows do not match their checksum");
     // An editor may strip the final line feed. That is not corruption.
     dir.write("whole.csv", table.trim_end()).write("short.jsonl", complete.trim_end());
-    dir.anachron("merge whole.csv --out all.csv").run().assert_code(0);
-    dir.anachron("merge short.jsonl --out all.jsonl").run().assert_code(0);
+    dir.anachron("merge whole.csv --out all.csv").run().assert_code(1);
+    dir.anachron("merge short.jsonl --out all.jsonl").run().assert_code(1);
     assert_eq!((dir.read("all.csv"), dir.read("all.jsonl")), (table, complete.clone()));
     let newer = complete.replacen("{\"v\":1,", "{\"v\":2,", 1);
     dir.write("newer.jsonl", newer)

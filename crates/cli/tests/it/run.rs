@@ -407,7 +407,7 @@ fn run_without_successful_operations_is_not_a_pass() {
         .run()
         .assert_code(5)
         .assert_stdout_has("expected at least one successful operation, found none");
-    for args in ["run quiet.json", "sweep quiet.json --seeds 7"] {
+    for args in ["run quiet.json", "sweep quiet.json --seed 7"] {
         let objects = dir.anachron(&format!("{args} --output jsonl")).run().assert_code(5).json_objects();
         assert!(objects.iter().any(|object| object["verdict"] == "nothing-observed"), "{args}");
     }

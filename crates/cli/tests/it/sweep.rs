@@ -19,7 +19,7 @@ const SCENARIO: &str = "lost-acked-write-on-failover";
 fn small_seed_ranges_match_golden() {
     let cases = [
         (format!("sweep {SCENARIO} --seeds 0..20"), 1),
-        (format!("sweep {SCENARIO} --seeds 5 --variant raft"), 0),
+        (format!("sweep {SCENARIO} --seed 5 --variant raft"), 0),
         (format!("sweep {SCENARIO} --seeds 0..=9 --variant raft --variant asynchronous --ascii"), 1),
         (format!("sweep {SCENARIO} --seeds 9..9"), 5),
         (format!("sweep {SCENARIO} --seeds 9..1"), 5),
@@ -105,7 +105,7 @@ fn handles_largest_seeds() {
     let seeds: Vec<u64> = output.json_objects().iter().filter_map(|object| object["seed"].as_u64()).collect();
     let expected: Vec<u64> = (u64::MAX - 25..u64::MAX).collect();
     assert_eq!(seeds.into_iter().skip(1).collect::<Vec<_>>(), expected);
-    anachron(&format!("sweep {SCENARIO} --seeds 18446744073709551615"))
+    anachron(&format!("sweep {SCENARIO} --seed 18446744073709551615"))
         .run()
         .assert_code(2)
         .assert_stderr_has("seeds must not exceed 18446744073709551614");

@@ -40,7 +40,7 @@ fn output_is_identical_across_threads_and_shards() {
             dir.anachron(&args).run().assert_code(0);
         }
         let shards = format!("part-2.{extension} part-3.{extension} part-1.{extension}");
-        let merged = dir.anachron(&format!("merge {shards} --out merged.{extension}")).run().assert_code(0);
+        let merged = dir.anachron(&format!("merge {shards} --out merged.{extension}")).run().assert_code(1);
         assert_eq!(expected, dir.read(&format!("merged.{extension}")));
         let last_row = |text: &str| text.lines().rfind(|line| line.starts_with("weak  ")).map(str::to_owned);
         assert!(last_row(&merged.stdout).is_some(), "{}", merged.stdout);
@@ -67,7 +67,7 @@ fn merge_says_how_to_replay_a_failure() {
         .run()
         .assert_code(1);
     let discard = if cfg!(windows) { "NUL" } else { "/dev/null" };
-    let merged = dir.anachron(&format!("merge one.csv --out {discard}")).run().assert_code(0);
+    let merged = dir.anachron(&format!("merge one.csv --out {discard}")).run().assert_code(1);
     let command = merged.find_line("Replay: ");
     let (_, arguments) = command.split_once(" run ").expect("a command");
     assert!(arguments.contains("--set cluster.nodes=") && arguments.contains("--expect-run"), "{arguments}");

@@ -24,12 +24,12 @@ const COMMAND_CASES: [(&str, &[&str]); 24] = [
     (
         "sweep",
         &[
-            "program.json --seeds 0",
-            "ok.json --seeds 0 --out s.jsonl --set title=./mark",
+            "program.json --seed 0",
+            "ok.json --seed 0 --out s.jsonl --set title=./mark",
             "ok.json --resume s.jsonl",
         ],
     ),
-    ("compare", &["program.json abd --seeds 0"]),
+    ("compare", &["program.json abd --seed 0"]),
     ("merge", &["s.jsonl --out all.jsonl"]),
     ("shrink", &["program.json"]),
     ("mutants", &["abd-no-write-back --seeds 1 --most-seeds 1 --most-runs 1 --cases cases"]),

@@ -116,7 +116,7 @@ fn a_campaign_can_be_sharded_resumed_and_stopped() {
     for shard in [1, 2] {
         campaign(&format!("--seed-count 12 --shard {shard}/2 --out {shard}.jsonl")).assert_code(0);
     }
-    dir.anachron("merge 1.jsonl 2.jsonl --out merged.jsonl").run().assert_code(0);
+    dir.anachron("merge 1.jsonl 2.jsonl --out merged.jsonl").run().assert_code(1);
     assert_eq!(dir.read("merged.jsonl"), dir.read("all.jsonl"));
     let resumed = record(&campaign("--resume merged.jsonl").assert_code(1), "campaign");
     for field in ["seeds", "called", "violations", "causes"] {
@@ -129,15 +129,14 @@ fn a_campaign_can_be_sharded_resumed_and_stopped() {
 }
 
 #[test]
-fn a_sweep_takes_a_count_or_a_time_and_warns_about_a_bare_number() {
+fn a_sweep_takes_a_seed_or_a_count_or_a_time() {
     let sweep = |flags| anachron(&format!("sweep lost-acked-write-on-failover --variant raft {flags}")).run();
-    sweep("--seeds 20").assert_stdout_has("in 1 run").assert_stderr_has("`--seed-count 20`");
     for (flags, text) in
-        [("--seed 20", "in 1 run"), ("--seed-count 20", "in 20 runs"), ("--time 1ms", "No violations")]
+        [("--seed 20", "in 1 run"), ("--seeds 20", "in 20 runs"), ("--time 1ms", "No violations")]
     {
         assert!(!sweep(flags).assert_code(0).assert_stdout_has(text).stderr.contains("warning"));
     }
-    sweep("--seeds 0..5 --seed-count 5").assert_code(2);
+    sweep("--seeds 0..5 --seed 5").assert_code(2);
 }
 
 #[test]

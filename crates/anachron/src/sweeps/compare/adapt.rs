@@ -19,6 +19,8 @@ pub(super) type Adaptation = (Vec<Change>, Vec<String>);
 
 /// Keeps the routing, the operator commands and the timings and roles of the variant that is most like the mode.
 pub(super) fn adapt(source: &Source, strategy: &StrategyEntry, mode: &Mode) -> Adaptation {
+    // The mode gets an operator only if it needs one itself.
+    let source = &*source.without_operator_of_flags();
     let scenario = &source.scenario;
     let mut variant = mode_variant(source, strategy, mode);
     let closest = closest_variant(&scenario.variants, strategy, &variant["strategy"]["options"]);

@@ -124,9 +124,10 @@ pub(super) fn missing_anomaly(report: &Report<'_>, args: &RunArgs) -> Option<Not
 
 /// Suggests a strategy that has been seen to prevent a script's violation.
 fn script_suggestion(report: &Report<'_>, args: &RunArgs, style: Style) -> String {
-    // Another strategy does not fix the user's own.
+    // Another strategy does not fix the user's own, nor a false statement.
     if !is_as_written(args)
         || report.status() != Status::Violation
+        || report.run().is_linearizable()
         || report.experiment().strategy.declared().built_in_name().is_none()
     {
         return String::new();

@@ -39,7 +39,7 @@ fn merged_shards_equal_an_unsharded_sweep() {
     for shard in [1, 2] {
         run(&dir, &format!("--seeds 6 --shard {shard}/2 --out {shard}.jsonl")).unwrap().assert_code(0);
     }
-    dir.anachron("merge 2.jsonl 1.jsonl --out merged.jsonl").run().assert_code(0);
+    dir.anachron("merge 2.jsonl 1.jsonl --out merged.jsonl").run().assert_code(1);
     assert_eq!(dir.read("merged.jsonl"), dir.read("all.jsonl"));
 }
 

@@ -101,5 +101,5 @@ fn a_failure_that_cannot_be_saved_keeps_its_summary() {
     let dir = fails_at_boot(2);
     dir.write("cluster-runs", "a file");
     let Some(output) = run(&dir, "--seed-count 2 --keep-going") else { return };
-    output.assert_code(6).assert_stderr_has("note: cannot save").assert_stdout_has("Replay: ");
+    output.assert_code(70).assert_stderr_has("error: cannot save").assert_stdout_has("Replay: ");
 }

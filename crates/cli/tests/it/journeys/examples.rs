@@ -150,7 +150,7 @@ fn a_replay_does_not_name_a_scenario_that_is_edited_missing_or_piped() {
     dir.anachron("sweep s.json --seed-count 2 --out resumed.jsonl").run().assert_code(1);
 
     dir.write("s.json", STALE_READS.replace("90ms", "80ms"));
-    dir.anachron("merge resumed.jsonl --out merged.jsonl").run().assert_code(0);
+    dir.anachron("merge resumed.jsonl --out merged.jsonl").run().assert_code(1);
     assert_replays(&dir, &dir.anachron("run merged.jsonl").run());
     dir.anachron("sweep --resume resumed.jsonl --seed-count 3").run().assert_code(1);
     assert_replays(&dir, &dir.anachron("run resumed.jsonl").run());

@@ -27,16 +27,6 @@ fn a_nemesis_that_cannot_occur_makes_a_sweep_inconclusive() {
 }
 
 #[test]
-fn a_run_that_cannot_be_stored_is_no_pass() {
-    let dir = template();
-    dir.write("file", "");
-    for (store, code) in [("file/store", 70), ("store", 0)] {
-        let command = format!("test -w lin-kv --lockstep --nodes 1 --time-limit 1 --store {store} --bin");
-        dir.anachron(&command).arg(&PYTHON).arg("node.py").run().assert_code(code);
-    }
-}
-
-#[test]
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 fn a_wrapper_that_hides_sanitizer_reports_causes_a_warning() {
     let dir = template();

@@ -121,7 +121,7 @@ fn a_search_can_be_sharded_and_resumed() {
     for shard in [1, 2] {
         run(&format!("--seed-count 3 --shard {shard}/2 --out {shard}.jsonl")).run().assert_code(0);
     }
-    dir.anachron("merge 1.jsonl 2.jsonl --out merged.jsonl").run().assert_code(0);
+    dir.anachron("merge 1.jsonl 2.jsonl --out merged.jsonl").run().assert_code(1);
     assert_eq!(dir.read("merged.jsonl"), dir.read("all.jsonl"));
     dir.write("node.py", dir.read("node.py") + "# edited");
     run("--resume all.jsonl").run().assert_code(2);

@@ -151,7 +151,7 @@ fn step_says_that_it_did_not_run() {
     runner.experiment_mut().world.step_limit = 200;
 
     let text = runner.run(&interrupt).unwrap().to_string();
-    assert!(text.contains("BUT SEE STEP 2") && text.contains("did not finish"), "{text}");
+    assert!(text.starts_with("? FAILED: ") && text.contains("did not finish"), "{text}");
     assert_eq!(text.matches("did not run").count(), 2, "{text}");
 }
 

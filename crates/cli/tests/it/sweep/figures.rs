@@ -203,7 +203,7 @@ fn check_random_plots(
         let mut stderr = String::new();
         let is_cut = check(&dir, &mut random, &mut |options| {
             let command = format!("merge all.jsonl --plot p.svg --plot-size {width}x{height}pt {options}");
-            stderr = dir.anachron(&command).run().assert_code(0).stderr;
+            stderr = dir.anachron(&command).run().assert_code(1).stderr;
             dir.read("p.svg")
         });
         assert!(
@@ -362,12 +362,12 @@ fn saved_sweep_plots_the_counts_of_its_table() {
     dir.anachron(&format!("{sweep} --metric violations --plot p.svg")).run().assert_code(1);
     let direct = files();
     dir.anachron(&format!("{sweep} --metric messages --out all.jsonl")).run().assert_code(1);
-    dir.anachron("merge all.jsonl --metric violations --plot p.svg").run().assert_code(0);
+    dir.anachron("merge all.jsonl --metric violations --plot p.svg").run().assert_code(1);
     assert_eq!(files(), direct);
 
     dir.anachron("merge all.jsonl --metric failed,messages,stuck,undecided --plot p.svg")
         .run()
-        .assert_code(0);
+        .assert_code(1);
     for measure in ["failed", "messages", "stuck", "undecided"] {
         assert_eq!(records(&dir, measure).len(), 4, "{measure}");
     }

@@ -24,7 +24,7 @@ fn words(text: &str) -> String {
 fn every_output_has_the_notices_of_each_row() {
     for (sweep, code) in [
         ("--strategy abd --chaos --faults none --seed-count 3", "absent-faults"),
-        ("--strategy single-leader-manual-failover --seed-count 5", "no-leader-change"),
+        ("--strategy raft --faults client-pause --seed-count 5", "no-leader-change"),
         ("--strategy raft --chaos --faults partition --seed-count 3", "short-faults"),
         ("--strategy raft --clock-skew 5ms --faults none --seed-count 12", "not-exercised"),
     ] {

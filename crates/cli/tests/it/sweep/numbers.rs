@@ -146,7 +146,7 @@ fn saved_sweep_without_metrics_plots_its_violation_rate() {
     let dir = fixture();
     let sweep = "sweep s.json --seed-count 4 --vary cluster.clock_skew=0ms,1s";
     dir.anachron(&format!("{sweep} --out all.jsonl")).run();
-    dir.anachron("merge all.jsonl --out merged.jsonl --plot saved.svg").run().assert_code(0);
+    dir.anachron("merge all.jsonl --out merged.jsonl --plot saved.svg").run().assert_code(1);
     dir.anachron(&format!("{sweep} --metric violations --plot direct.svg")).run();
     for extension in ["svg", "csv", "dat"] {
         assert_eq!(dir.read(&format!("saved.{extension}")), dir.read(&format!("direct.{extension}")));

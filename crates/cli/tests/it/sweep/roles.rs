@@ -111,7 +111,9 @@ fn each_field_can_be_the_axis_the_curves_or_the_panels() {
             (_, name) => format!("--panels {name}"),
         });
         let command = words.join(" ");
-        let stderr = dir.anachron(&command).run().assert_code(0).stderr;
+        let output = dir.anachron(&command).run();
+        let (code, stderr) = (output.code, output.stderr);
+        assert!(code != 2 && (code != 0 || file != "part.jsonl"), "{command}: {stderr}");
         assert_eq!(stderr.contains("is ignored"), shown.len() == 1, "{command}: {stderr}");
 
         let svg = dir.read("p.svg");

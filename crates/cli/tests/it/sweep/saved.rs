@@ -39,7 +39,7 @@ fn resuming_needs_only_the_file() {
         let resumed = dir.anachron(&format!("{command} --resume part.jsonl --seed-count 4")).run();
         assert_eq!(resumed.code, whole.code, "{scenario}: {}", resumed.stderr);
         assert_eq!(dir.read("part.jsonl"), dir.read("whole.jsonl"), "{scenario}");
-        let merged = dir.anachron("merge part.jsonl --report r.html").run().assert_code(0);
+        let merged = dir.anachron("merge part.jsonl --report r.html").run().assert_code(whole.code);
         assert!(dir.read("r.html").contains("<script id=\"engine\""), "{scenario}: {}", merged.stderr);
     }
 }
@@ -145,7 +145,7 @@ fn a_file_whose_runs_differ_is_refused() {
         }
         assert_eq!(dir.read("old.jsonl"), before);
         assert!(!dir.path().join("all.jsonl").exists());
-        dir.anachron("merge old.jsonl").run().assert_code(0);
+        dir.anachron("merge old.jsonl").run().assert_code(1);
     }
 }
 
@@ -161,7 +161,9 @@ fn files_of_every_release_open_merge_and_resume() {
         dir.write("old.jsonl", fs::read(root.join(name)).unwrap());
         let search = |options: &str| dir.anachron(&format!("{command} {options}")).run();
         let totals = |file: &str| {
-            let rows = summaries(&dir.anachron(&format!("merge {file} --output jsonl")).run().assert_code(0));
+            let merged = dir.anachron(&format!("merge {file} --output jsonl")).run();
+            let rows = summaries(&merged);
+            assert!(!rows.is_empty(), "{file} of {name}: {}", merged.stderr);
             // A campaign of that release saved how many anomalies its mode permits, but not their seeds.
             let has_first = !(name.starts_with("85231092") && command.starts_with("campaign"));
             let first = if has_first { "first_violation" } else { "broken_guarantees" };

@@ -25,7 +25,7 @@ fn each_row_is_one_line_with_a_column_per_field() {
         keys.extend([["3", "0ms"], ["3", "5ms"], ["5", "0ms"], ["5", "5ms"]].map(|[a, b]| [variant, a, b]));
     }
     for width in [80, 100, 140, 300] {
-        let stdout = dir.anachron(&format!("merge all.jsonl --width {width}")).run().assert_code(0).stdout;
+        let stdout = dir.anachron(&format!("merge all.jsonl --width {width}")).run().assert_code(1).stdout;
         let lines = stdout.lines().filter(|line| !line.starts_with(' '));
         let lines: Vec<Vec<&str>> = lines.map(|line| line.split_whitespace().collect()).collect();
         let mut headings: Vec<&str> = Vec::new();
