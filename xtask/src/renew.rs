@@ -72,8 +72,16 @@ pub(crate) fn run(root: &Path, filters: &[&str]) -> ExitCode {
 
 fn regenerate_long_reports(root: &Path, _: &mut Counts) -> Result<(), String> {
     let anachron = binary::find_or_build_optimized(root)?;
+
+    // Exit code 3 means that a result needs more seeds, which the report states.
+    let arguments = ["reproduce", "--report", "reports/reproductions.md"];
+    let status = Command::new(&anachron).current_dir(root).args(arguments).status();
+    let status = status.map_err(|error| format!("cannot run `anachron reproduce`: {error}"))?;
+    if !matches!(status.code(), Some(0 | 3)) {
+        return Err(format!("`anachron reproduce` failed ({status})"));
+    }
+
     for arguments in [
-        "reproduce --report reports/reproductions.md",
         "mutants --seeds 100 --max-seeds 8000 --report reports/injected-bugs.md",
         "campaign --seeds 0..10_000 --report reports/strategy-campaign.md",
     ] {

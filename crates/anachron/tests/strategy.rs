@@ -299,6 +299,22 @@ fn a_campaign_that_tests_nothing_fails() {
 }
 
 #[test]
+fn a_campaign_outside_the_fault_model_has_tested_nothing() {
+    let with_excess = |excess: Option<&str>| {
+        let mut scenario = two_writes("none");
+        let mut checks = anachron_scenario::Checks::new("abd", anachron::VirtualTime::ZERO, Vec::new());
+        checks.outside_fault_model = excess.map(str::to_owned);
+        scenario.set_checks(Some(checks));
+        campaign::<Central>(Bug::None).scenario(scenario).seeds(0..2)
+    };
+    with_excess(None).assert();
+    assert_eq!(
+        assertion_message(&with_excess(Some("every disk is wiped"))),
+        "the faults exceeded the fault model in 2 runs, so nothing was tested"
+    );
+}
+
+#[test]
 fn an_operation_that_never_succeeds_gets_a_warning() {
     let text = |bug| campaign::<Central>(bug).nodes(1).seeds(0..30).run().unwrap().to_string();
     assert!(text(Bug::NeverReply).contains("warning: `write` was not tested, because none of its"));

@@ -93,6 +93,12 @@ impl Source {
         options.any(|option| option.name == name && option.meaning == PROGRAM_ARGUMENT)
     }
 
+    /// Returns whether the name of a varied parameter stands for an argument of the node program.
+    #[doc(hidden)]
+    pub fn varies_program_argument(&self, name: &str) -> bool {
+        self.varied_change(name, &Json::Null).is_ok_and(|change| self.is_program_argument(&change.path))
+    }
+
     /// Returns a change with the contents of the delay files that it names, or `None` if it names none.
     pub(crate) fn inline_delays(&self, change: &Change) -> Result<Option<Change>, Error> {
         delays::inline_change(change, &self.delay_files, self.path.as_deref().unwrap_or("".as_ref()))

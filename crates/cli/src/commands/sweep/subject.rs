@@ -65,7 +65,9 @@ impl Subject<'_> {
         self.scenario.map_or(Ok(()), refuse_strategy_name)?;
         let source = self.load_with(output, &|_| {})?;
         let lists: Vec<VariedParameter> = self.lists.iter().map(VariedParameter::from).collect();
-        lists.iter().chain(self.vary).try_for_each(refuse_mixed_percentages)?;
+        // A program gets its arguments as they were typed.
+        let fields = self.vary.iter().filter(|varied| !source.varies_program_argument(&varied.path));
+        lists.iter().chain(fields).try_for_each(refuse_mixed_percentages)?;
         Ok(source)
     }
 

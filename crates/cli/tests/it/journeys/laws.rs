@@ -346,8 +346,9 @@ impl Trip<'_> {
         }
         let added = added.replace('>', "\\>");
         let output = self.shell.paste(&format!("{executable} {name} {added} {arguments}"))?;
-        let is_refused =
-            output.code == 2 && !(added.contains("--metric") && output.stderr.contains("metric"));
+        let is_unsuitable = added.contains("--metric") && output.stderr.contains("metric")
+            || added.contains("--slides") && output.stderr.contains("needs a script");
+        let is_refused = output.code == 2 && !is_unsuitable;
         ensure(2, !is_refused && output.code != 4, "a printed command does not run", &output)?;
         ensure(2, name != "shrink" || output.code == 0, "a printed command does not shrink", &output)?;
         records(&output.stdout, "run").iter().try_for_each(|run| self.compare_run(run, &output))

@@ -7,7 +7,7 @@
 //! | Command | May report |
 //! |-|-|
 //! | A shard, `compare` and `mutants` | Any result of a run |
-//! | One with `--expect not-linearizable`, `shrink`, `catalogue` and `matrix` | A violation and its symptoms |
+//! | One with `--expect not-linearizable` or a scenario that lists violated invariants, `shrink`, `catalogue` and `matrix` | A violation and its symptoms |
 //! | A campaign, and a run that `--chaos` has drawn | A history that is not linearizable, since a mode may promise less |
 //!
 //! A command that opens the file of a search may report what that search may, but `merge` is no shard.
@@ -33,6 +33,13 @@ enum Excuse {
 const UNMET: [&str; 4] =
     ["the script states `", "reached its step limit", "stopped at its limit", "the sweep is unfinished"];
 
+/// Returns whether a word names a built-in scenario that expects an invariant to be violated.
+fn lists_violated_invariants(word: &str) -> bool {
+    anachron::scenarios::built_in(word).is_some_and(|built_in| {
+        built_in.scenario().unwrap().variants.iter().any(|variant| !variant.expect.breaks.is_empty())
+    })
+}
+
 impl Excuse {
     /// Returns the excuse of a command line. `origin` is the search whose files it may open.
     fn of(command: &str, origin: &str) -> Self {
@@ -42,7 +49,10 @@ impl Excuse {
         let mentions = |text: &str| command.contains(text) || origin.contains(text);
         if words.contains(&"--shard") || ["compare", "mutants"].contains(&name) {
             Self::AnyResult
-        } else if mentions("--expect not-linearizable") || ["shrink", "catalogue", "matrix"].contains(&name) {
+        } else if mentions("--expect not-linearizable")
+            || words.iter().copied().chain(origin.split(' ')).any(lists_violated_invariants)
+            || ["shrink", "catalogue", "matrix"].contains(&name)
+        {
             Self::Violations
         } else if mentions("campaign") || name == "run" && mentions("--chaos") {
             Self::WeakHistories
