@@ -95,7 +95,7 @@ impl Report<'_> {
             )
         });
         Some(format!(
-            "{name} crashed{}. No follower took over, because `failover` is manual in a file, unlike with `--strategy`: \
+            "{name} crashed{}. No follower took over, because `failover` is manual by default in a file: \
              add `--set strategy.options.failover=automatic`. To crash with a write in flight, use a script of steps: \
              `A writes X=10 reaching {name}`, then `crash {name}`.",
             request.unwrap_or_default()

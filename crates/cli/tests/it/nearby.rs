@@ -141,13 +141,14 @@ fn messages_logs_and_lost_elections_are_shown() {
 }
 
 #[test]
-fn strategy_name_means_the_same_with_a_file() {
+fn only_another_name_replaces_the_options_of_a_file() {
     let dir = scenario(&json!({
         "strategy": {"name": "raft", "options": {"pre_vote": false}},
         "clients": [client("A", "n1", &json!({"at": "20ms", "f": "write", "arg": 1}))],
     }));
     run(&dir, "").assert_code(5).assert_stdout_has("operations succeed");
-    run(&dir, "--strategy raft --expect linearizable").assert_code(0).assert_stderr_has("`pre_vote`");
+    run(&dir, "--strategy raft").assert_code(5);
+    run(&dir, "--strategy raft-log --expect linearizable").assert_code(0).assert_stderr_has("`pre_vote`");
 }
 
 #[test]
