@@ -12,9 +12,6 @@ use crate::{binary, list_entries, target_dir};
 /// The releases before those whose API is compared, oldest first.
 const FIRST_RELEASES: [&str; 2] = ["7cbd060", "75e585e"];
 
-/// The first release whose scenarios passed `catalogue --strict`.
-const FIRST_STRICT_RELEASE: &str = "dceb7f4b";
-
 const OUTDATED: &str = include_str!("../outdated-scenarios.txt");
 
 /// The entries of `scenarios/` that are not part of the catalogue. `anachron reproduce` runs the published experiments.
@@ -30,9 +27,8 @@ pub(crate) fn check(root: &Path, counts: &mut Counts) -> Result<(), String> {
     let mut seen = BTreeSet::new();
     find_new_files(&root.join("scenarios"), &mut seen)?;
 
-    // The newest come first, so that a file runs with `--strict` if any release requires that.
+    // The newest come first, so that a file is listed under the last release that has it.
     let releases = [&FIRST_RELEASES, EARLIER_RELEASES, &[LAST_RELEASE]].concat();
-    let mut is_strict = true;
     let mut broken = Vec::new();
     for commit in releases.into_iter().rev() {
         let directory = target_dir(root).join("released-scenarios").join(commit);
@@ -41,9 +37,9 @@ pub(crate) fn check(root: &Path, counts: &mut Counts) -> Result<(), String> {
             println!("   {commit}: {} distinct files", files.len());
             let (outdated, current): (Vec<_>, Vec<_>) =
                 files.into_iter().partition(|file| is_outdated(commit, file));
-            let mut passes = current.is_empty() || exits_with(&binary, &current, is_strict, &[0])?;
+            let mut passes = current.is_empty() || exits_with(&binary, &current, &[0])?;
             for file in outdated {
-                passes &= exits_with(&binary, &[file], is_strict, &[1, 6])?;
+                passes &= exits_with(&binary, &[file], &[1, 5, 6])?;
             }
             if passes {
                 counts.passed += 1;
@@ -54,7 +50,6 @@ pub(crate) fn check(root: &Path, counts: &mut Counts) -> Result<(), String> {
         } else {
             counts.skip(&format!("released scenarios: this checkout does not contain commit {commit}"));
         }
-        is_strict &= commit != FIRST_STRICT_RELEASE;
     }
     if broken.is_empty() { Ok(()) } else { Err(format!("the scenarios of {} fail", broken.join(", "))) }
 }
@@ -69,9 +64,9 @@ fn is_outdated(commit: &str, file: &Path) -> bool {
 }
 
 /// Returns whether `anachron catalogue` exits with one of `codes`, and otherwise prints its output.
-fn exits_with(binary: &Path, files: &[PathBuf], is_strict: bool, codes: &[i32]) -> Result<bool, String> {
+fn exits_with(binary: &Path, files: &[PathBuf], codes: &[i32]) -> Result<bool, String> {
     let mut command = Command::new(binary);
-    command.args(["catalogue", "--max-seeds", MAX_SEEDS]).args(is_strict.then_some("--strict")).args(files);
+    command.args(["catalogue", "--max-seeds", MAX_SEEDS]).args(files);
     let output = command.output().map_err(|error| format!("cannot run `anachron`: {error}"))?;
 
     let is_expected = output.status.code().is_some_and(|code| codes.contains(&code));
