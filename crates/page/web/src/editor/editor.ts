@@ -9,11 +9,13 @@ import { DragController } from "./drag";
 import { PredictionQuiz, LinearizationPuzzle } from "./quiz";
 import { EditSession, type VerdictStrip } from "./session";
 import { drawGhosts, changedValues, renderInlineStrip, drawVerdictStrip } from "./overlay";
+import { withDeclaredOutcomes } from "./save";
 import { SearchPanel } from "./search";
 import type { TimelineOptions, Timeline, Viewport } from "../timeline/types";
 import {
   createEditableSource,
   formatValue,
+  isObject,
   ScenarioSource,
   toDurationLiteral,
   type Edits,
@@ -371,7 +373,7 @@ export class Editor {
       no: () => void quiz?.submit(false),
       skip: () => quiz?.skip(),
       show: () => quiz?.showRun(),
-      save: () => this.saveScenario(),
+      save: () => void this.saveScenario(),
       shrink: () => void this.search.shrink(this.original),
       explore: () => void this.search.explore(this.view, this.original),
       cancel: () => session.wasm.cancel("search"),
@@ -404,9 +406,14 @@ export class Editor {
     }, 2000);
   }
 
-  private saveScenario(): void {
-    if (!(this.session.source instanceof ScenarioSource)) return;
-    downloadJson(`${this.fileStem}.json`, this.session.source.toFile(this.session.edits));
+  private async saveScenario(): Promise<void> {
+    const { source, edits, hasEdits, wasm } = this.session;
+    if (!(source instanceof ScenarioSource)) return;
+    const name = `${this.fileStem}.json`;
+    const file = source.toFile(edits);
+    // The claims are about the scenario as it was written.
+    if (hasEdits && isObject(file)) delete file.claims;
+    downloadJson(name, await withDeclaredOutcomes(file, (request) => wasm.request("save", request, true)));
   }
 
   /**

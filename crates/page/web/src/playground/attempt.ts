@@ -10,6 +10,7 @@ import {
   parseJsonLossless,
   type Json,
 } from "../editor/source";
+import { withDeclaredOutcomes } from "../editor/save";
 import { decodeJson, encodeJson } from "../link";
 import { applyActions, exactDuration, isAction, type Action } from "./actions";
 import {
@@ -271,6 +272,11 @@ export class Simulator {
     const request = { do: "run", story: JSON.stringify(file), seed: this.seed };
     const { engine, view } = await this.send<{ engine: number; view: View }>(request);
     return { v: 1, title: view.title, engine, source: null, open: 0, views: [{ ...view, stage: null }] };
+  }
+
+  /** Returns the scenario file of an attempt, as it is downloaded. */
+  savedFile({ file }: Outcome): Promise<Json> {
+    return withDeclaredOutcomes(file, (request) => this.send(request));
   }
 
   private get seed(): string {

@@ -7,7 +7,7 @@ import { renderCaption } from "../animation/caption";
 import { computeLayout, needsNarrowLayout, type Layout } from "../animation/layout";
 import { hatchPatterns, Scene } from "../animation/scene";
 import { at, plainText, type Span } from "../data";
-import { htmlEl } from "../dom";
+import { downloadJson, htmlEl } from "../dom";
 import { errorMessage } from "../wasm-client";
 import { downloadBar } from "../site/wasm-loader";
 import { formatDuration } from "../time";
@@ -122,6 +122,8 @@ export class Playground {
       link: host.link && (() => host.link?.(encodeAttempt(this.attempt)) ?? ""),
       usePreset: (preset) => this.switchStrategy({ preset }),
       configure: (changes) => this.configure(changes),
+      download: (name) =>
+        this.change(async () => downloadJson(name, await host.simulator.savedFile(this.run.outcome))),
       showTimeline: () =>
         this.change(async () =>
           openTimeline(

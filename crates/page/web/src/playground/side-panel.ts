@@ -3,7 +3,7 @@
 import { renderCaption } from "../animation/caption";
 import { at } from "../data";
 import { opLabel } from "../describe";
-import { downloadJson, htmlEl, present, type OptionalContent } from "../dom";
+import { htmlEl, present, type OptionalContent } from "../dom";
 import { formatDuration, formatTime } from "../time";
 import { isSameSetup, type Setup } from "./attempt";
 import type { Challenge } from "./challenge";
@@ -25,6 +25,8 @@ export interface PanelActions {
   usePreset: (id: string) => void;
   /** Repeats the actions with other options, or starts over with another number of nodes. */
   configure: (changes: Setup) => void;
+  /** Saves the attempt as a scenario file with this name. */
+  download: (name: string) => void;
   showTimeline: () => void;
 }
 
@@ -216,7 +218,7 @@ export class SidePanel {
       ".",
     );
     const save = button("Download", () => {
-      downloadJson(FILE_NAME, run.outcome.file);
+      this.actions.download(FILE_NAME);
       command.hidden = false;
       command.scrollIntoView({ block: "nearest" });
     });
