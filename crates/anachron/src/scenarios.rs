@@ -48,7 +48,7 @@ pub use delays::Delays;
 pub use delays::delay_files;
 pub use directory::scenario_files;
 #[doc(hidden)]
-pub use directory::{check_extension, is_path, scenario_files_with};
+pub use directory::{check_extension, is_path};
 pub use error::{Error, Suggestion};
 #[doc(hidden)]
 pub use flag_lists::FlagList;

@@ -120,7 +120,8 @@ impl Experiment {
             implies_convergence: entry
                 .is_some_and(|entry| convergence::is_implied(&entry, declared, scenario, variant)),
             expect: variant.expect.clone(),
-            known_failure: scenario.known_failures().remove(&variant.name),
+            known_failures: scenario.known_failures().remove(&variant.name).unwrap_or_default(),
+            is_case: scenario.stated_checks().is_some(),
             checklist: Checklist::new(declared, scenario, variant),
             review: Review::new(declared, scenario, variant),
             measurement: Setup::new(declared, scenario, variant),

@@ -48,7 +48,9 @@ pub struct Experiment {
     /// The variant's expectations.
     pub(crate) expect: Expectation,
     /// The variant's entry in `known_failures`.
-    pub(crate) known_failure: Option<String>,
+    pub(crate) known_failures: Vec<String>,
+    /// Whether the scenario states its `checks`, as one does that a search has drawn or saved for one seed.
+    pub(crate) is_case: bool,
     pub(crate) checklist: Checklist,
     pub(crate) review: Review,
     pub(crate) plan_supplement: PlanSupplement,

@@ -11,6 +11,7 @@
 //! {"do":"fork","story":"{…}","variant":"raft","seed":"7"}       ─▶ {"scenario":"{…}","operations":["read",…],…}
 //! {"do":"draw","story":"{…}",…,"named":["cluster.nodes"]}       ─▶ {"id":"chaos-…","scenario":"{…}"}
 //! {"do":"play","story":"{…}","variant":"raft","seed":"7"}       ─▶ {"view":{…},"captions":[…],"violation":{…},…}
+//! {"do":"save","story":"{…}"}                                   ─▶ {"changes":"{…}"}
 //! ```
 //!
 //! The WebAssembly module has no clock and only one thread, so its limits count steps and bytes instead of
@@ -22,6 +23,7 @@ use std::sync::atomic::AtomicBool;
 use anachron_checker::explain::explain_first;
 use anachron_checker::{CheckOptions, HistoryVerdict, Model, Specification as _};
 use anachron_experiment::assess::{AssessedRun, Assessor, Recording};
+use anachron_experiment::catalogue::declare_outcomes;
 use anachron_experiment::check::{Limits, check_history};
 use anachron_experiment::{ENGINE, Experiment};
 use anachron_history::{Format, History, parse};
@@ -70,6 +72,8 @@ enum Request {
     Fork(RunParams),
     /// Runs a scenario and returns everything that the playground shows.
     Play(RunParams),
+    /// Returns the fields that a scenario needs in order to pass `catalogue` once it is saved.
+    Save(RunParams),
     /// Runs a script of steps.
     Script(script::request::ScriptParams),
     /// Tries the lines that a menu could add to a script.
@@ -152,6 +156,7 @@ pub fn handle_request(request: &[u8]) -> Result<Vec<u8>, String> {
         }
         Request::Fork(params) => playground::fork(&PreparedRun::timed(&params)?)?,
         Request::Play(params) => playground::play(&PreparedRun::new(&params)?)?,
+        Request::Save(params) => declarations(PreparedRun::new(&params)?.scenario)?,
         Request::Draw { run, named, generator } => {
             grid::draw(&PreparedRun::new(&run)?, named, generator.as_deref())?
         }
@@ -170,6 +175,16 @@ pub fn handle_request(request: &[u8]) -> Result<Vec<u8>, String> {
         }
     };
     serde_json::to_vec(&response).map_err(|error| error.to_string())
+}
+
+/// Returns the values that make a scenario state what its runs do, by the paths of the page's edits.
+fn declarations(mut scenario: Scenario) -> Result<Json, String> {
+    let declared = declare_outcomes(&Experiment::new, &mut scenario, limits(), &AtomicBool::new(false))
+        .map_err(|error| error.message())?;
+    let changes: Json =
+        declared.changes.into_iter().map(|change| (change.path.replace('.', "/"), change.value)).collect();
+    // As text, the seeds keep their precision in JavaScript.
+    Ok(json!({ "changes": changes.to_string() }))
 }
 
 pub(crate) fn limits() -> Limits {

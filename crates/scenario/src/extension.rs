@@ -34,6 +34,32 @@ const KEY: &str = "$extension";
 /// The engine that runs a file which names none, or an earlier one.
 const DEFAULT_ENGINE: u32 = 3;
 
+/// The checks that one variant is known to fail.
+#[derive(Serialize, Deserialize)]
+#[serde(untagged)]
+pub(crate) enum KnownFailures {
+    One(String),
+    Several(Vec<String>),
+}
+
+impl From<Vec<String>> for KnownFailures {
+    fn from(rules: Vec<String>) -> Self {
+        match <[String; 1]>::try_from(rules) {
+            Ok([rule]) => Self::One(rule),
+            Err(rules) => Self::Several(rules),
+        }
+    }
+}
+
+impl From<KnownFailures> for Vec<String> {
+    fn from(known: KnownFailures) -> Self {
+        match known {
+            KnownFailures::One(rule) => vec![rule],
+            KnownFailures::Several(rules) => rules,
+        }
+    }
+}
+
 /// The fields, as a file has them.
 #[derive(Serialize, Deserialize, Default)]
 #[serde(default)]
@@ -42,7 +68,7 @@ pub(crate) struct Extension {
     pub(crate) model: Option<String>,
     pub(crate) simulation: Simulation,
     pub(crate) allow_idle: BTreeMap<String, String>,
-    pub(crate) known_failures: BTreeMap<String, String>,
+    pub(crate) known_failures: BTreeMap<String, KnownFailures>,
     pub(crate) measurement: Measurement,
     pub(crate) checks: Option<crate::Checks>,
     pub(crate) steps: Option<Vec<String>>,
@@ -281,15 +307,18 @@ impl Scenario {
         self.settings = extension.store(self.presets());
     }
 
-    /// Returns the file's `known_failures` object: the names of variants, each with the check that it must fail.
+    /// Returns the file's `known_failures` object: the names of variants, each with the checks that it must fail.
     #[doc(hidden)]
-    pub fn known_failures(&self) -> BTreeMap<String, String> {
-        Extension::field(self, "known_failures")
+    pub fn known_failures(&self) -> BTreeMap<String, Vec<String>> {
+        let stored: BTreeMap<String, KnownFailures> = Extension::field(self, "known_failures");
+        stored.into_iter().map(|(variant, rules)| (variant, rules.into())).collect()
     }
 
     /// Replaces the `known_failures` object.
     #[doc(hidden)]
-    pub fn set_known_failures(&mut self, known_failures: BTreeMap<String, String>) {
+    pub fn set_known_failures(&mut self, known_failures: BTreeMap<String, Vec<String>>) {
+        let known_failures =
+            known_failures.into_iter().map(|(variant, rules)| (variant, rules.into())).collect();
         self.settings = Extension { known_failures, ..Extension::of(self) }.store(self.presets());
     }
 

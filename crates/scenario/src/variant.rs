@@ -29,6 +29,11 @@ pub struct Variant {
 }
 
 impl Variant {
+    /// Returns whether the variant has another seed than the default one.
+    pub fn has_chosen_seed(&self) -> bool {
+        self.seed != crate::resolve::DEFAULT_SEED
+    }
+
     /// Creates a variant with seed 1 that is expected to be linearizable.
     pub fn new(name: &str, strategy: Strategy) -> Self {
         Self {

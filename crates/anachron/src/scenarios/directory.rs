@@ -10,7 +10,7 @@ use anachron_scenario::{Scenario, strip_comments};
 use anachron_sorted::SortedSet;
 use serde_json::{Deserializer, Value as Json};
 
-use super::{Error, built_in, built_in_ids};
+use super::{Error, built_in, built_in_ids, delays};
 
 const EXTENSIONS: [&str; 4] = ["json", "jsonc", "json5", "steps"];
 
@@ -38,26 +38,14 @@ fn directory_name(path: &Path) -> Option<&str> {
 /// Returns the scenario files in a directory and its subdirectories, sorted by path. Any other path is returned as the
 /// only file, in a form that [`Source::load`](super::Source::load) does not take for a built-in scenario.
 ///
-/// Only `.json`, `.jsonc`, `.json5` and `.steps` files are considered, and names that start with a dot are ignored. A JSON file with other
-/// content, such as a schema, is skipped and reported to `warn`, and so is a scenario with another extension. A malformed or emptied file is included, so that loading it fails.
+/// Names that start with a dot are ignored, and a JSON file with other content, such as a schema, is skipped with a note.
+/// Nothing that holds a scenario is skipped. A malformed or emptied file is included, so that loading it fails, and so is one
+/// that wraps a scenario in an array or an object. The caller must reject a scenario with another extension than `.json`,
+/// `.jsonc`, `.json5` or `.steps`, for which [`check_extension`] has the error.
 ///
 /// # Errors
 /// Fails if an entry cannot be read, or if the directory is missing or has no scenario.
-pub fn scenario_files(path: &Path, mut warn: impl FnMut(&str)) -> Result<Vec<PathBuf>, Error> {
-    scenario_files_with(path, false, |notice| notice.lines().lines().for_each(&mut warn))
-}
-
-/// Like [`scenario_files`]. If `is_strict`, a file that wraps a scenario in an array or an object is included too, so that loading
-/// it fails. So is a scenario with another extension, which the caller must reject with [`check_extension`].
-///
-/// # Errors
-/// See [`scenario_files`].
-#[doc(hidden)]
-pub fn scenario_files_with(
-    path: &Path,
-    is_strict: bool,
-    mut notify: impl FnMut(Notice),
-) -> Result<Vec<PathBuf>, Error> {
+pub fn scenario_files(path: &Path, mut notify: impl FnMut(Notice)) -> Result<Vec<PathBuf>, Error> {
     if !path.is_dir() {
         if directory_name(path).is_some() {
             return Err(Error::NoDirectory { path: path.to_owned() });
@@ -69,25 +57,17 @@ pub fn scenario_files_with(
     collect_files(path, &mut BTreeSet::new(), &mut files)?;
     let mut scenarios = Vec::new();
     for file in files {
-        let name = text::sanitize(&file.display().to_string(), Style::default());
         if check_extension(&file).is_err() {
-            match is_scenario(&file) {
-                true if is_strict => scenarios.push(file),
-                true => notify(misnamed(&file)),
-                false => {}
+            if is_scenario(&file) {
+                scenarios.push(file);
             }
-            continue;
-        }
-        match other_json(&file).map(|value| contains_scenario(&value)) {
-            Some(false) => {
-                notify(Notice::note("other-json", format!("skipped `{name}`, which is not a scenario")));
-            }
-            Some(true) if !is_strict => {
-                let text = format!("skipped `{name}`, which is not a scenario, but contains one");
-                let hint = "give each scenario a file of its own, with its fields at the top level";
-                notify(Notice::warning("wrapped-scenario", text).with_hint(hint));
-            }
-            _ => scenarios.push(file),
+        } else if other_json(&file).is_some_and(|values| !values.iter().any(contains_scenario)) {
+            notify(Notice::note(
+                "other-json",
+                format!("skipped `{}`, which is not a scenario", display(&file)),
+            ));
+        } else {
+            scenarios.push(file);
         }
     }
     if scenarios.is_empty() { Err(Error::NoScenarios { path: path.to_owned() }) } else { Ok(scenarios) }
@@ -103,21 +83,25 @@ pub fn check_extension(file: &Path) -> Result<(), Error> {
     if EXTENSIONS.iter().any(|known| extension == *known) {
         return Ok(());
     }
-    let Notice { text, hint, .. } = misnamed(file);
-    Err(Error::Flag(format!("{text}\nhint: {hint}")))
+    Err(Error::Flag(format!(
+        "`{}` is a scenario, but does not have the extension of one\n\
+         hint: give a script the extension `.steps`, and any other scenario `.json`; to ignore a file, start its name with a dot",
+        display(file)
+    )))
 }
 
-fn misnamed(file: &Path) -> Notice {
-    let name = text::sanitize(&file.display().to_string(), Style::default());
-    Notice::warning("misnamed-scenario", format!("skipped `{name}`, which is a scenario, because of its extension")).with_hint(
-        "give a script the extension `.steps`, and any other scenario `.json`; to ignore a file, start its name with a dot",
-    )
+fn display(file: &Path) -> String {
+    text::sanitize(&file.display().to_string(), Style::default())
 }
 
 /// Returns whether a file would load as a scenario.
 fn is_scenario(file: &Path) -> bool {
+    let parses = |text: String| {
+        let text = delays::inline(&text, file).unwrap_or(text);
+        Scenario::parse(&text).is_ok()
+    };
     file.metadata().is_ok_and(|metadata| metadata.len() <= MAX_MISNAMED_BYTES)
-        && crate::text_file::read(file).is_ok_and(|text| Scenario::parse(&text).is_ok())
+        && crate::text_file::read(file).is_ok_and(parses)
 }
 
 /// `visited` holds the real paths of the directories so far, because symbolic links can form a cycle.
@@ -146,16 +130,18 @@ fn collect_files(
     Ok(())
 }
 
-/// Returns the well-formed JSON value with which a file starts, unless that is meant as a scenario.
-fn other_json(file: &Path) -> Option<Json> {
+/// Returns the well-formed JSON values with which a file starts, unless the first is meant as a scenario.
+fn other_json(file: &Path) -> Option<Vec<Json>> {
     // A script may start with a number or a quoted word, which is JSON too.
     if file.extension().is_some_and(|extension| extension.eq_ignore_ascii_case("steps")) {
         return None;
     }
     let text = crate::text_file::read(file).ok()?;
-    let value = Deserializer::from_str(&strip_comments(&text)).into_iter::<Json>().next()?.ok()?;
-    let has_scenario_field = SCENARIO_FIELDS.iter().any(|field| value.get(field).is_some());
-    (!has_scenario_field && !is_empty(&value)).then_some(value)
+    let values: Vec<Json> =
+        Deserializer::from_str(&strip_comments(&text)).into_iter().map_while(Result::ok).collect();
+    let first = values.first()?;
+    let has_scenario_field = SCENARIO_FIELDS.iter().any(|field| first.get(field).is_some());
+    (!has_scenario_field && !is_empty(first)).then_some(values)
 }
 
 /// Returns whether a value has no content, which is what a tool such as `jq` leaves of a scenario after a wrong filter.
@@ -175,7 +161,8 @@ fn contains_scenario(value: &Json) -> bool {
         Json::Array(items) => items.iter().any(contains_scenario),
         Json::Object(fields) => {
             let has_strategy = fields.contains_key("strategy") || fields.contains_key("variants");
-            has_strategy && value["clients"].is_array() || fields.values().any(contains_scenario)
+            let is_script = value["steps"].is_array() && Scenario::parse(&value.to_string()).is_ok();
+            has_strategy && value["clients"].is_array() || is_script || fields.values().any(contains_scenario)
         }
         _ => false,
     }

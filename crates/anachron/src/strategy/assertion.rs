@@ -8,7 +8,8 @@ use std::{env, fs, thread};
 
 use anachron_check::assertion::{report_path, save_report};
 use anachron_experiment::assess::{AssessedRun, Assessment, Assessor, Recording, Requirements};
-use anachron_experiment::shrink::{Settings, Shrinker, Shrunk, declare_failure};
+use anachron_experiment::catalogue::{declare_failure, declare_idle_parts};
+use anachron_experiment::shrink::{Settings, Shrinker, Shrunk};
 use anachron_experiment::{Experiment, RunResult};
 use anachron_page::{Page, ScenarioRun, node_names};
 use anachron_report::number::count;
@@ -208,7 +209,9 @@ impl Campaign {
             checks.mode.clone_from(&self.name);
         }
         case.set_checks(Some(checks));
-        declare_failure(&mut case, assessment);
+        declare_failure(&mut case, 0, assessment);
+        let prepare = &|scenario: &_, variant: &_| self.prepare(scenario, variant);
+        declare_idle_parts(prepare, &mut case, self.limits, "The failing run had it.");
         case
     }
 

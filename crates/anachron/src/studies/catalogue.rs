@@ -3,19 +3,21 @@
 mod account;
 mod baseline;
 mod claims;
-mod idle_faults;
+mod declare;
+mod rare_faults;
 mod remarks;
 mod render;
 mod report;
 
 use std::path::{Path, PathBuf};
+use std::time::{Duration, Instant};
 
-use anachron_experiment::catalogue::{Case, Mismatch, Plan, Verification, verify};
+use anachron_experiment::catalogue::{Case, Mismatch, Plan, Verification, idle_parts, verify};
 use anachron_report::notice::{Failure, Level, Location, Notice, Shown};
 use anachron_scenario::{Variant, documented_name};
 
 use super::{Error, Evaluator, Event, Status};
-use crate::scenarios::{self, Source, built_in_sources_with, is_path, scenario_files_with};
+use crate::scenarios::{self, Source, built_in_sources_with, check_extension, is_path, scenario_files};
 pub use baseline::Baseline;
 use baseline::{Comparison, Difference};
 use claims::ClaimResult;
@@ -33,7 +35,8 @@ pub struct Selection {
     /// The inputs that cannot be run.
     invalid: Vec<UnmetExpectation>,
     scope: Scope,
-    is_strict: bool,
+    /// Whether the claims are tested at full depth, however large the selection and however few its seeds.
+    has_full_claims: bool,
 }
 
 /// What a selection has asked for. A baseline reports only a scenario in this scope as missing.
@@ -50,7 +53,7 @@ pub struct CatalogueResults<'s> {
     selection: &'s Selection,
     /// The results so far, grouped by scenario.
     variants: Vec<VariantResult<'s>>,
-    /// The claims that [`Evaluator::verify_claims`] has tested, grouped by scenario.
+    /// The claims that have been tested, grouped by scenario.
     claims: Vec<ClaimResult<'s>>,
     /// The hard-coded results in captions that count as errors; see [`Evaluator::check_captions`].
     hard_coded: Vec<HardCodedResult<'s>>,
@@ -58,6 +61,8 @@ pub struct CatalogueResults<'s> {
     notices: Vec<Notice>,
     /// The result of comparing the catalogue with a baseline, if it has one.
     comparison: Option<Comparison>,
+    /// The time that the runs of the variants took.
+    run_time: Duration,
     is_complete: bool,
 }
 
@@ -89,9 +94,6 @@ struct VariantResult<'s> {
     seed_limit: Option<u64>,
     /// The mode whose guarantees are checked, if the scenario is a campaign's case.
     campaign_mode: Option<&'static str>,
-    /// Whether a random scenario has passed with the only seed that ran. That is a test, so `--strict` accepts it.
-    is_one_sample: bool,
-    is_strict: bool,
 }
 
 impl Selection {
@@ -139,9 +141,10 @@ impl Selection {
         self.scope.paths.push(path.to_owned());
     }
 
-    /// Sets whether a [warning](crate::runs::Coverage::warnings) fails its variant. The default is `false`.
-    pub fn set_strict(&mut self, is_strict: bool) {
-        self.is_strict = is_strict;
+    /// Sets whether claims are always tested at full depth. By default, a limit on the seeds shortens their model checking in
+    /// proportion, and the whole built-in catalogue gets such a limit.
+    pub fn set_full_claims(&mut self, has_full_claims: bool) {
+        self.has_full_claims = has_full_claims;
     }
 
     /// Returns whether a [filter](Evaluator::select) matches some selected variant.
@@ -178,7 +181,7 @@ impl Evaluator<'_> {
     /// `SCENARIO/VARIANT` contains it.
     ///
     /// # Errors
-    /// Fails if a file is unreadable or invalid, or if a directory is missing or has no scenario.
+    /// Fails if a file is unreadable, invalid or misnamed, or if a directory is missing or has no scenario.
     pub fn select(&self, filters: &[impl AsRef<str>]) -> Result<Selection, Error> {
         let (paths, filters): (Vec<&str>, Vec<&str>) =
             filters.iter().map(AsRef::as_ref).partition(|argument| is_path(Path::new(argument)));
@@ -189,8 +192,13 @@ impl Evaluator<'_> {
         };
         for path in paths {
             selection.push_path(path.as_ref());
-            for file in scenario_files_with(path.as_ref(), false, |notice| self.notify(&notice))? {
-                selection.push(self.load(file)?);
+            for file in scenario_files(path.as_ref(), |notice| self.notify(&notice))? {
+                if Path::new(path).is_dir() {
+                    check_extension(&file)?;
+                }
+                let source = self.load(file)?;
+                source.validate_names()?;
+                selection.push(source);
             }
         }
         Ok(selection)
@@ -213,7 +221,7 @@ impl Evaluator<'_> {
         Ok(selection)
     }
 
-    /// Runs each selected variant and compares the results with its expectations.
+    /// Runs each selected variant, compares the results with its expectations, and tests the claims about it.
     ///
     /// `max_seeds` limits the number of seeds per variant, unless the variant expects its result with only some seeds.
     ///
@@ -235,19 +243,24 @@ impl Evaluator<'_> {
             selection.sources().flat_map(|source| self.check_captions(source, &mut notices)).collect();
 
         let plan = Plan { threads: self.limits.threads, limits: self.limits, most_seeds: max_seeds };
+        let start = Instant::now();
         let variants = self.run_cases(selection, &cases, plan);
         let is_complete =
             variants.len() == cases.len() && variants.iter().all(|it| !it.verification.interrupted);
-        let claims = Vec::new();
-        Ok(CatalogueResults {
+        let mut results = CatalogueResults {
             selection,
             variants,
-            claims,
+            claims: Vec::new(),
             hard_coded,
             notices,
             comparison: None,
+            run_time: start.elapsed(),
             is_complete,
-        })
+        };
+        if is_complete {
+            self.verify_claims(&mut results, max_seeds)?;
+        }
+        Ok(results)
     }
 
     /// Runs the case of each selected variant, and reports each scenario as soon as its last variant has finished.
@@ -284,13 +297,11 @@ impl Evaluator<'_> {
 
     /// Determines the remarks about one scenario's variants, and reports each variant.
     fn finish_variants(&self, results: &mut [VariantResult<'_>]) {
-        let exercised = idle_faults::exercised(results.iter().map(|result| &result.verification.coverage));
         let coverages: Vec<_> = results.iter().map(|result| &result.verification.coverage).collect();
-        let rare_faults: Vec<_> =
-            coverages.iter().map(|own| idle_faults::rare_fault_notes(own, &coverages)).collect();
-        for (result, rare_faults) in results.iter_mut().zip(rare_faults) {
-            let doubts = idle_faults::doubts(&result.verification.coverage, &exercised);
-            result.remarks = result.collect_remarks(&doubts, rare_faults);
+        let idle = idle_parts(&results.iter().map(|result| &result.verification).collect::<Vec<_>>());
+        let rare: Vec<_> = coverages.iter().map(|own| rare_faults::notes(own, &coverages)).collect();
+        for ((result, idle), rare) in results.iter_mut().zip(idle).zip(rare) {
+            result.remarks = result.collect_remarks(&idle, rare);
             for remark in &result.remarks {
                 self.announce(&format!("{}/{}: ", result.label, result.variant.name), &remark.notice);
             }
@@ -354,6 +365,11 @@ impl<'s> CatalogueResults<'s> {
         total_runs(&self.variants)
     }
 
+    /// Returns the time that those runs took.
+    pub fn run_time(&self) -> Duration {
+        self.run_time
+    }
+
     /// Returns the invalid inputs, the expectations that were not met, the run failures that no expectation declares, the
     /// claims that are refuted, undecided or untested, the hard-coded results, and the differences from a baseline.
     pub fn unmet(&self) -> impl Iterator<Item = UnmetExpectation> {
@@ -397,13 +413,16 @@ impl<'s> VariantResult<'s> {
             source,
             label: selection.label(source),
             variant: case.variant,
-            is_one_sample: verification.is_met() && case.samples_one_seed(),
             verification,
             remarks: Vec::new(),
             seed_limit: seed_limit(plan, case),
             campaign_mode: case.experiment.requirements.map(|requirements| requirements.mode.name),
-            is_strict: selection.is_strict,
         }
+    }
+
+    /// Returns the number of seeds that have run, if the variant is random and has no range of its own.
+    fn sample_size(&self) -> Option<u64> {
+        self.verification.own_seed.as_ref().map(|_| self.verification.runs)
     }
 
     /// Returns whether a run has missed an expectation, has failed, or has contradicted what a script states.
@@ -425,7 +444,6 @@ impl<'s> VariantResult<'s> {
     fn failures(&self) -> impl Iterator<Item = (&Remark, Failure)> {
         self.remarks.iter().filter_map(|remark| match remark.notice.level {
             Level::Failure(failure) => Some((remark, failure)),
-            Level::Warning if self.is_strict => Some((remark, Failure::Empty)),
             _ => None,
         })
     }
@@ -445,7 +463,8 @@ fn status_of(failure: Option<Failure>) -> Status {
 fn seed_limit(plan: Plan, case: &Case<'_>) -> Option<u64> {
     let cases = std::slice::from_ref(case);
     let unlimited = Plan { most_seeds: None, ..plan };
-    if plan.max_runs(cases) < unlimited.max_runs(cases) { plan.most_seeds } else { None }
+    let has_range = case.variant.expect.seeds.is_some();
+    if has_range && plan.max_runs(cases) < unlimited.max_runs(cases) { plan.most_seeds } else { None }
 }
 
 fn total_runs(results: &[VariantResult<'_>]) -> u64 {

@@ -1,10 +1,11 @@
 //! Measures how many seeds a campaign needs to find each injectable bug, and shrinks a run that shows it.
 
 use anachron_experiment::ENGINE;
+use anachron_experiment::catalogue::declare_idle_parts;
 use anachron_experiment::mutants::{
     Detection, Exemption, MutantSearch, Oracle, Undetected, fault_kinds, meets_expectations, seeds_to_detect,
 };
-use anachron_experiment::shrink::{Settings, Size, expect_observed};
+use anachron_experiment::shrink::{KEPT_BY_SHRINKING, Settings, Size, expect_observed};
 use anachron_report::notice::{Account, Notice, Shown, Subject};
 use anachron_report::number::count;
 use anachron_report::{Style, jsonl};
@@ -100,6 +101,7 @@ impl Evaluator<'_> {
                     crate::Experiment::with_strategies(strategies, scenario, variant)
                 };
                 expect_observed(prepare, &mut scenario, limits);
+                declare_idle_parts(prepare, &mut scenario, limits, KEPT_BY_SHRINKING);
                 Some(scenario)
             });
             MutantResult { smallest, id: id.clone(), mutant, budget, detection }

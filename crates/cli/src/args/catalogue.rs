@@ -79,10 +79,10 @@ Examples:
   anachron catalogue anomalies/ --baseline anomalies/baseline.txt
   anachron catalogue my-scenario.json --output jsonl
   anachron catalogue --junit catalogue.xml
-  anachron catalogue lamport-1-5-1 --claims
+  anachron catalogue --max-seeds 10
 
-Exit codes: 0 all as expected, 1 unexpected result, 2 invalid input,
-3 undecided, 5 no match or no successful operations,
+Exit codes: 0 all as expected, 1 unexpected result or false claim,
+2 invalid input, 3 undecided, 5 no match or a part without effect,
 6 invariant, liveness or convergence failure";
 
 /// Arguments of `catalogue`.
@@ -98,18 +98,15 @@ pub(crate) struct CatalogueArgs {
     /// A node program.
     #[command(flatten)]
     pub program: super::ProgramArgs,
-    /// Also test each scenario's `claims` field
+    /// Do not shorten the tests of `claims`
     ///
-    /// This field lists the variants that fix the scenario's anomaly and the faults that cause it. Each listed variant must
-    /// pass with many seeds and, where applicable, under bounded model checking. Removing a listed fault must make the anomaly
-    /// disappear. If the anomaly does not occur, the claims are reported as untested.
+    /// Claims are always tested. Without this option, --max-seeds also shortens their model checking, and those of the whole
+    /// built-in catalogue get only a short test.
     #[arg(long)]
     pub claims: bool,
-    /// Exit with code 5 if a fault, command, option or operation was not exercised
-    ///
-    /// Without this option, that is a warning. A scenario can accept it in its `allow_idle` field.
-    #[arg(long)]
-    pub strict: bool,
+    /// Has no effect, because a part of a scenario that was not exercised is always a failure.
+    #[arg(long = "strict", hide = true)]
+    _strict: bool,
     /// Exit with code 1 if what is tested, or its result, differs from this file
     ///
     /// The file records what each scenario and variant does, expects and exercises. A scenario that is missing, new or changed
@@ -128,7 +125,8 @@ pub(crate) struct CatalogueArgs {
     pub report: Option<PathBuf>,
     /// Maximum number of seeds to run for each variant
     ///
-    /// A variant that is expected to produce its result for only some of its seeds is exempt from this limit.
+    /// A variant runs the seeds in its `expect.seeds`, or 100 if it is random and expects to pass. One that is expected to
+    /// produce its result for only some of its seeds is exempt from this limit.
     #[arg(long = "max-seeds", alias = "most-seeds", value_name = "N", value_parser = parse_integer)]
     pub max_seeds: Option<u64>,
     /// Time, memory and thread limits.

@@ -14,7 +14,7 @@ const COMMON_OPTIONS: [(&str, &str); 15] = [
     ("mutants", "seeds cases report"),
     ("check", "model initial expect levels strict report budget"),
     ("verify", "expect input-format mapping"),
-    ("catalogue", "baseline update-baseline strict claims junit report max-seeds bin"),
+    ("catalogue", "baseline update-baseline junit report max-seeds bin"),
     ("new", "node crate clone strategy nodes clients model faults set"),
     ("test", "bin workload nodes time-limit nemesis seed seed-count report shrink"),
     ("cluster", "seed seed-count time guided expect report logs shrink strict"),

@@ -2,12 +2,10 @@
 
 use std::ffi::OsString;
 use std::path::{Path, PathBuf};
-use std::time::{Duration, Instant};
 
 use anachron::programs::{self, Program};
 use anachron::scenarios::{
-    Error, Source, built_in_ids, catalogue_ids, check_extension, did_you_mean, is_path, quote,
-    scenario_files_with,
+    Error, Source, built_in_ids, catalogue_ids, check_extension, did_you_mean, is_path, quote, scenario_files,
 };
 use anachron::studies::{Baseline, CatalogueResults, Render as _, Selection, Status};
 use anachron_report::Style;
@@ -27,14 +25,14 @@ pub(crate) fn catalogue(args: &CatalogueArgs, output: &mut Output) -> Result<Exi
     let baseline = inputs.read_baseline(args, output.style)?;
     let reports = Reports::open(args, &inputs)?;
 
-    let (results, elapsed) = verify(&inputs.selection, baseline.as_ref(), args, output)?;
+    let results = verify(&inputs.selection, baseline.as_ref(), args, output)?;
 
     output.add(results.account());
     output.print_notices()?;
     output.json_result(None, || results.json_lines().concat());
     // If no input can be run, their errors say it all.
     if inputs.selection.sources().next().is_some() || baseline.is_some() {
-        print_totals(&results, elapsed, output)?;
+        print_totals(&results, output)?;
     }
 
     if results.status() == Status::Interrupted {
@@ -47,36 +45,27 @@ pub(crate) fn catalogue(args: &CatalogueArgs, output: &mut Output) -> Result<Exi
     Ok(inputs.rejected.iter().map(|&(_, exit)| exit).min_by_key(|&exit| exit != Exit::Usage).unwrap_or(exit))
 }
 
-/// Runs the variants, tests the claims, and compares the results with the baseline. Also returns the time that the variants took.
+/// Runs the variants, tests the claims, and compares the results with the baseline.
 fn verify<'s>(
     selection: &'s Selection,
     baseline: Option<&Baseline>,
     args: &CatalogueArgs,
     output: &mut Output,
-) -> Result<(CatalogueResults<'s>, Duration), CliError> {
+) -> Result<CatalogueResults<'s>, CliError> {
     study::run(args.budget.limits(), output, |evaluator| {
-        let start = Instant::now();
         let mut results = evaluator.verify(selection, args.max_seeds)?;
-        let elapsed = start.elapsed();
-        if args.claims && selection.sources().next().is_some() {
-            evaluator.verify_claims(&mut results, args.max_seeds)?;
-        }
         if let Some(baseline) = baseline {
-            evaluator.compare_with_baseline(&mut results, baseline);
+            evaluator.compare_with_baseline(&mut results, baseline)?;
         }
-        Ok((results, elapsed))
+        Ok(results)
     })
 }
 
-fn print_totals(
-    results: &CatalogueResults<'_>,
-    elapsed: Duration,
-    output: &mut Output,
-) -> Result<(), CliError> {
+fn print_totals(results: &CatalogueResults<'_>, output: &mut Output) -> Result<(), CliError> {
     let headline = output.account().headline(output.style);
     output.text(&format!("{headline}\n{}", results.totals()))?;
     output.flush()?;
-    status(&format_throughput(results.runs(), elapsed));
+    status(&format_throughput(results.runs(), results.run_time()));
     Ok(())
 }
 
@@ -120,8 +109,6 @@ impl<'a> Reports<'a> {
 struct Inputs {
     selection: Selection,
     program: Option<Program>,
-    /// Whether the claims will be tested, which refutes one with an unknown name.
-    tests_claims: bool,
     /// The inputs that cannot be run, with their exit codes.
     rejected: Vec<(PathBuf, Exit)>,
 }
@@ -131,9 +118,7 @@ impl Inputs {
     fn open(&mut self, path: &Path, output: &Output) {
         let style = output.style;
         let source = source::open(path.as_os_str(), output).and_then(|mut source| {
-            if !self.tests_claims {
-                source.validate_claims()?;
-            }
+            source.validate_names()?;
             if let Some(program) = &self.program {
                 program.configure(&mut source, style).map_err(|error| Error::Flag(error.to_string()))?;
             }
@@ -147,9 +132,9 @@ impl Inputs {
     }
 
     /// Adds the scenarios of a file or a directory.
-    fn open_path(&mut self, path: &Path, is_strict: bool, output: &Output) {
+    fn open_path(&mut self, path: &Path, output: &Output) {
         self.selection.push_path(path);
-        let files = match scenario_files_with(path, is_strict, |notice| output.notify(notice)) {
+        let files = match scenario_files(path, |notice| output.notify(notice)) {
             Ok(files) => files,
             Err(error) => return self.reject(path, error, output.style),
         };
@@ -210,14 +195,14 @@ fn select(args: &CatalogueArgs, output: &mut Output) -> Result<Inputs, CliError>
         Some(program) => with_program(&selection, program, output)?,
         None => selection,
     };
-    let mut inputs = Inputs { selection, program, tests_claims: args.claims, rejected: Vec::new() };
+    let mut inputs = Inputs { selection, program, rejected: Vec::new() };
     for filter in unmatched {
         inputs.open(filter.as_ref(), output);
     }
     for path in paths {
-        inputs.open_path(path.as_ref(), args.strict, output);
+        inputs.open_path(path.as_ref(), output);
     }
-    inputs.selection.set_strict(args.strict);
+    inputs.selection.set_full_claims(args.claims);
     Ok(inputs)
 }
 

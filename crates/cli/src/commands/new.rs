@@ -8,6 +8,7 @@ use std::path::{Path, PathBuf};
 
 use anachron::scenarios::{Change, Flags, SCHEMA, Source};
 use anachron::{LATEST_ENGINE, Scenario};
+use anachron_report::notice::Notice;
 use anachron_report::{Style, jsonl};
 use serde_json::json;
 
@@ -15,7 +16,7 @@ use crate::args::{Language, NewArgs};
 use crate::exit::{CliError, Exit};
 use crate::output::Output;
 use crate::output_target::{OutputTarget, create_directory};
-use crate::source;
+use crate::{source, study};
 use nodes::StarterProgram;
 
 /// The default template. `SCENARIO_ID` and `"ENGINE"` are replaced with the ID and the engine version.
@@ -41,13 +42,15 @@ pub(crate) fn new(args: &NewArgs, output: &mut Output) -> Result<Exit, CliError>
     }
     let id = path.file_stem().map(|stem| stem.to_string_lossy().into_owned()).unwrap_or_default();
     let schema = if args.schema { format!("\n  \"$schema\": \"{SCHEMA_FILE}\",") } else { String::new() };
-    let text = if path.extension().is_some_and(|extension| extension.eq_ignore_ascii_case("steps")) {
-        script_text(args)?.to_owned()
+    let (text, notes) = if path.extension().is_some_and(|extension| extension.eq_ignore_ascii_case("steps")) {
+        (script_text(args)?.to_owned(), Vec::new())
     } else {
-        scenario_text(args, &id)?.replacen('{', &format!("{{{schema}"), 1)
+        let (text, notes) = declare_outcomes(scenario_text(args, &id)?, args)?;
+        (text.replacen('{', &format!("{{{schema}"), 1), notes)
     };
     output.notify_all(Source::parse(&*text)?.overridden_flags(&args.flags.to_flags(), &args.overrides.set));
     create(&path, &text)?;
+    output.notify_all(notes);
     let name = source::quote_path(&path, output.style);
     if args.schema {
         let schema_path = path.with_file_name(SCHEMA_FILE);
@@ -104,6 +107,21 @@ pub(crate) fn scenario_text(args: &NewArgs, id: &str) -> Result<String, CliError
     };
     source.scenario.variants.iter().try_for_each(|variant| source.experiment(variant).map(drop))?;
     Ok(source.formatted_text())
+}
+
+/// Makes a scenario that the arguments have built or changed state what its runs do, unless they set its expectation themselves.
+fn declare_outcomes(text: String, args: &NewArgs) -> Result<(String, Vec<Notice>), CliError> {
+    let (set, bugs) = (&args.overrides.set, &args.overrides.bugs);
+    let is_template = args.flags.to_flags() == Flags::default() && set.is_empty() && bugs.is_empty();
+    let mut fields = set.iter().flat_map(|change| change.path.split('.'));
+    if is_template || fields.any(|field| ["expect", "known_failures"].contains(&field)) {
+        return Ok((text, Vec::new()));
+    }
+
+    let mut source = Source::parse(text)?;
+    source.strategies = crate::strategies();
+    let (declared, notes) = study::evaluator().declare_outcomes(&source)?;
+    Ok((declared.formatted_text(), notes))
 }
 
 /// Creates a node program and prints the commands that test it.

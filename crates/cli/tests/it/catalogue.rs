@@ -8,6 +8,8 @@ mod directories;
 mod invalid;
 mod judges;
 mod random;
+mod saved;
+mod statements;
 
 use std::collections::BTreeSet;
 use std::path::Path;
@@ -32,7 +34,9 @@ fn broken_scenario() -> String {
         assert!(text.contains(old), "the scenario does not contain {old}");
         text = text.replacen(old, new, 1);
     }
-    text
+    // The fixes no longer expect to pass.
+    let (start, end) = text.split_once(r#""claims""#).expect("claims");
+    format!("{start}{}", end.split_once('\n').expect("further lines").1.trim_start())
 }
 
 /// Runs some of the repository's scenarios against its baseline, or updates that if `UPDATE_EXPECT` is set.
@@ -41,7 +45,7 @@ fn broken_scenario() -> String {
 fn run_with_own_baseline(arguments: &str) -> TestOutput {
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("../..");
     let update = if std::env::var_os("UPDATE_EXPECT").is_some() { "--update-baseline" } else { "" };
-    let options = "--strict --max-seeds 10 --baseline reports/baseline.txt";
+    let options = "--max-seeds 10 --baseline reports/baseline.txt";
     TestCommand::in_dir(&root, &format!("catalogue {arguments} {options} {update}")).run().assert_code(0)
 }
 
@@ -137,10 +141,10 @@ fn replay_commands_of_unmet_expectations_run() {
 fn writes_junit_report() {
     let dir = TestDir::new();
     dir.write("broken.json", broken_scenario());
-    dir.anachron("catalogue broken.json followers/raft --junit out.xml").run().assert_code(1);
+    dir.anachron("catalogue broken.json followers/raft --max-seeds 3 --junit out.xml").run().assert_code(1);
     let xml = dir.read("out.xml");
     assert!(
-        xml.contains(r#"<testsuites name="anachron catalogue" tests="4" failures="3" errors="0" time="0">"#),
+        xml.contains(r#"<testsuites name="anachron catalogue" tests="5" failures="3" errors="0" time="0">"#),
         "{xml}"
     );
     assert!(

@@ -204,7 +204,7 @@ fn a_report_has_the_caveats_of_the_terminal() {
             "sweep --strategy raft --set strategy.options.heartbeat_interval=2s --seed-count 1",
             "replace a healthy leader",
         ),
-        ("catalogue scenario.json --claims", "have no claims"),
+        ("catalogue figure-8-overwrite/counts-old-terms --max-seeds 0", "comes with a violation of"),
     ] {
         dir.anachron(&format!("{command} --report r.html")).run().assert_stderr_has(caveat);
         assert_eq!(dir.read("r.html").matches(caveat).count(), 1, "{command}");

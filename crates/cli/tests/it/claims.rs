@@ -1,4 +1,4 @@
-//! `anachron catalogue --claims`: testing the fixes and causes that scenarios claim.
+//! `anachron catalogue`: testing the fixes and causes that scenarios claim.
 
 use anachron::scenarios::CATALOGUE;
 use anachron_scenario::{Claims, Scenario, Variant};
@@ -39,7 +39,7 @@ fn is_partial_fix(variant: &Variant) -> bool {
 
 #[test]
 fn true_claims_pass_with_their_evidence() {
-    anachron("catalogue harvest-partial-sum --claims --max-seeds 2")
+    anachron("catalogue harvest-partial-sum --max-seeds 2")
         .run()
         .assert_code(0)
         .assert_stdout_has("cause `shard S1 is isolated`: no anomaly without it")
@@ -69,9 +69,14 @@ fn fault_that_makes_no_difference_is_not_a_cause() {
     let results: Vec<Json> = test_claims(&dir, 1).iter().map(|claim| claim["result"].clone()).collect();
     assert_eq!(results, ["holds", "refuted"]);
 
-    dir.anachron("catalogue s.json --claims --max-seeds 0 --junit out.xml").run().assert_code(1);
+    dir.anachron("catalogue s.json --max-seeds 0 --junit out.xml").run().assert_code(1);
     assert!(dir.read("out.xml").contains(r#"tests="5" failures="1""#));
-    dir.anachron("catalogue s.json --max-seeds 0").run().assert_code(0);
+
+    let twin = with_claims("lost-acked-write-on-failover", json!({ "causes": causes[..1] }));
+    twin.anachron("catalogue s.json --max-seeds 0")
+        .run()
+        .assert_code(0)
+        .assert_stdout_has("1 claim: 1 passed");
 }
 
 #[test]
@@ -90,7 +95,7 @@ fn claims_about_an_absent_anomaly_are_untested() {
         json!({ "verdict": "not-linearizable", "seeds": { "from": 0, "to": 1, "occurs": "never" } });
     scenario["claims"] = json!({ "fixes": ["raft"] });
     dir.write("s.json", scenario.to_string());
-    dir.anachron("catalogue s.json --claims --max-seeds 0")
+    dir.anachron("catalogue s.json --max-seeds 0")
         .run()
         .assert_code(3)
         .assert_stdout_has("1 claim: 0 passed, 0 failed, 1 untested");
@@ -100,12 +105,6 @@ fn claims_about_an_absent_anomaly_are_untested() {
 fn claims_must_name_a_passing_variant_or_a_fault() {
     let dir =
         with_claims("lamport-1-5-1", json!({ "fixes": ["adb", "lamport-r1-w1"], "causes": ["a crash"] }));
-    let texts: Vec<Json> = test_claims(&dir, 1).iter().map(|claim| claim["text"].clone()).collect();
-    assert_eq!(
-        texts,
-        ["no fault has this label", "no variant has this name", "the variant is expected to fail"]
-    );
-
     dir.anachron("catalogue s.json")
         .run()
         .assert_code(2)
@@ -115,11 +114,25 @@ fn claims_must_name_a_passing_variant_or_a_fault() {
 
     let dir = with_claims("lamport-1-5-1", json!({ "fixs": [] }));
     dir.anachron("catalogue s.json").run().assert_code(2).assert_stderr_has("fixes");
-    let dir = with_claims("lamport-1-5-1", json!({}));
-    dir.anachron("catalogue s.json --claims --max-seeds 0")
-        .run()
-        .assert_code(0)
-        .assert_stderr_has("no claims");
+    let dir = with_claims("lamport-1-5-1", json!({ "fixes": ["lamport-r1-w1"] }));
+    assert_eq!(test_claims(&dir, 1)[0]["text"], "the variant is expected to fail");
+}
+
+#[test]
+fn only_a_limit_shortens_the_model_checking_of_a_named_scenario() {
+    let evidence = |options: &str| {
+        let output =
+            anachron(&format!("catalogue lamport-1-5-1/abd {options} --output jsonl")).run().assert_code(0);
+        let claim =
+            output.json_objects().into_iter().find(|object| object["kind"] == "claim").expect("a claim");
+        let (runs, states) =
+            claim["text"].as_str().and_then(|text| text.split_once(", ")).expect("two counts");
+        (runs.to_owned(), states.to_owned())
+    };
+    let (runs, states) = evidence("");
+    assert_eq!(runs, "402 runs");
+    assert_ne!(evidence("--max-seeds 1").1, states);
+    assert_eq!(evidence("--max-seeds 1 --claims"), ("4 runs".to_owned(), states));
 }
 
 #[test]

@@ -85,7 +85,7 @@ fn each_warning_fails_strict_until_its_remedy_is_applied() {
         let output =
             dir.anachron("run s.json").env("SHELL", "sh").run().assert_code(0).assert_stderr_has(warning);
         remedies += crate::nearby::follow_remedies(&dir, &output);
-        let catalogue = dir.anachron("catalogue s.json --strict").run().assert_code(5).stdout;
+        let catalogue = dir.anachron("catalogue s.json").run().assert_code(5).stdout;
         assert!(catalogue.split_whitespace().collect::<Vec<_>>().join(" ").contains(warning), "{catalogue}");
         for command in ["run s.json --strict", "sweep s.json --seed-count 3 --strict"] {
             dir.anachron(command).run().assert_code(5);
@@ -110,7 +110,7 @@ fn account_travels_through_shards_junit_and_allow_idle() {
     merged.assert_code(5).assert_stderr_has("no `read` succeeded in 4 of 4 runs");
     dir.anachron("sweep s.json --seed-count 4 --out whole.jsonl").run().assert_code(0);
     assert_eq!(dir.read("merged.jsonl"), dir.read("whole.jsonl"));
-    dir.anachron("catalogue s.json --junit r.xml").run().assert_code(0);
+    dir.anachron("catalogue s.json --junit r.xml").run().assert_code(5);
     assert!(dir.read("r.xml").contains("2 of 2 faults, 0 of 1 read, 2 of 2 writes"));
     for command in ["run s.json", "sweep s.json --resume merged.jsonl"] {
         dir.anachron(&format!("{command} --strict --set allow_idle.read=intended")).run().assert_code(0);

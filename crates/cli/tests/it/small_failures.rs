@@ -1,4 +1,4 @@
-//! A failure comes with a small example and one cause, which shrinking keeps in a file that passes `catalogue --strict`.
+//! A failure comes with a small example and one cause, which shrinking keeps in a file that passes `catalogue`.
 
 use serde_json::{Value as Json, json};
 
@@ -161,22 +161,4 @@ fn a_second_grant_to_one_worker_has_its_own_time() {
         .arg(&scenario.to_string())
         .run()
         .assert_stdout_has("23.1 ms  w3 obtained the lock");
-}
-
-#[test]
-fn catalogue_warns_about_one_seed_of_a_random_scenario() {
-    let dir = TestDir::new();
-    dir.anachron("new random --strategy single-leader,raft").run().assert_code(0);
-    let output = dir
-        .anachron("catalogue random.json --strict")
-        .run()
-        .assert_code(0)
-        .assert_stderr_has("only seed 1 of this random scenario ran");
-    let field = output.stderr.split('`').find_map(|code| code.strip_prefix("\"expect\": ")).unwrap();
-    let mut file: Json = serde_json::from_str(&dir.read("random.json")).unwrap();
-    file["variants"][0]["expect"] = serde_json::from_str(field).unwrap();
-    dir.write("random.json", file.to_string())
-        .anachron("catalogue random.json --max-seeds 10")
-        .run()
-        .assert_code(1);
 }

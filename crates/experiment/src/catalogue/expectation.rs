@@ -14,55 +14,119 @@ use anachron_vocabulary::VirtualDuration;
 
 use super::{Case, INVARIANTS_FIELD, Mismatch, VACUOUS_FIELD};
 use crate::assess::failures::{count_completed, silent_since};
-use crate::assess::{AssessedRun, Assessment, Kind, Severity};
+use crate::assess::{AssessedRun, Assessment, Evidence, Finding, Kind, Requirements, Severity};
 use crate::check::Limits;
 use crate::metrics::bounds::to_number;
 use crate::metrics::{Metrics, Sums, Unit};
+use crate::strategy::mode::{Consistency, Convergence};
 use crate::strategy::obligations::lists_invariant;
 use crate::watch::invariant_title;
 use crate::{Experiment, RunResult, find_anomaly};
 
-/// Returns a run with the expectations that it does not meet. A campaign's case gets the campaign's checks, as in `run`
-/// and `sweep`.
+/// Returns a run without its known failures, and the expectations that it does not meet. A campaign's case also gets the
+/// campaign's checks, as in `run` and `sweep`.
 pub(super) fn check_result(
-    Case { variant, experiment }: &Case<'_>,
-    AssessedRun { result, assessment, .. }: AssessedRun,
+    case: &Case<'_>,
+    AssessedRun { mut result, assessment, .. }: AssessedRun,
 ) -> (RunResult, Vec<Mismatch>) {
-    if let Some(rule) = &experiment.known_failure {
-        let mut collector = Collector { result: &result, unmet: Vec::new() };
-        collector.check_known_failure(&variant.expect, rule, &assessment);
-        let unmet = collector.unmet;
-        // The bug behind a known failure may also stall the run, or leave its replicas diverged.
-        return (RunResult { troubles: Vec::new(), ..result }, unmet);
+    let Case { variant, experiment } = case;
+    let known: Vec<&Finding> = assessment
+        .findings()
+        .iter()
+        .filter(|finding| finding.kind.severity() >= Severity::Failure && is_known(experiment, finding.rule))
+        .collect();
+    let mut collector = Collector { result: &result, unmet: Vec::new() };
+    collector.require_known_failures(&experiment.known_failures, &known, &assessment);
+
+    let mut unmet = compare_with_expectation(variant, experiment, &result, &known);
+    if let Some(requirements) = &experiment.requirements {
+        let is_placeholder = is_placeholder(&variant.expect, experiment, requirements);
+        unmet.retain(|mismatch| match mismatch.field {
+            "verdict" | "kind" => !is_placeholder || requirements.rejects_weak_histories,
+            "converges" | "progresses" | "falls_silent" => !is_placeholder,
+            INVARIANTS_FIELD => !reports_invariants_as_failures(case),
+            _ => true,
+        });
     }
-    let mut unmet = check_expectations(variant, experiment, &result);
-    let Some(requirements) = experiment.requirements else { return (result, unmet) };
-    // The assessment reports liveness and convergence as failures of the run.
-    unmet.retain(|mismatch| match mismatch.field {
-        "verdict" | "kind" => requirements.rejects_weak_histories,
-        // With an injected bug, a violated invariant is one of those failures.
-        INVARIANTS_FIELD => variant.strategy.weakenings.is_empty(),
-        field => field == VACUOUS_FIELD,
-    });
-    let mut collector = Collector { result: &result, unmet };
-    for finding in assessment.findings() {
-        let severity = finding.kind.severity();
-        if matches!(severity, Severity::Violation | Severity::Undecided) {
-            let expected = requirements.mode.promise.label();
-            collector.record("verdict", expected, &finding.text, severity == Severity::Undecided);
+    collector.unmet.extend(unmet);
+    if let Some(requirements) = &experiment.requirements {
+        for finding in assessment.findings().iter().filter(|finding| !known.contains(finding)) {
+            let severity = finding.kind.severity();
+            if matches!(severity, Severity::Violation | Severity::Undecided) {
+                let expected = requirements.mode.promise.label();
+                collector.record("verdict", expected, &finding.text, severity == Severity::Undecided);
+            }
         }
     }
+
     let unmet = collector.unmet;
+    if !known.is_empty() {
+        let others: Vec<Finding> =
+            result.findings().filter(|finding| !is_known(experiment, finding.rule)).collect();
+        result.set_failures(&others);
+    }
     (result, unmet)
+}
+
+/// Returns whether the variant's `known_failures` name a rule.
+pub(super) fn is_known(experiment: &Experiment, rule: &str) -> bool {
+    experiment.known_failures.iter().any(|name| invariant_title(name) == invariant_title(rule))
+}
+
+/// Returns whether a violated invariant is a run failure like any other, as in a campaign's case with an injected bug whose
+/// failure is not yet known. Otherwise it is an unmet expectation.
+pub(super) fn reports_invariants_as_failures(Case { variant, experiment }: &Case<'_>) -> bool {
+    experiment.requirements.is_some()
+        && !variant.strategy.weakenings.is_empty()
+        && experiment.known_failures.is_empty()
+}
+
+/// Returns whether an expectation says no more than those that the generators write for every case of the mode. Such a one
+/// stands for the scenario's `checks`, which test the same properties as far as the mode guarantees them.
+fn is_placeholder(expect: &Expectation, experiment: &Experiment, requirements: &Requirements) -> bool {
+    // The drawn options may have changed the guarantees since the generator wrote the expectation.
+    let modes = experiment.entry.as_ref().map_or(&[][..], |entry| entry.campaign_modes());
+    let mode = modes.iter().find(|mode| mode.name == requirements.mode.name).unwrap_or(&requirements.mode);
+    let has_generated_verdict = match (expect.verdict, mode.promise) {
+        (ExpectedVerdict::Linearizable, _) => true,
+        (ExpectedVerdict::NotLinearizable, Consistency::Linearizable) => false,
+        (ExpectedVerdict::NotLinearizable, Consistency::Less { shown_by, .. }) => {
+            expect.kind.as_deref() == Some(shown_by.kind.name()) && expect.progresses == Some(true)
+        }
+    };
+    let generated = Expectation {
+        kind: expect.kind.clone(),
+        converges: expect
+            .converges
+            .filter(|&converges| converges && mode.convergence() == Convergence::AllAgree),
+        progresses: expect.progresses.filter(|&progresses| progresses),
+        falls_silent: expect.falls_silent,
+        keeps: expect.keeps.clone(),
+        breaks: expect.breaks.clone(),
+        seeds: expect.seeds,
+        ..Expectation::new(expect.verdict)
+    };
+    has_generated_verdict && *expect == generated
 }
 
 /// Returns the expectations that a run does not meet, except for its certificate and consistency levels.
 #[doc(hidden)]
 pub fn check_expectations(variant: &Variant, experiment: &Experiment, result: &RunResult) -> Vec<Mismatch> {
+    compare_with_expectation(variant, experiment, result, &[])
+}
+
+/// Like [`check_expectations`], but omits each mismatch that only restates one of the run's `known` failures.
+fn compare_with_expectation(
+    variant: &Variant,
+    experiment: &Experiment,
+    result: &RunResult,
+    known: &[&Finding],
+) -> Vec<Mismatch> {
     let expect = &variant.expect;
     let mut collector = Collector { result, unmet: Vec::new() };
-    if result.run.step_limit_reached {
-        collector.fail("verdict", "a run that terminates", "a run that reached its step limit");
+    // The checks of a case have a finding of their own for this.
+    if result.run.step_limit_reached && experiment.requirements.is_none() {
+        collector.record("verdict", "a run that terminates", "a run that reached its step limit", true);
     }
     let expected_verdict = match expect.verdict {
         ExpectedVerdict::Linearizable => VerdictKind::Linearizable,
@@ -71,17 +135,18 @@ pub fn check_expectations(variant: &Variant, experiment: &Experiment, result: &R
     let verdict = result.verdict_kind();
     let kind = experiment.explain(result).map(|explanation| explanation.kind);
     let kind_name = kind.map_or("none", AnomalyKind::name);
-    // Only the variant's default seed must produce a successful operation. With other seeds, random faults
-    // can prevent every operation from succeeding.
-    if result.seed == variant.seed && experiment.observes_nothing(&result.run) {
+    let is_known_anomaly = known.iter().any(|finding| finding.kind == Kind::Consistency);
+    // Only the variant's default seed must produce a successful operation, unless it shows a known failure instead. With
+    // other seeds, random faults can prevent every operation from succeeding.
+    if result.seed == variant.seed && experiment.observes_nothing(&result.run) && known.is_empty() {
         collector.fail(VACUOUS_FIELD, "at least one successful operation", "none");
-    } else if verdict != expected_verdict {
+    } else if verdict != expected_verdict && !(verdict == VerdictKind::NotLinearizable && is_known_anomaly) {
         let actual = kind.map_or(verdict.name().to_owned(), |kind| format!("{}: {kind}", verdict.name()));
         collector.record("verdict", expected_verdict.name(), actual, verdict == VerdictKind::Undecided);
     } else if let Some(expected) = expect.kind.as_ref().filter(|expected| find_anomaly(expected) != kind) {
         collector.fail("kind", expected.as_str(), kind_name);
     }
-    collector.check_invariants(expect, None);
+    collector.check_invariants(expect, known);
     let is_violated = |name: &&String| {
         result.invariant_violations().any(|found| invariant_title(found.invariant) == invariant_title(name))
     };
@@ -122,26 +187,7 @@ pub fn check_expectations(variant: &Variant, experiment: &Experiment, result: &R
             }
         }
     }
-    let final_state = result.run.rest.as_ref();
-    let describe = |holds: Option<bool>, texts: [&str; 2]| match holds {
-        Some(holds) => texts[usize::from(!holds)].to_owned(),
-        None if final_state.is_some() => {
-            "no result, because the nodes did not report their values".to_owned()
-        }
-        None => "no result, because the run ended early or `recovery.heal` is false".to_owned(),
-    };
-    let converges = ["replicas converge after healing", "replicas diverge after healing"];
-    let progresses = ["requests succeed after healing", "some requests fail after healing"];
-    let has_converged = final_state.and_then(anachron_sim::FinalState::convergence);
-    let all_responded = final_state.map(|state| state.progressed && result.run.asked.locked_out.is_empty());
-    for (field, expected, actual, texts) in [
-        ("converges", expect.converges, has_converged, converges),
-        ("progresses", expect.progresses, all_responded, progresses),
-    ] {
-        if expected.is_some() && expected != actual {
-            collector.fail(field, describe(expected, texts), describe(actual, texts));
-        }
-    }
+    collector.check_recovery(expect, known);
     collector.unmet
 }
 
@@ -260,44 +306,70 @@ struct Collector<'t> {
 }
 
 impl Collector<'_> {
-    /// Requires the failure that `known_failures` names, which excuses no other invariant.
-    fn check_known_failure(&mut self, expect: &Expectation, rule: &str, assessment: &Assessment) {
-        let known = assessment.findings().iter().find(|finding| {
-            [finding.rule, invariant_title(finding.rule)].contains(&rule)
-                && finding.kind.severity() >= Severity::Failure
-        });
-        let Some(known) = known else {
-            let fixed = "no failure; if it is fixed, remove it from `known_failures`";
-            let actual = assessment.cause().map_or(fixed, |finding| &finding.text);
-            let undecided = assessment.severity() == Severity::Undecided;
-            return self.record("verdict", format!("the known failure `{rule}`"), actual, undecided);
+    /// Requires each failure that `known_failures` names to be among those that have `occurred`.
+    fn require_known_failures(&mut self, names: &[String], occurred: &[&Finding], assessment: &Assessment) {
+        let has_occurred = |name: &&String| {
+            occurred.iter().any(|finding| invariant_title(finding.rule) == invariant_title(name))
         };
-
-        // A known stall must not switch off the check of the history.
-        if expect.verdict == ExpectedVerdict::Linearizable
-            && !known.kind.is_safety()
-            && let Some(violation) = assessment.find(Kind::Consistency)
-        {
-            self.fail("verdict", format!("only the known failure `{rule}`"), &violation.text);
-        }
-        self.check_invariants(expect, known.is_violation().then_some(known.rule));
+        let Some(missing) = names.iter().find(|name| !has_occurred(name)) else { return };
+        let other = assessment.cause().filter(|_| occurred.is_empty());
+        let actual = other
+            .map_or("no such failure; if it is fixed, remove it from `known_failures`", |finding| {
+                &finding.text
+            });
+        let undecided = assessment.severity() == Severity::Undecided;
+        self.record("verdict", format!("the known failure `{missing}`"), actual, undecided);
     }
 
-    /// Records the first violated invariant that is neither listed in `expect` nor the `known` failure.
-    fn check_invariants(&mut self, expect: &Expectation, known: Option<&str>) {
+    /// Records the first violated invariant that is neither listed in `expect` nor a `known` failure.
+    fn check_invariants(&mut self, expect: &Expectation, known: &[&Finding]) {
         // An anomaly often follows from a violated invariant. A variant that lists none says nothing about them.
         let is_forbidden = expect.seeds.is_some_and(|range| range.occurs == Occurs::Never);
         let expects_anomaly = (expect.verdict == ExpectedVerdict::NotLinearizable) != is_forbidden;
-        let lists_none = expect.breaks.is_empty() && known.is_none();
+        let lists_none = expect.breaks.is_empty() && !known.iter().any(|finding| finding.is_violation());
         if expects_anomaly && lists_none {
             return;
         }
 
-        let mut violations =
-            self.result.invariant_violations().filter(|found| Some(found.invariant) != known);
+        let is_known = |invariant| known.iter().any(|finding| finding.rule == invariant);
+        let mut violations = self.result.invariant_violations().filter(|found| !is_known(found.invariant));
         if let Some(violation) = violations.find(|violation| !lists_invariant(expect, violation.invariant)) {
             let other = if lists_none { "" } else { " other" };
             self.fail(INVARIANTS_FIELD, format!("no{other} invariant violations"), violation.to_string());
+        }
+    }
+
+    /// Tests `converges` and `progresses`, unless a `known` failure is their opposite or has ended the run before healing.
+    fn check_recovery(&mut self, expect: &Expectation, known: &[&Finding]) {
+        let run = &self.result.run;
+        let final_state = run.rest.as_ref();
+        let evidence = || known.iter().filter_map(|finding| finding.evidence.as_ref());
+        let has_ended_early = known.iter().any(|finding| finding.kind == Kind::Panic)
+            || evidence().any(|evidence| *evidence == Evidence::StepLimit);
+        if has_ended_early {
+            return;
+        }
+
+        let describe = |holds: Option<bool>, texts: [&str; 2]| match holds {
+            Some(holds) => texts[usize::from(!holds)].to_owned(),
+            None if final_state.is_some() => {
+                "no result, because the nodes did not report their values".to_owned()
+            }
+            None => "no result, because the run ended early or `recovery.heal` is false".to_owned(),
+        };
+        let has_converged = final_state.and_then(anachron_sim::FinalState::convergence);
+        let is_known_divergence = evidence().any(|evidence| *evidence == Evidence::Diverged);
+        if expect.converges.is_some() && expect.converges != has_converged && !is_known_divergence {
+            let texts = ["replicas converge after healing", "replicas diverge after healing"];
+            self.fail("converges", describe(expect.converges, texts), describe(has_converged, texts));
+        }
+
+        let all_responded = final_state.map(|state| state.progressed && run.asked.locked_out.is_empty());
+        let is_known_stall =
+            evidence().any(|evidence| matches!(evidence, Evidence::Stuck | Evidence::LockedOut(_)));
+        if expect.progresses.is_some() && expect.progresses != all_responded && !is_known_stall {
+            let texts = ["requests succeed after healing", "some requests fail after healing"];
+            self.fail("progresses", describe(expect.progresses, texts), describe(all_responded, texts));
         }
     }
 

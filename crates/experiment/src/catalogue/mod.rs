@@ -7,39 +7,47 @@
 //! - With a variant's default seed, every expectation is tested: the verdict and its certificate, the
 //!   anomaly, the levels that hold, availability, convergence and progress. For the seeds in the
 //!   variant's range (`expect.seeds`), the certificate and the levels are skipped.
+//! - A random variant that expects to pass and has no range is tested with [`SAMPLE_SIZE`] seeds.
+//! - A failure in `known_failures` must occur, and excuses only itself.
 //! - A run whose clients unexpectedly stop receiving responses produces a [`Warning`].
 //! - An invariant that a variant does not list fails it, unless it expects an anomaly and lists none.
 //! - A [`Mismatch`] records the expected result, the actual result and the run.
 //! - An undecided result is never a pass.
 //! - The result does not depend on the number of threads.
 
+mod declare;
 mod expectation;
+mod idle;
 mod outcome;
 mod parallel;
 mod reference;
+mod sample;
 
 use std::num::NonZeroUsize;
 use std::sync::atomic::AtomicBool;
 
 use anachron_scenario::{ExpectedVerdict, Scenario, Variant};
-use anachron_sim::Workload;
 use anachron_sorted::{SortedMap, SortedSet};
 use anachron_trace::Fingerprint;
 
 use crate::assess::{Assessor, Evidence, Severity, Variants};
 use crate::check::Limits;
+use crate::run::Prepare;
 use crate::run_failure::Unanswered;
 use crate::strategy::{StrategyEntry, built_in_strategies};
 use crate::{Coverage, Experiment};
 
 pub use crate::released::catalogue::Warning;
 pub use crate::renamed::catalogue::*;
+pub use declare::{Declarations, declare_failure, declare_idle_parts, declare_outcomes};
 #[doc(hidden)]
 pub use expectation::check_expectations;
+pub use idle::idle_parts;
 pub use outcome::{Outcome, outcome};
 pub use parallel::verify;
 pub(crate) use parallel::verify_default_seed;
 pub use reference::has_reference_operations;
+pub use sample::SAMPLE_SIZE;
 
 /// A variant to verify.
 pub struct Case<'s> {
@@ -49,25 +57,6 @@ pub struct Case<'s> {
     pub experiment: Experiment,
 }
 
-impl Case<'_> {
-    /// Returns whether a pass rests on a single seed, although other seeds give other operations or faults.
-    #[doc(hidden)]
-    pub fn samples_one_seed(&self) -> bool {
-        let Self { variant, experiment } = self;
-        let is_random = experiment.fault_plan.is_some()
-            || experiment
-                .world
-                .clients
-                .iter()
-                .any(|client| matches!(client.workload, Workload::Generated(_)));
-        is_random
-            && variant.expect.seeds.is_none()
-            && !variant.expect.is_anomaly()
-            && experiment.requirements.is_none()
-            && experiment.known_failure.is_none()
-    }
-}
-
 /// The options for verifying cases.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Plan {
@@ -75,7 +64,7 @@ pub struct Plan {
     pub threads: NonZeroUsize,
     /// The limits for checking one history. The memory limit is shared among all threads.
     pub limits: Limits,
-    /// The maximum number of seeds to run from each range, or `None` for all. It does not apply to a range in
+    /// The maximum number of seeds to run from each range or sample, or `None` for all. It does not apply to a range in
     /// which only one seed must produce the expected result.
     pub most_seeds: Option<u64>,
 }
@@ -84,7 +73,9 @@ impl Plan {
     /// Returns an upper bound on the number of runs needed to verify `cases`.
     pub fn max_runs(self, cases: &[Case<'_>]) -> u64 {
         let seed_count = |case: &Case<'_>| {
-            case.variant.expect.seeds.map_or(0, |range| parallel::range_end(range, self) - range.from)
+            let stated = case.variant.expect.seeds;
+            stated.map_or(0, |range| parallel::range_end(range, self) - range.from)
+                + sample::further_seeds(case, self.most_seeds).len() as u64
         };
         cases.iter().fold(0, |sum: u64, case| sum.saturating_add(1).saturating_add(seed_count(case)))
     }
@@ -120,6 +111,8 @@ pub struct Verification {
     pub failures: SortedMap<&'static str, u64>,
     /// The titles of the invariants that those runs have violated, but that the variant does not list.
     pub unlisted_invariants: SortedSet<&'static str>,
+    /// The result of the variant's own seed alone, if the runs include a sample of further seeds.
+    pub own_seed: Option<Box<Self>>,
     /// During the search for a matching seed, the first run that did not match.
     first_mismatch: Option<Mismatch>,
 }
@@ -128,6 +121,11 @@ impl Verification {
     /// Returns whether verification finished and every expectation was met.
     pub fn is_met(&self) -> bool {
         self.missed.is_empty() && !self.interrupted
+    }
+
+    /// Returns whether every expectation was met, and no run had an unexpected failure.
+    pub fn has_passed(&self) -> bool {
+        self.is_met() && self.warnings.is_empty()
     }
 
     /// Runs the variant again and records the clients that receive no response, since a variant may avoid the
@@ -147,15 +145,18 @@ impl Verification {
         scenario: &Scenario,
         case: &Case<'_>,
     ) {
+        let prepare = &|scenario: &_, variant: &_| Experiment::with_strategies(strategies, scenario, variant);
+        self.check_responses_of(prepare, scenario, case);
+    }
+
+    fn check_responses_of(&mut self, prepare: Prepare<'_>, scenario: &Scenario, case: &Case<'_>) {
         if !self.is_met()
             || case.variant.expect.verdict != ExpectedVerdict::Linearizable
             || case.experiment.requirements.is_some()
-            || case.experiment.known_failure.is_some()
         {
             return;
         }
         let seed = case.variant.seed;
-        let prepare = &|scenario: &_, variant: &_| Experiment::with_strategies(strategies, scenario, variant);
         let interrupted = AtomicBool::new(false);
         let assessor = Assessor {
             variants: Some(Variants { scenario, own: case.variant, prepare }),

@@ -7,7 +7,10 @@ use anachron_checker::explain::AnomalyKind;
 use anachron_scenario::{Occurs, SeedRange};
 use anachron_sorted::SortedSet;
 
-use super::expectation::{check_certificate_and_levels, check_result};
+use super::expectation::{
+    check_certificate_and_levels, check_result, is_known, reports_invariants_as_failures,
+};
+use super::sample::further_seeds;
 use super::{Case, INVARIANTS_FIELD, Mismatch, Plan, Verification, Warning};
 use crate::RunResult;
 use crate::assess::{Assessment, Assessor};
@@ -17,7 +20,7 @@ use crate::sweep::in_batches;
 use crate::watch::invariant_title;
 
 /// The number of seeds in one unit of work.
-const BATCH_SIZE: u64 = 32;
+const BATCH_SIZE: u8 = 32;
 
 /// A batch of runs for one thread.
 struct WorkUnit {
@@ -30,6 +33,8 @@ enum Seeds {
     Default,
     /// Part of the variant's range of seeds.
     Range(Range<u64>),
+    /// Part of the sample of a random variant without a range.
+    Sample(Vec<u64>),
 }
 
 /// Verifies every case. Calls `on_run` after each run, and `on_result` for each case, in order.
@@ -63,7 +68,7 @@ pub fn verify(
     let mut verification = Verification::default();
     let mut consume = |(index, partial): (usize, Verification)| {
         if verification.found_at.is_none() {
-            verification.merge(partial);
+            verification.merge(&units[index].seeds, partial);
         }
         let case = units[index].case;
         if units.get(index + 1).is_none_or(|next| next.case != case) {
@@ -81,10 +86,13 @@ fn work_units(cases: &[Case<'_>], case: usize, plan: Plan) -> Vec<WorkUnit> {
         let mut from = range.from;
         let end = range_end(range, plan);
         while from < end {
-            let until = from.saturating_add(BATCH_SIZE).min(end);
+            let until = from.saturating_add(BATCH_SIZE.into()).min(end);
             units.push(WorkUnit { case, seeds: Seeds::Range(from..until) });
             from = until;
         }
+    }
+    for seeds in further_seeds(&cases[case], plan.most_seeds).chunks(BATCH_SIZE.into()) {
+        units.push(WorkUnit { case, seeds: Seeds::Sample(seeds.to_vec()) });
     }
     units
 }
@@ -103,6 +111,18 @@ pub(crate) fn verify_default_seed(case: &Case<'_>, limits: Limits) -> Verificati
     run_unit(case, &Seeds::Default, limits, &AtomicBool::new(false), &|| {}, &|| false)
 }
 
+/// Verifies a case on this thread, and stops after the first batch of seeds that does not pass.
+pub(super) fn verify_until_failure(case: &Case<'_>, plan: Plan, interrupted: &AtomicBool) -> Verification {
+    let mut verification = Verification::default();
+    for WorkUnit { seeds, .. } in work_units(std::slice::from_ref(case), 0, plan) {
+        verification.merge(&seeds, run_unit(case, &seeds, plan.limits, interrupted, &|| {}, &|| false));
+        if !verification.has_passed() || verification.found_at.is_some() {
+            break;
+        }
+    }
+    verification.finish(case)
+}
+
 fn run_unit(
     case: &Case<'_>,
     seeds: &Seeds,
@@ -113,11 +133,13 @@ fn run_unit(
 ) -> Verification {
     let mut partial = Verification::default();
     let occurs = case.variant.expect.seeds.map_or(Occurs::Always, |range| range.occurs);
-    let (range, is_default_seed) = match seeds {
-        Seeds::Default => (case.variant.seed..=case.variant.seed, true),
-        Seeds::Range(range) => (range.start..=range.end - 1, false),
+    let is_default_seed = matches!(seeds, Seeds::Default);
+    let seeds = match seeds {
+        Seeds::Default => vec![case.variant.seed],
+        Seeds::Range(range) => range.clone().collect(),
+        Seeds::Sample(seeds) => seeds.clone(),
     };
-    for seed in range {
+    for seed in seeds {
         if !is_default_seed && is_settled() {
             break;
         }
@@ -197,12 +219,12 @@ fn failure_names(assessment: &Assessment) -> SortedSet<&'static str> {
     findings.map(|finding| finding.anomaly.map_or(invariant_title(finding.rule), AnomalyKind::name)).collect()
 }
 
-/// Returns the titles of the violated invariants that are neither expected nor the case's known failure.
+/// Returns the titles of the violated invariants that are neither expected nor known failures.
 fn unlisted_invariants(case: &Case<'_>, assessment: &Assessment) -> Vec<&'static str> {
-    let known = case.experiment.known_failure.as_deref().map(invariant_title);
     let violations = assessment.findings().iter().filter(|finding| finding.is_violation());
     let titles = violations.map(|finding| invariant_title(finding.rule));
-    titles.filter(|&title| Some(title) != known && !lists_invariant(&case.variant.expect, title)).collect()
+    let is_listed = |title| is_known(&case.experiment, title) || lists_invariant(&case.variant.expect, title);
+    titles.filter(|&title| !is_listed(title)).collect()
 }
 
 fn forbidden_result(case: &Case<'_>, result: &RunResult) -> Mismatch {
@@ -241,7 +263,10 @@ impl Verification {
     }
 
     /// Merges the result of another unit of the same case.
-    fn merge(&mut self, other: Self) {
+    fn merge(&mut self, seeds: &Seeds, other: Self) {
+        if matches!(seeds, Seeds::Sample(_)) && self.own_seed.is_none() {
+            self.own_seed = Some(Box::new(self.clone()));
+        }
         self.runs += other.runs;
         self.coverage.merge(&other.coverage);
         for (name, runs) in other.failures {
@@ -260,11 +285,9 @@ impl Verification {
         self.first_mismatch = mismatches.min_by_key(|mismatch| mismatch.seed);
     }
 
-    /// Adds a warning for each run failure, except for invariant violations, which count as unmet
-    /// expectations. In a campaign's case with an injected bug, they are run failures like any other.
+    /// Adds a warning for each run failure, except for the invariant violations that count as unmet expectations.
     fn warn_about_failures(&mut self, result: &RunResult, case: &Case<'_>) {
-        let includes_invariants =
-            case.experiment.requirements.is_some() && !case.variant.strategy.weakenings.is_empty();
+        let includes_invariants = reports_invariants_as_failures(case);
         for failure in result.findings().filter(|failure| includes_invariants || !failure.is_violation()) {
             self.add_warning(Warning::new(&failure, result));
         }

@@ -49,6 +49,17 @@ impl Coverage {
         self.entries().any(|(subject, counts)| subject.is_fault() && counts.acted > 0)
     }
 
+    /// Returns the names of the scenario's faults that have acted in some run.
+    pub(crate) fn acting_faults(&self) -> impl Iterator<Item = &str> {
+        let acting = self.entries().filter(|(subject, counts)| subject.is_fault() && counts.acted > 0);
+        acting.map(|(subject, _)| &*subject.name)
+    }
+
+    /// Returns whether a fault, command or operation with this name has had an effect in some run.
+    pub(crate) fn has_exercised(&self, name: &str) -> bool {
+        self.entries().any(|(subject, counts)| subject.name == name && counts.acted > 0)
+    }
+
     /// Returns the start times of the scenario's scheduled faults that were idle for `reason` in some run.
     #[doc(hidden)]
     pub fn times_of_idle_faults(&self, reason: Idle) -> Vec<VirtualTime> {

@@ -32,7 +32,7 @@ use anachron_scenario::{Scenario, Variant};
 use anachron_sim::Run;
 
 pub use custom::{CustomChecker, RuleViolation, shrink_by, shrink_faults, shrink_schedule};
-pub use declare::{declare_failure, declare_results};
+pub use declare::{KEPT_BY_SHRINKING, declare_results};
 pub use describe::expect_observed;
 pub(crate) use describe::{describe_scenario, expecting_success};
 pub(crate) use edit::relabel_faults;

@@ -42,7 +42,7 @@ pub(crate) struct File {
     #[serde(default)]
     pub(crate) allow_idle: BTreeMap<String, String>,
     #[serde(default)]
-    pub(crate) known_failures: BTreeMap<String, String>,
+    pub(crate) known_failures: BTreeMap<String, Names>,
     pub(crate) checks: Option<crate::Checks>,
     pub(crate) number: Option<u32>,
     pub(crate) title: Option<String>,

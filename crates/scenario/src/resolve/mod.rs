@@ -241,7 +241,11 @@ fn resolve_scenario(cx: &mut Context<'_>, file: File, name: &str) -> Scenario {
             model: model_name.map(str::to_owned),
             simulation: file.simulation,
             allow_idle: file.allow_idle,
-            known_failures: file.known_failures,
+            known_failures: file
+                .known_failures
+                .into_iter()
+                .map(|(variant, rules)| (variant, rules.names.into()))
+                .collect(),
             measurement: file.measurement,
             checks: file.checks,
             steps: file.steps,

@@ -27,7 +27,6 @@ impl CatalogueResults<'_> {
         subjects.extend(self.comparison.iter().flat_map(super::Comparison::subjects));
 
         let mut account = Account::new(TITLE, "", subjects);
-        account.strict = self.selection.is_strict.then_some(Failure::Empty);
         account.notices.clone_from(&self.notices);
         if !self.is_complete {
             account.notices.push(failure_in_result(
@@ -106,7 +105,8 @@ impl ClaimResult<'_> {
 
 impl VariantResult<'_> {
     fn subject(&self) -> Subject {
-        let summary = format!("Exercised: {}.", self.verification.coverage.summary());
+        let seeds = self.sample_size().map(|seeds| format!(" with {seeds} seeds")).unwrap_or_default();
+        let summary = format!("Exercised: {}{seeds}.", self.verification.coverage.summary());
         let notices = self.remarks.iter().map(|remark| remark.notice.clone());
         Subject::new(&self.variant.name, &summary, notices).within(self.label, &self.source.file)
     }

@@ -2,12 +2,14 @@
 //!
 //! A scenario that has been deleted or weakened still meets its expectations, so only a record from outside it shows the loss.
 //! `describe` and `results` turn the runs into entries, `format` reads and writes those, `matching` pairs the recorded ones
-//! with the current ones, and `difference` compares a pair. An update is a comparison whose differences are then accepted.
+//! with the current ones, and `difference` compares a pair. An update is a comparison whose differences are then accepted,
+//! and `lock` makes updates of one file take turns.
 
 mod describe;
 mod difference;
 mod format;
 mod lines;
+mod lock;
 mod matching;
 mod paths;
 mod results;
@@ -25,6 +27,7 @@ use crate::output::display_path;
 use crate::scenarios::{Error, check_extension};
 use crate::studies::{Evaluator, Event, Status};
 pub(super) use difference::Difference;
+use lock::UpdateLock;
 use matching::Matching;
 
 /// The name of the baseline's group in the account.
@@ -82,6 +85,8 @@ pub(super) struct Comparison {
     can_update: bool,
     /// The text of a baseline that records the results. It keeps the scenarios and variants that were not selected.
     accepted: String,
+    /// Keeps other updates waiting until the results are dropped, by which time `accepted` has been written.
+    _lock: Option<UpdateLock>,
 }
 
 impl Baseline {
@@ -192,18 +197,42 @@ impl Origin {
 
 impl Evaluator<'_> {
     /// Compares `results` with a baseline, and adds the differences to them. Does nothing after an interrupt.
+    ///
+    /// An update reads the file again, because another may have finished meanwhile, and locks it until `results` are dropped.
+    ///
+    /// # Errors
+    /// Fails if the baseline of an update cannot be locked, or can no longer be read.
     #[doc(hidden)]
-    pub fn compare_with_baseline(&self, results: &mut CatalogueResults<'_>, baseline: &Baseline) {
+    pub fn compare_with_baseline(
+        &self,
+        results: &mut CatalogueResults<'_>,
+        baseline: &Baseline,
+    ) -> Result<(), Error> {
         if !results.is_complete {
-            return;
+            return Ok(());
         }
         let file = display_path(&baseline.path);
         let can_update = results.status() == Status::Pass;
         let is_update = baseline.is_update;
+        let is_accepted = is_update && can_update;
+
+        let mut lock = None;
+        let mut latest = None;
+        if is_accepted {
+            lock = UpdateLock::acquire(&baseline.path, self.interrupted)
+                .map_err(|error| Error::Flag(format!("cannot lock the baseline `{file}`: {error}")))?;
+            if lock.is_none() {
+                results.is_complete = false;
+                return Ok(());
+            }
+            latest = Some(Baseline::read_for_update(&baseline.path)?);
+        }
+        let baseline = latest.as_ref().unwrap_or(baseline);
         let matching = Matching::new(baseline, results);
 
-        let differences = matching.differences(&file);
-        for difference in &differences {
+        let mut differences = matching.differences(&file);
+        for difference in &mut differences {
+            difference.is_accepted = is_accepted;
             self.emit(Event::Result(difference));
         }
         let mut notices = baseline.notes(&matching, &file);
@@ -215,11 +244,20 @@ impl Evaluator<'_> {
         let Matching { current, unselected, unloaded, .. } = matching;
         let accepted = format::write(current.iter().map(|it| &it.entry).chain(unselected.clone()).collect());
         let unselected = unselected.len();
-        results.comparison =
-            Some(Comparison { file, differences, unselected, unloaded, is_update, can_update, accepted });
+        results.comparison = Some(Comparison {
+            file,
+            differences,
+            unselected,
+            unloaded,
+            is_update,
+            can_update,
+            accepted,
+            _lock: lock,
+        });
         for notice in notices {
             self.add_notice(&mut results.notices, notice);
         }
+        Ok(())
     }
 }
 

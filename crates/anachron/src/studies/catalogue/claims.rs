@@ -6,11 +6,10 @@
 
 use anachron_experiment::catalogue::{Case, Mismatch, Plan, Verification, verify};
 use anachron_experiment::explore::{self, ExploreError, Outcome, Progress, Settings};
-use anachron_report::notice::Notice;
 use anachron_report::number::count;
 use anachron_scenario::{Change, Claims, Expectation, ExpectedVerdict, Occurs, SeedRange, Variant};
 
-use super::{CatalogueResults, describe_mismatch};
+use super::{CatalogueResults, Selection, describe_mismatch};
 use crate::scenarios::{self, Source};
 use crate::studies::{Error, Evaluator, Event, Status};
 
@@ -21,7 +20,10 @@ const SEEDS: SeedRange = SeedRange { from: 0, to: 200, occurs: Occurs::Always };
 const RANDOM_LATENCY: &str = r#"{"exponential":{"mean":"5ms"}}"#;
 
 /// A search stops once it has explored this many states.
-const MAX_STATES: usize = 30_000;
+const MAX_STATES: u64 = 30_000;
+
+/// The number of seeds for the claims of the whole built-in catalogue, whose full tests take four times as long as its variants.
+const BUILT_IN_SEEDS: u64 = 2;
 
 /// The maximum numbers of timeouts and crashes in each search. `None` allows a timeout only if operations need one.
 const SEARCH_BOUNDS: [(Option<u8>, u8); 2] = [(None, 0), (Some(1), 1)];
@@ -40,6 +42,15 @@ impl ClaimKind {
             Self::Cause => "cause",
         }
     }
+}
+
+/// How far the tests of claims go.
+#[derive(Clone, Copy)]
+struct Depth {
+    /// The plan of each sweep.
+    plan: Plan,
+    /// The number of states after which a search stops.
+    max_states: u64,
 }
 
 /// The result of testing one claim.
@@ -76,17 +87,27 @@ impl Finding {
 }
 
 impl Source {
-    /// Checks that the scenario's claims name its own variants and faults, without testing them.
+    /// Checks that the scenario's claims and known failures name its own variants and faults, without testing them.
     ///
     /// # Errors
     /// Fails with the location of each unknown name.
     #[doc(hidden)]
-    pub fn validate_claims(&self) -> Result<(), scenarios::Error> {
+    pub fn validate_names(&self) -> Result<(), scenarios::Error> {
         let errors = Claims::find_unknown_names(&self.text, &self.scenario);
-        if errors.is_empty() {
-            Ok(())
-        } else {
-            Err(scenarios::Error::Invalid { name: self.name.clone(), errors })
+        if !errors.is_empty() {
+            return Err(scenarios::Error::Invalid { name: self.name.clone(), errors });
+        }
+        match self.scenario.known_failures().keys().find(|name| self.scenario.variant(name).is_none()) {
+            Some(name) => {
+                let names: Vec<&str> = self.scenario.variants.iter().map(|variant| &*variant.name).collect();
+                Err(scenarios::Error::Flag(format!(
+                    "{}: known_failures: no variant has the name `{}`\nhint: the variants are {}",
+                    self.name,
+                    name.escape_debug(),
+                    names.join(", ")
+                )))
+            }
+            None => Ok(()),
         }
     }
 }
@@ -101,13 +122,16 @@ impl Evaluator<'_> {
     ///
     /// # Errors
     /// Fails if a variant is invalid.
-    pub fn verify_claims(
+    pub(super) fn verify_claims(
         &self,
         results: &mut CatalogueResults<'_>,
         max_seeds: Option<u64>,
     ) -> Result<(), Error> {
         let mut claims = Vec::new();
-        for selected in results.by_scenario() {
+        // The claims are not about a node program that has replaced the variants.
+        for selected in
+            results.by_scenario().filter(|selected| !Source::has_default_expectation(selected[0].variant))
+        {
             let (source, label) = (selected[0].source, selected[0].label);
             let (scenario, Claims { fixes, causes, .. }) =
                 (&source.scenario, Claims::parse(&source.text).unwrap_or_default());
@@ -121,18 +145,14 @@ impl Evaluator<'_> {
             }
         }
         if claims.is_empty() {
-            let notice = Notice::note("no-claims", "the selected variants have no claims");
-            self.add_notice(
-                &mut results.notices,
-                notice.with_hint("list fixes and causes in the scenario's `claims` field"),
-            );
+            return Ok(());
         }
-        let plan = Plan { threads: self.limits.threads, limits: self.limits, most_seeds: max_seeds };
         self.task("checking claims", Some((claims.len() as u64, "claim")), || {
             for (source, label, variant, kind, name) in claims {
+                let depth = self.depth(results.selection, source, max_seeds);
                 let finding = match kind {
-                    ClaimKind::Cause => self.test_cause(source, &name, plan)?,
-                    ClaimKind::Fix if variant.name == name => self.test_fix(source, variant, plan)?,
+                    ClaimKind::Cause => self.test_cause(source, &name, depth.plan)?,
+                    ClaimKind::Fix if variant.name == name => self.test_fix(source, variant, depth)?,
                     ClaimKind::Fix => Finding::new(Status::Violation, "no variant has this name"),
                 };
                 if self.is_interrupted() {
@@ -149,6 +169,17 @@ impl Evaluator<'_> {
             }
             Ok(())
         })
+    }
+
+    fn depth(&self, selection: &Selection, source: &Source, max_seeds: Option<u64>) -> Depth {
+        let plan = Plan { threads: self.limits.threads, limits: self.limits, most_seeds: max_seeds };
+        if selection.has_full_claims {
+            return Depth { plan, max_states: MAX_STATES };
+        }
+        let is_in_whole_catalogue = selection.scope.has_all_built_in && source.path.is_none();
+        let all_seeds = if is_in_whole_catalogue { BUILT_IN_SEEDS } else { SEEDS.to };
+        let seeds = max_seeds.map_or(all_seeds, |limit| limit.min(all_seeds));
+        Depth { plan: Plan { most_seeds: Some(seeds), ..plan }, max_states: MAX_STATES * seeds / SEEDS.to }
     }
 
     /// Tests that the first variant's anomaly disappears when the faults with this label are removed.
@@ -199,8 +230,9 @@ impl Evaluator<'_> {
         Ok((!verification.is_met()).then(|| Finding::untested(&format!("`{name}` {outcome}"))))
     }
 
-    fn test_fix(&self, source: &Source, variant: &Variant, plan: Plan) -> Result<Finding, Error> {
-        if !variant.expect.is_passing() {
+    fn test_fix(&self, source: &Source, variant: &Variant, depth: Depth) -> Result<Finding, Error> {
+        let Depth { plan, max_states } = depth;
+        if !variant.expect.is_passing() || source.scenario.known_failures().contains_key(&variant.name) {
             return Ok(Finding::new(Status::Violation, "the variant is expected to fail"));
         }
         let delayed = source.with_changes(&[Change::new("cluster.network.latency", RANDOM_LATENCY)], &[])?;
@@ -217,7 +249,7 @@ impl Evaluator<'_> {
                 return Ok(sweep_failure(source, variant, mismatch));
             }
         }
-        let mut finding = self.explore_fix(source, variant);
+        let mut finding = self.explore_fix(source, variant, max_states);
         if finding.status == Status::Pass {
             if let Some(untested) = self.untested_without_anomaly(source, plan)? {
                 return Ok(untested);
@@ -228,12 +260,12 @@ impl Evaluator<'_> {
     }
 
     /// Model-checks a variant within each of the [`SEARCH_BOUNDS`]. A variant that cannot be model-checked passes.
-    fn explore_fix(&self, source: &Source, variant: &Variant) -> Finding {
+    fn explore_fix(&self, source: &Source, variant: &Variant, max_states: u64) -> Finding {
         let mut states = 0;
         for (timeouts, crashes) in SEARCH_BOUNDS {
             let settings = Settings { timeouts, crashes, limits: self.limits, ..Settings::default() };
             let should_continue =
-                &mut |progress: Progress| progress.states < MAX_STATES && !self.is_interrupted();
+                &mut |progress: Progress| (progress.states as u64) < max_states && !self.is_interrupted();
             let search = match explore::explore(
                 source.strategies,
                 &source.scenario,

@@ -2,7 +2,7 @@
 //!
 //! ```text
 //! `expect.verdict` is not met with seed 7  ─▶  failure at failover.json:12, with the replay command of seed 7
-//! a crash had no effect in any run         ─▶  warning at the variant's `expect`
+//! a crash had no effect in any run         ─▶  failure at the variant's `expect`
 //! ```
 
 use anachron_experiment::assess::Evidence;
@@ -18,8 +18,6 @@ use super::{STEPS_FIELD, VariantResult, describe_mismatch};
 use crate::runs::{CoverageWarning, Fingerprint};
 use crate::scenarios::{Source, strategy_warning};
 
-const SEEDS_HINT: &str = r#"to test more, set `expect.seeds` in the variant: `"expect": {"verdict": "linearizable", "seeds": {"from": 0, "to": 100}}`"#;
-
 /// A notice about a variant, with what a reader needs to see it happen.
 pub(super) struct Remark {
     pub notice: Notice,
@@ -31,10 +29,10 @@ pub(super) struct Remark {
 }
 
 impl VariantResult<'_> {
-    /// Returns the failures of the variant, followed by its warnings and notes.
+    /// Returns the failures of the variant, followed by its notes.
     pub(super) fn collect_remarks(
         &self,
-        doubts: &[CoverageWarning],
+        idle_parts: &[CoverageWarning],
         rare_faults: Vec<String>,
     ) -> Vec<Remark> {
         let verification = &self.verification;
@@ -47,17 +45,12 @@ impl VariantResult<'_> {
         let is_about_step = |doubt: &CoverageWarning| {
             verification.coverage.step_warnings().any(|step| step.text == doubt.text)
         };
-        let doubts = doubts.iter().filter(|doubt| !is_about_step(doubt));
-        let warnings = doubts.map(|doubt| of_coverage(&verification.coverage, doubt, Level::Warning));
-        remarks.extend(warnings.map(|warning| self.remark(warning, None, None)));
+        let idle_parts = idle_parts.iter().filter(|part| !is_about_step(part));
+        remarks.extend(idle_parts.map(|part| self.remark(self.idle_notice(part), None, None)));
 
         let mut notes: Vec<Notice> =
             rare_faults.into_iter().map(|text| Notice::note("rare-fault", text)).collect();
         notes.extend(strategy_warning(self.variant).map(|text| Notice::note("doubtful-options", text)));
-        if self.is_one_sample {
-            let text = format!("only seed {} of this random scenario ran", self.variant.seed);
-            notes.push(Notice::note("one-seed", text).with_hint(SEEDS_HINT));
-        }
         if !has_failed && !verification.unlisted_invariants.is_empty() {
             let titles: Vec<&str> = verification.unlisted_invariants.iter().copied().collect();
             let text = format!("the expected failure comes with a violation of {}", titles.join(", "));
@@ -82,20 +75,41 @@ impl VariantResult<'_> {
         if notice.location.is_none() {
             notice = at_field(notice, source, variant, &["expect", field.unwrap_or("verdict")]);
         }
-        if field.is_some() || self.is_strict && notice.level == Level::Warning {
+        if matches!(notice.level, Level::Failure(_)) {
             notice = notice.with_details(format!("Replay: {replay}")).shown(Shown::InResult);
         }
         Remark { notice, field, run, replay }
     }
 
-    /// Returns a failure for each line of a script whose statement does not hold, and a warning for each doubtful one.
+    /// Returns the notice that a part of the scenario was not exercised.
+    fn idle_notice(&self, part: &CoverageWarning) -> Notice {
+        let Self { source, variant, verification, .. } = self;
+        // A built-in scenario says nothing about a node program, and its user cannot add to its `allow_idle`.
+        let is_replaced = source.path.is_none() && Source::has_default_expectation(variant);
+        // A campaign draws the parts of a case without knowing which will act. The checks of `--chaos` name those that must.
+        let is_drawn = self.campaign_mode.is_some() && source.scenario.checks().is_none();
+        if is_replaced || is_drawn {
+            return Notice::note(verification.coverage.code_of(part), &*part.text);
+        }
+
+        let mut notice = of_coverage(&verification.coverage, part, Level::Failure(Failure::Empty));
+        if source.program.is_none() && (part.is_about_idle_fault() || part.is_about_operations()) {
+            let name = serde_json::json!(part.name);
+            notice.hint = format!(
+                "`run` may suggest a remedy; if this is intended, add `\"allow_idle\": {{{name}: \"REASON\"}}`"
+            );
+        }
+        notice
+    }
+
+    /// Returns a failure for each line of a script whose statement does not hold, or whose step has an unstated outcome.
     fn step_remarks(&self) -> Vec<Remark> {
         let Source { file, text, .. } = self.source;
         let remarks = self.verification.coverage.step_warnings().map(|step| {
             let ScenarioError { line, column, .. } = ScenarioError::in_steps(text, step.line, String::new());
             let mut notice = match step.difference {
                 Some(_) => Notice::failure(Failure::Violation, "unmet-statement", &step.text),
-                None => of_coverage(&self.verification.coverage, &step.describe(), Level::Warning),
+                None => self.idle_notice(&step.describe()),
             };
             notice.text = format!("{file}:{line}: {}", notice.text);
             let field = step.difference.is_some().then_some(STEPS_FIELD);
@@ -151,7 +165,14 @@ impl VariantResult<'_> {
             }
             _ => ("progresses", None),
         };
-        let hint = remedy.map(|remedy| format!("if this is intended, {remedy}")).unwrap_or_default();
+        let known = self.source.scenario.known_failures().remove(&self.variant.name);
+        let hint = match known {
+            Some(mut rules) => {
+                rules.push(warning.finding().rule.to_owned());
+                format!("if this is known too, set its `known_failures` to {}", serde_json::json!(rules))
+            }
+            None => remedy.map(|remedy| format!("if this is intended, {remedy}")).unwrap_or_default(),
+        };
 
         // As in `run`, a run in which nothing succeeded is empty rather than stalled, unless it is a campaign's case.
         let is_empty = self.verification.is_vacuous() && self.campaign_mode.is_none();

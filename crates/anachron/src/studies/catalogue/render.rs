@@ -64,6 +64,14 @@ impl Render for HardCodedResult<'_> {
 }
 
 impl ScenarioResult<'_> {
+    /// Returns a phrase such as ` (100 seeds of raft, abd)` for the random variants that have no range, or nothing.
+    fn samples(&self) -> String {
+        let Some(seeds) = self.0.iter().find_map(VariantResult::sample_size) else { return String::new() };
+        let sampled = self.0.iter().filter(|result| result.sample_size().is_some());
+        let names: Vec<&str> = sampled.map(|result| &*result.variant.name).collect();
+        format!(" ({} of {})", count(seeds, "seed"), names.join(", "))
+    }
+
     fn mark(&self, style: Style) -> &'static str {
         let statuses = || self.0.iter().map(VariantResult::status);
         let mut warnings = self.0.iter().flat_map(|result| &result.verification.warnings);
@@ -95,7 +103,7 @@ impl Render for ScenarioResult<'_> {
             unavailable = format!("  {} unavailable in {unavailable}", style.no_response());
         }
         let (variants, runs) = (count(self.0.len() as u64, "variant"), count(total_runs(self.0), "run"));
-        let summary = format!("{}  {variants}, {runs}{unavailable}", self.0[0].label);
+        let summary = format!("{}  {variants}, {runs}{}{unavailable}", self.0[0].label, self.samples());
         let mut out = paragraph(&format!("{} ", text::pad(self.mark(style), 2)), &summary, style);
         for result in self.0 {
             let VariantResult { variant, verification, .. } = result;

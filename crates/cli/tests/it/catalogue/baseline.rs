@@ -1,13 +1,15 @@
 //! `anachron catalogue --baseline`: writing a baseline, reading it, and reporting differences.
 
 use std::fs;
+use std::time::Duration;
 
+use anachron::studies::{Baseline, Evaluator};
 use serde_json::json;
 
 use crate::harness::{TestCommand, TestDir, assert_golden};
 
-const COMPARE: &str = "catalogue anomalies --strict --baseline anomalies/baseline.txt";
-const UPDATE: &str = "catalogue anomalies --strict --baseline anomalies/baseline.txt --update-baseline";
+const COMPARE: &str = "catalogue anomalies --baseline anomalies/baseline.txt";
+const UPDATE: &str = "catalogue anomalies --baseline anomalies/baseline.txt --update-baseline";
 const BASELINE: &str = "anomalies/baseline.txt";
 
 const SCRIPT: &str =
@@ -107,12 +109,87 @@ fn update_prints_the_differences_of_a_comparison() {
     let compared = dir.anachron(COMPARE).run().assert_code(1).assert_stdout_has("locally");
     let updated = dir.anachron(UPDATE).run().assert_code(0).assert_stdout_has("3 differences accepted");
 
-    let (differences, _) = compared.stdout.split_once("✗ 1 scenario").expect("a headline");
-    assert!(
-        differences.contains("- step: crash n3") && updated.stdout.starts_with(differences),
-        "{}",
-        updated.stdout
-    );
+    let changed_lines = |text: &str| -> Vec<String> {
+        text.lines().filter(|line| line.starts_with("     ")).map(str::to_owned).collect()
+    };
+    assert!(compared.stdout.contains("- step: crash n3"), "{}", compared.stdout);
+    assert_eq!(changed_lines(&updated.stdout), changed_lines(&compared.stdout));
+}
+
+#[test]
+fn update_marks_a_difference_as_a_failure_only_if_it_is_not_accepted() {
+    let dir = project();
+    delete(&dir, "anomalies/stale.json");
+    dir.write("anomalies/script.steps", SCRIPT.replace("crash n3\n", ""));
+    dir.write("anomalies/new.steps", "A writes X=1\nB reads X: returns 2");
+    dir.anachron(UPDATE).run().assert_code(1).assert_stdout_has("✗  new.steps: is not in the baseline");
+
+    dir.write("anomalies/new.steps", "A writes X=1\nB reads X: returns 1");
+    let output = dir
+        .anachron(UPDATE)
+        .run()
+        .assert_code(0)
+        .assert_stdout_has("+  new.steps: added to the baseline")
+        .assert_stdout_has("-  stale.json: removed from the baseline")
+        .assert_stdout_has("~  script.steps: updated in the baseline");
+    assert!(!output.stdout.contains('✗'), "{}", output.stdout);
+}
+
+#[test]
+fn simultaneous_updates_are_all_kept() {
+    const JOBS: usize = 4;
+    let dir = TestDir::new();
+    for job in 0..JOBS {
+        fs::create_dir(dir.path().join(format!("d{job}"))).expect("a directory");
+        for value in 0..5 {
+            dir.write(&format!("d{job}/{value}.steps"), format!("A writes X={job}1{value}"));
+        }
+    }
+    std::thread::scope(|scope| {
+        for job in 0..JOBS {
+            let update = dir.anachron(&format!("catalogue d{job} --baseline b.txt --update-baseline"));
+            scope.spawn(move || drop(update.run().assert_code(0)));
+        }
+    });
+
+    dir.anachron("catalogue . --baseline b.txt").run().assert_code(0).assert_stdout_has("20 scenarios");
+    assert_eq!(fs::read_dir(dir.path()).expect("the directory").count(), JOBS + 1, "a lock file is left");
+}
+
+#[test]
+fn update_waits_for_one_that_has_read_the_baseline() {
+    let dir = project();
+    dir.write("first.steps", "A writes X=7").write("second.steps", "A writes X=8");
+    let (path, evaluator) = (dir.path().join(BASELINE), Evaluator::default());
+    let selection =
+        evaluator.select(&[dir.path().join("first.steps").to_str().expect("UTF-8")]).expect("a script");
+    let mut results = evaluator.verify(&selection, None).expect("a valid script");
+    let baseline = Baseline::read_for_update(&path).expect("a baseline");
+    evaluator.compare_with_baseline(&mut results, &baseline).expect("the lock is free");
+
+    std::thread::scope(|scope| {
+        let update = dir.anachron(&format!("catalogue second.steps --baseline {BASELINE} --update-baseline"));
+        scope.spawn(move || drop(update.run().assert_code(0)));
+        // Without a lock, the other update would finish meanwhile, and be overwritten.
+        std::thread::sleep(Duration::from_millis(300));
+        fs::write(&path, results.updated_baseline().expect("an update")).expect("a writable file");
+        drop(results);
+    });
+    let text = dir.read(BASELINE);
+    assert!(text.contains("first.steps") && text.contains("second.steps"), "{text}");
+}
+
+/// The baseline is from a release that ran one seed of a random scenario.
+#[test]
+fn sample_of_seeds_is_no_difference() {
+    let data = std::path::Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/data/baseline-random");
+    for (options, seeds) in [("", "100 seeds"), ("--max-seeds 7", "7 seeds")] {
+        TestCommand::in_dir(&data, &format!("catalogue . --baseline baseline.txt {options}"))
+            .run()
+            .assert_code(0)
+            .assert_stdout_has(seeds)
+            .assert_stdout_has("no differences");
+    }
 }
 
 #[test]
@@ -124,12 +201,18 @@ fn baseline_of_90f53199_has_no_false_difference() {
         fs::copy(entry.path(), dir.path().join(entry.file_name())).expect("a copy");
     }
     let command = "catalogue . --max-seeds 2 --baseline baseline.txt --output jsonl";
-    dir.anachron(command).run().assert_code(0);
+    // Two of the scripts have steps without effect, which that release accepted.
+    let assert_no_difference = || {
+        let summary = dir.anachron(command).run().assert_code(5).json_objects().pop().expect("a summary");
+        assert_eq!(summary["baseline"]["differences"], json!([]));
+    };
+    assert_no_difference();
 
     let script =
         dir.read("spelled.steps").replace("1000ms", "1s").replace("isolate S1", "partition rest | S1");
     delete(&dir, "spelled.steps");
-    dir.write("moved.steps", &script).anachron(command).run().assert_code(0);
+    dir.write("moved.steps", &script);
+    assert_no_difference();
 
     delete(&dir, "moved.steps");
     let output =
@@ -259,7 +342,7 @@ fn fault_that_acts_in_almost_no_run_gets_a_note() {
         });
         dir.write("s.json", scenario.to_string());
         let output = dir
-            .anachron("catalogue s.json --strict --junit r.xml --baseline b.txt --update-baseline")
+            .anachron("catalogue s.json --junit r.xml --baseline b.txt --update-baseline")
             .run()
             .assert_code(0);
         for text in [&output.stderr, &dir.read("r.xml")] {

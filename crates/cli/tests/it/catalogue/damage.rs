@@ -16,7 +16,7 @@ use super::random::Random;
 use crate::harness::{TestDir, TestOutput, runs_all_cases};
 use edits::{DAMAGE, Edit, File, HARMLESS};
 
-const COMMAND: &str = "catalogue anomalies --strict --max-seeds 1 --baseline anomalies/baseline.txt";
+const COMMAND: &str = "catalogue anomalies --max-seeds 1 --baseline anomalies/baseline.txt";
 
 /// A scenario with what few shipped ones have: workloads, random faults, checks and durations in options.
 const RANDOM_SCENARIO: &str = r#"{

@@ -121,20 +121,30 @@ fn artefact_includes_a_directory() {
 }
 
 #[test]
-fn strict_rejects_a_wrapped_scenario() {
-    let dir = project();
+fn scenario_that_is_wrapped_or_misnamed_is_never_skipped() {
     let inner = scenario("linearizable");
-    dir.write("raft/nested/a.json", &inner);
-    dir.anachron("catalogue raft --strict").run().assert_code(0);
-    for wrapped in [format!("[{inner}]"), format!(r#"{{"scenarios": [{inner}]}}"#)] {
-        dir.write("raft/list.json", wrapped);
-        dir.anachron("catalogue raft").run().assert_code(0).assert_stderr_has("but contains one");
-        dir.anachron("catalogue raft --strict").run().assert_code(2).assert_stderr_has("list.json");
+    let script = r#"{"steps": ["A writes X=1"]}"#;
+    for (name, scenario, other) in [
+        ("list.json", format!("[{inner}]"), "[1]"),
+        ("object.json", format!(r#"{{"scenarios": [{inner}]}}"#), r#"{"scenarios": [1]}"#),
+        ("scripts.json", format!("[{script}]"), r#"[{"steps": ["make test"]}]"#),
+        ("lines.json", format!("{{\"suite\": 1}}\n{inner}"), "{\"suite\": 1}\n{\"suite\": 2}"),
+        ("copy.json.bak", inner.clone(), "{}"),
+        ("script.step", "A writes X=1".to_owned(), "Some notes"),
+    ] {
+        let dir = TestDir::new();
+        let select = || Evaluator::default().select(&[dir.path().to_str().expect("a UTF-8 path")]);
+        dir.write("a.json", &inner).write(name, other).anachron("catalogue .").run().assert_code(0);
+        assert!(select().is_ok(), "{name}");
+
+        let output = dir.write(name, scenario).anachron("catalogue .").run().assert_code(2);
+        output.assert_stderr_has(name).assert_stdout_has("1 passed, 0 failed, 1 could not be loaded");
+        assert!(select().is_err(), "{name}");
     }
 }
 
 #[test]
-fn strict_accepts_a_fault_that_acts_in_any_variant() {
+fn fault_must_act_in_some_variant() {
     let dir = TestDir::new();
     let write = |first: &str| {
         let clients = r#"[{"name": "A", "node": "n1", "operations": [{"at": "20ms", "f": "write", "arg": 1}, {"at": "90ms", "f": "read"}]}]"#;
@@ -153,5 +163,11 @@ fn strict_accepts_a_fault_that_acts_in_any_variant() {
     dir.anachron("run s.json --variant b --strict").run().assert_code(5);
 
     write("abd");
-    dir.anachron("catalogue s.json --strict").run().assert_code(5).assert_stdout_has("had no effect");
+    let output =
+        dir.anachron("catalogue s.json --width 400").run().assert_code(5).assert_stdout_has("had no effect");
+
+    // The printed entry accepts the fault.
+    let entry = output.stdout.split('`').find(|code| code.starts_with("\"allow_idle\"")).expect("an entry");
+    dir.write("s.json", dir.read("s.json").replacen('{', &format!("{{{entry}, "), 1));
+    dir.anachron("catalogue s.json").run().assert_code(0);
 }

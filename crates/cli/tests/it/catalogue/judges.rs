@@ -58,7 +58,12 @@ fn commands_agree_on_every_injected_bug() {
     for (bug, scenario) in scenarios_with_bugs() {
         dir.write("s.json", scenario.to_string());
         let seed = scenario["variants"][0]["seed"].as_u64().unwrap_or(1);
-        let commands = ["run", &format!("sweep --seeds {seed}..={seed}"), "catalogue", "shrink --max-runs 3"];
+        let commands = [
+            "run",
+            &format!("sweep --seeds {seed}..={seed}"),
+            "catalogue --max-seeds 1",
+            "shrink --max-runs 3",
+        ];
         let codes = commands.map(|command| dir.anachron(&format!("{command} s.json --threads 1")).run().code);
         let [run, sweep, catalogue, shrink] = codes;
 
@@ -124,7 +129,9 @@ fn known_failure_excuses_no_other_invariant() {
                 let expect = json!({"verdict": verdict, "violates": listed});
                 let mut scenario: Json = serde_json::from_str(&anomaly_with_two_invariants(&expect)).unwrap();
                 let name = scenario["variants"][0]["name"].as_str().unwrap().to_owned();
-                scenario["known_failures"] = json!({name: known});
+                let rules =
+                    if verdict == "linearizable" { json!([known, "Linearizability"]) } else { json!(known) };
+                scenario["known_failures"] = json!({name: rules});
                 dir.write("s.json", scenario.to_string());
 
                 let output = dir.anachron("catalogue s.json --width 300").run().assert_code(code);
@@ -143,7 +150,7 @@ fn saved_failure_lists_every_invariant_that_it_violates() {
     {
         let dir = TestDir::new();
         dir.anachron(&format!("shrink {run} --max-runs 3 --threads 1 --out s.json")).run().assert_code(0);
-        dir.anachron("catalogue s.json --strict").run().assert_code(0);
+        dir.anachron("catalogue s.json").run().assert_code(0);
         dir.anachron("run s.json").run().assert_code(RUN_FAILURE);
 
         // Earlier releases saved only the known failure.

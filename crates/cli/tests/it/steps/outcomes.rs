@@ -183,9 +183,8 @@ fn scenario_with_another_extension_is_named() {
     dir.anachron("catalogue . --strict").run().assert_code(0);
 
     dir.write("wrong.step", FAILOVER);
-    dir.anachron("catalogue .").run().assert_code(0).assert_stderr_has("wrong.step");
-    dir.anachron("catalogue . --strict --junit r.xml").run().assert_code(2);
-    assert!(dir.read("r.xml").contains("which is a scenario, because of its extension"));
+    dir.anachron("catalogue . --junit r.xml").run().assert_code(2).assert_stderr_has("wrong.step");
+    assert!(dir.read("r.xml").contains("is a scenario, but does not have the extension of one"));
     dir.anachron("catalogue wrong.step --strict").run().assert_code(1);
 }
 

@@ -18,6 +18,8 @@ pub(in crate::studies::catalogue) struct Difference {
     change: Change,
     removed: Vec<String>,
     added: Vec<String>,
+    /// Whether an update writes the difference to the baseline.
+    pub(super) is_accepted: bool,
 }
 
 #[derive(Clone, Copy)]
@@ -60,6 +62,7 @@ impl Difference {
             change,
             removed: Vec::new(),
             added: Vec::new(),
+            is_accepted: false,
         }
     }
 
@@ -85,6 +88,9 @@ impl Difference {
 
     fn headline(&self) -> String {
         let summary = match self.change {
+            Change::Missing if self.is_accepted => "removed from the baseline",
+            Change::New if self.is_accepted => "added to the baseline",
+            Change::Edited if self.is_accepted => "updated in the baseline",
             Change::Missing => "is in the baseline, but is missing from the catalogue",
             Change::New => "is not in the baseline",
             Change::Edited => "differs from the baseline",
@@ -121,7 +127,13 @@ impl Difference {
 
 impl Render for Difference {
     fn text(&self, style: Style) -> String {
-        let mut out = paragraph(&format!("{} ", text::pad(mark(false, style), 2)), &self.headline(), style);
+        let sign = match self.change {
+            _ if !self.is_accepted => mark(false, style),
+            Change::Missing => "-",
+            Change::New => "+",
+            Change::Edited => "~",
+        };
+        let mut out = paragraph(&format!("{} ", text::pad(sign, 2)), &self.headline(), style);
         out.extend(self.lines().map(|line| format!("     {}\n", text::sanitize(&line, style))));
         out
     }

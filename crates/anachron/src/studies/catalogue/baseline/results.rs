@@ -6,9 +6,10 @@ use serde_json::{Value as Json, json};
 use super::lines::Lines;
 use crate::studies::catalogue::VariantResult;
 
-/// Adds the number of runs, their failures, and what they have exercised.
+/// Adds the number of runs, their failures, and what they have exercised. A baseline records only the seeds that the file
+/// states, so the size of a random variant's sample is never a difference.
 pub(super) fn add_results(lines: &mut Lines, result: &VariantResult<'_>) {
-    let verification = &result.verification;
+    let verification = result.verification.own_seed.as_deref().unwrap_or(&result.verification);
     let limit = result.seed_limit.map(|limit| format!(", limited by --max-seeds {limit}"));
     lines.add_text("runs", &format!("{}{}", verification.runs, limit.unwrap_or_default()));
 
@@ -21,8 +22,10 @@ pub(super) fn add_results(lines: &mut Lines, result: &VariantResult<'_>) {
     let expectation = if verification.is_met() { "as expected" } else { "not as expected" };
     lines.add_text("result", &format!("{failures}, {expectation}"));
 
-    if !verification.unanswered.is_empty() {
-        lines.add("unanswered", &json!(verification.unanswered.clients));
+    // Only the variant's own seed is checked for responses. A known failure says itself what is wrong with the run.
+    let unanswered = &result.verification.unanswered;
+    if !unanswered.is_empty() && !result.source.scenario.known_failures().contains_key(&result.variant.name) {
+        lines.add("unanswered", &json!(unanswered.clients));
     }
 
     // The JSON form is promised not to change between releases, so a baseline survives an upgrade.

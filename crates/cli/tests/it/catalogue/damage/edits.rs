@@ -68,6 +68,21 @@ pub(super) const DAMAGE: &[(&str, Edit)] = &[
             Some(())
         })
     }),
+    ("wrap the file", |file, _| {
+        edit_json(file, |json| {
+            *json = json!([json.take()]);
+            Some(())
+        })
+    }),
+    ("misname the file", |file, _| Some(File { name: format!("{}.bak", file.name), ..file })),
+    ("add a known failure", |file, random| {
+        let rules = random.choose(&[json!("stuck"), json!(["silent", "diverged"])]).clone();
+        edit_json(file, |json| {
+            let name = json["variants"][0]["name"].as_str()?.to_owned();
+            json["known_failures"][name] = rules;
+            Some(())
+        })
+    }),
     ("accept a warning", |file, _| {
         edit_json(file, |json| {
             json["allow_idle"]["final_reads"] = "They may fail.".into();

@@ -68,7 +68,7 @@ fn check_out(dir: &TestDir, project: &Project) {
 }
 
 fn catalogue(dir: &TestDir, arguments: &str) -> TestOutput {
-    dir.anachron(&format!("catalogue {arguments} --strict --baseline baseline.txt --output jsonl")).run()
+    dir.anachron(&format!("catalogue {arguments} --baseline baseline.txt --output jsonl")).run()
 }
 
 /// Checks out a project, and returns its baseline as if it had never had another.
