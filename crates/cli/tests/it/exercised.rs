@@ -111,7 +111,7 @@ fn account_travels_through_shards_junit_and_allow_idle() {
     dir.anachron("sweep s.json --seed-count 4 --out whole.jsonl").run().assert_code(0);
     assert_eq!(dir.read("merged.jsonl"), dir.read("whole.jsonl"));
     dir.anachron("catalogue s.json --junit r.xml").run().assert_code(5);
-    assert!(dir.read("r.xml").contains("2 of 2 faults, 0 of 1 read, 2 of 2 writes"));
+    assert!(dir.read("r.xml").contains("no `read` succeeded"));
     for command in ["run s.json", "sweep s.json --resume merged.jsonl"] {
         dir.anachron(&format!("{command} --strict --set allow_idle.read=intended")).run().assert_code(0);
     }

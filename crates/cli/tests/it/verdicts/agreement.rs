@@ -212,7 +212,7 @@ impl<'a> Commands<'a> {
 
     fn compare_catalogue(&self) {
         let label = &self.label;
-        let output = self.call("catalogue case.json");
+        let output = self.call("catalogue case.json --max-seeds 1");
         let result = record(&output, "expectation");
         let variant = &self.case.scenario.variants[0];
         let missed = result["missed"].as_array().unwrap();
@@ -236,7 +236,10 @@ impl<'a> Commands<'a> {
         warnings.remove("broken-invariant");
         assert_eq!(warnings, failures(&others), "{label}");
 
-        assert!(expects_anomaly || (output.code == 0) == (self.code == 0), "{label}: {missed:?}");
+        // An idle part fails `catalogue`, but is only a warning in `run`.
+        let is_only_idle = result["result"] == "not-exercised" && result["warnings"] == json!([]);
+        let passes = output.code == 0 || is_only_idle;
+        assert!(expects_anomaly || passes == (self.code == 0), "{label}: {missed:?}");
     }
 
     fn compare_shrink(&self) {
