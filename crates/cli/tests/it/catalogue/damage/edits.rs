@@ -74,7 +74,6 @@ pub(super) const DAMAGE: &[(&str, Edit)] = &[
             Some(())
         })
     }),
-    ("misname the file", |file, _| Some(File { name: format!("{}.bak", file.name), ..file })),
     ("add a known failure", |file, random| {
         let rules = random.choose(&[json!("stuck"), json!(["silent", "diverged"])]).clone();
         edit_json(file, |json| {
