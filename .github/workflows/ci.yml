@@ -41,22 +41,16 @@ jobs:
           ANACHRON_REQUIRE_ROOTS: 1
 
   compatibility:
-    name: API compatibility, separate workspaces and Windows warnings
+    name: Rustdoc, separate workspaces and Windows warnings
     runs-on: ubuntu-24.04
     timeout-minutes: 45
     steps:
       - uses: actions/checkout@v5
-        with:
-          # The API is compared with that of the last release.
-          fetch-depth: 0
       - uses: dtolnay/rust-toolchain@1.95.0
         with:
           components: clippy, rustfmt
           targets: x86_64-pc-windows-msvc
-      - uses: taiki-e/install-action@v2
-        with:
-          tool: cargo-semver-checks@0.51.0
-      - run: cargo xtask test "semver of the last release" "changed workspaces" "portability to Windows"
+      - run: cargo xtask test rustdoc "separate workspaces" "portability to Windows"
         env:
           ANACHRON_STRICT_SKIPS: 1
 

@@ -46,7 +46,7 @@ jobs:
           targets: x86_64-pc-windows-msvc, aarch64-apple-darwin, aarch64-unknown-linux-gnu
       - uses: taiki-e/install-action@v2
         with:
-          tool: cargo-nextest, cargo-semver-checks@0.51.0
+          tool: cargo-nextest
       - uses: mamba-org/setup-micromamba@v3
       - name: Install the tools that tests use
         run: |

@@ -1,12 +1,10 @@
-//! Checks the Rust programs outside the workspace: the separate workspaces, and programs written for a release.
+//! Checks the code that depends on the workspace from outside: the separate workspaces, and the library with each set of features.
 
 use std::path::Path;
 use std::process::Command;
 
 use crate::cargo_tests::run_tests;
-use crate::semver::LAST_RELEASE;
-use crate::step::{Counts, command_line, run_command};
-use crate::tools::succeeds;
+use crate::step::{Counts, run_command};
 use crate::{cargo, target_dir};
 
 /// The separate workspaces of the comparison benchmarks, the fuzz targets and the WebAssembly module.
@@ -35,25 +33,10 @@ fn external_cargo(root: &Path, subcommand: &str, manifest: &Path) -> Command {
 
 /// Lints all separate workspaces.
 pub(crate) fn lint_all_workspaces(root: &Path, counts: &mut Counts) -> Result<(), String> {
-    separate_workspaces().try_for_each(|workspace| lint(root, workspace, counts))
-}
-
-/// Lints the separate workspaces whose Rust files changed since the last release, or all of them if Git cannot tell.
-///
-/// The others use only the released API, and the release tier lints them too.
-pub(crate) fn lint_changed_workspaces(root: &Path, counts: &mut Counts) -> Result<(), String> {
-    let is_changed = |workspace: &&str| {
-        let mut git = Command::new("git");
-        git.current_dir(root).args(["diff", "--quiet", LAST_RELEASE, "--", &format!("{workspace}/*.rs")]);
-        let nested = separate_workspaces().filter(|other| other.starts_with(&format!("{workspace}/")));
-        git.args(nested.map(|other| format!(":!{other}")));
-        !succeeds(&mut git)
-    };
-    separate_workspaces().filter(is_changed).try_for_each(|workspace| lint(root, workspace, counts))
-}
-
-fn separate_workspaces() -> impl Iterator<Item = &'static str> {
-    TOOL_WORKSPACES.into_iter().chain(EXAMPLE_WORKSPACES)
+    TOOL_WORKSPACES
+        .into_iter()
+        .chain(EXAMPLE_WORKSPACES)
+        .try_for_each(|workspace| lint(root, workspace, counts))
 }
 
 fn lint(root: &Path, workspace: &str, counts: &mut Counts) -> Result<(), String> {
@@ -80,8 +63,7 @@ pub(crate) fn check_features(root: &Path, sets: &[&str], counts: &mut Counts) ->
     Ok(())
 }
 
-/// Compiles the library with each optional feature, tests the `raft-rs` and `omnipaxos` examples, and runs the
-/// programs that were written for a release.
+/// Compiles the library with each optional feature, and tests the `raft-rs` and `omnipaxos` examples.
 pub(crate) fn check_dependents(root: &Path, counts: &mut Counts) -> Result<(), String> {
     let cargo_command =
         |subcommand: &str, dir: &str| external_cargo(root, subcommand, &root.join(dir).join("Cargo.toml"));
@@ -90,62 +72,5 @@ pub(crate) fn check_dependents(root: &Path, counts: &mut Counts) -> Result<(), S
     for example in EXAMPLE_WORKSPACES {
         run_tests(&mut cargo_command("test", example), counts)?;
     }
-    run_released_programs(root, counts)
-}
-
-/// Runs the programs that were written for a release, because one that compiles can still panic.
-pub(crate) fn run_released_programs(root: &Path, counts: &mut Counts) -> Result<(), String> {
-    let manifest = root.join("xtask/released-programs/Cargo.toml");
-    // These programs use deprecated names on purpose, so Cargo's warnings are shown only if it fails.
-    output_of(external_cargo(root, "build", &manifest).args(["--workspace", "--all-targets"]))?;
-    // Whether a racy data structure misbehaves depends on the machine's scheduler.
-    output_of(external_cargo(root, "test", &manifest).args([
-        "--workspace",
-        "--tests",
-        "--",
-        "--skip",
-        "racy",
-    ]))?;
-    for ReleasedRun { program, arguments, expected } in RELEASED_RUNS {
-        let mut command = Command::new(target_dir(root).join("dependents/debug").join(program));
-        let output =
-            output_of(command.current_dir(root).env("PANICS", "1").args(arguments.split_whitespace()))?;
-        if !output.contains(expected) {
-            return Err(format!("`{program} {arguments}` did not print `{expected}`:\n{output}"));
-        }
-        counts.passed += 1;
-    }
     Ok(())
-}
-
-/// A command of a released program, and part of its output.
-struct ReleasedRun {
-    program: &'static str,
-    arguments: &'static str,
-    expected: &'static str,
-}
-
-const RELEASED_RUNS: &[ReleasedRun] = &[
-    ReleasedRun { program: "environment", arguments: "", expected: "leader-saturation: 5 nodes" },
-    ReleasedRun {
-        program: "raftkv",
-        arguments: "sweep scenarios/lamport-1-5-1.json - 3",
-        expected: "0 of 3",
-    },
-    ReleasedRun {
-        program: "raftkv",
-        arguments: "run scenarios/lost-acked-write-on-failover.json -",
-        expected: "\nrun ",
-    },
-];
-
-/// Returns the standard output of a command that must succeed.
-fn output_of(command: &mut Command) -> Result<String, String> {
-    let line = command_line(command);
-    let output = command.output().map_err(|error| format!("cannot run `{line}`: {error}"))?;
-    let stdout = String::from_utf8_lossy(&output.stdout);
-    if !output.status.success() {
-        return Err(format!("`{line}` failed:\n{stdout}{}", String::from_utf8_lossy(&output.stderr)));
-    }
-    Ok(stdout.into_owned())
 }

@@ -15,14 +15,13 @@ mod false_alarms;
 mod fingerprints;
 mod installation;
 mod instructions;
-mod moved_modules;
 mod page;
 mod portability;
 mod python;
 mod released_binary;
 mod released_scenarios;
+mod releases;
 mod renew;
-mod semver;
 mod skips;
 mod step;
 mod test;
@@ -40,7 +39,7 @@ Usage: cargo xtask <COMMAND>
 Commands:
   test              Check the formatting and run the quick tests
   test --slow       Run the lints, and the slow, browser and Python tests
-  test --release    Test the API, the packages and other platforms, and run all cases with the optimized binary
+  test --release    Test the packages and other platforms, and run all cases with the optimized binary
   test <STEP>...    Run selected steps
   dist              Build the release archive and Python packages in target/distrib
   bench [ARG]...    Run the benchmarks, passing any arguments to `cargo bench`

@@ -4,7 +4,7 @@ use std::env;
 use std::path::{Path, PathBuf};
 use std::sync::OnceLock;
 
-use crate::semver::{LAST_RELEASE, extract};
+use crate::releases::{LAST_RELEASE, extract};
 use crate::step::{Counts, run_command};
 use crate::{binary, cargo, cargo_tests, target_dir};
 

@@ -5,12 +5,9 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use crate::semver::{EARLIER_RELEASES, LAST_RELEASE, extract};
+use crate::releases::{EARLIER_RELEASES, LAST_RELEASE, extract};
 use crate::step::Counts;
 use crate::{binary, list_entries, target_dir};
-
-/// The releases before those whose API is compared, oldest first.
-const FIRST_RELEASES: [&str; 2] = ["7cbd060", "75e585e"];
 
 /// The first release whose scenarios passed `catalogue --strict`.
 const FIRST_STRICT_RELEASE: &str = "dceb7f4b";
@@ -31,7 +28,7 @@ pub(crate) fn check(root: &Path, counts: &mut Counts) -> Result<(), String> {
     find_new_files(&root.join("scenarios"), &mut seen)?;
 
     // The newest come first, so that a file runs with `--strict` if any release requires that.
-    let releases = [&FIRST_RELEASES, EARLIER_RELEASES, &[LAST_RELEASE]].concat();
+    let releases = [EARLIER_RELEASES, &[LAST_RELEASE]].concat();
     let mut is_strict = true;
     let mut broken = Vec::new();
     for commit in releases.into_iter().rev() {

@@ -12,7 +12,7 @@ use crate::tools::{Tool, succeeds};
 use crate::{
     cargo, cargo_tests, compatibility, dependencies, determinism_rules, dist, emulation, false_alarms,
     fingerprints, installation, instructions, page, portability, python, released_binary, released_scenarios,
-    semver, tools,
+    target_dir, tools,
 };
 
 /// The first step of every tier.
@@ -57,12 +57,6 @@ const PORTABILITY_HINT: &str = "this step compiles the last commit; put platform
 const EMULATION_HINT: &str =
     "this step builds the last commit; the files of both binaries are in target/emulation/<TARGET> runs";
 
-const SEPARATE_WORKSPACES_HINT: &str =
-    "each separate workspace has its own Cargo.lock, which `cargo check` updates";
-
-const SEMVER_HINT: &str =
-    "fix rustdoc's warnings, and keep each released item as a deprecated alias in its crate's renamed.rs";
-
 const PYTHON_HINT: &str = "see the section on the Python package in CONTRIBUTING.md";
 
 /// The steps that use the idle time of the slow tier. They must not lock the main target directory.
@@ -87,11 +81,6 @@ const SLOW_IDLE_STEPS: &[Step] = &[
         name: "library without features",
         hint: "code that only checks histories must not use an optional dependency",
         run: |root, counts| compatibility::check_features(root, &[""], counts),
-    },
-    Step {
-        name: "released programs",
-        hint: "the programs in xtask/released-programs must work unchanged, with the library's default features",
-        run: compatibility::run_released_programs,
     },
 ];
 
@@ -178,24 +167,15 @@ const RELEASE_PYTHON_STEPS: &[Step] =
 
 /// The steps that use the idle time of the release tier. They must not lock the main target directory.
 const RELEASE_IDLE_STEPS: &[Step] = &[
-    Step {
-        name: "semver of the last release",
-        hint: SEMVER_HINT,
-        run: |root, counts| semver::check(root, &[semver::LAST_RELEASE], counts),
-    },
-    Step {
-        name: "semver of earlier releases",
-        hint: SEMVER_HINT,
-        run: |root, counts| semver::check(root, semver::EARLIER_RELEASES, counts),
-    },
+    Step { name: "rustdoc", hint: "fix rustdoc's warnings", run: check_rustdoc },
     Step {
         name: "separate workspaces",
-        hint: SEPARATE_WORKSPACES_HINT,
+        hint: "each separate workspace has its own Cargo.lock, which `cargo check` updates",
         run: compatibility::lint_all_workspaces,
     },
     Step {
         name: "dependent programs",
-        hint: "the library must build with any of its features, and programs written for a release must still work",
+        hint: "the library must build with any of its features, and the examples of other projects' libraries must pass their tests",
         run: compatibility::check_dependents,
     },
     Step {
@@ -211,18 +191,11 @@ const RELEASE_IDLE_STEPS: &[Step] = &[
 ];
 
 /// Steps that belong to no tier and run only by name, in jobs of their own in the CI workflow.
-const EXTRA_STEPS: &[Step] = &[
-    Step {
-        name: "portable crates",
-        hint: "rerun one test with `cargo test -p <CRATE> <NAME>`",
-        run: cargo_tests::run_portable,
-    },
-    Step {
-        name: "changed workspaces",
-        hint: SEPARATE_WORKSPACES_HINT,
-        run: compatibility::lint_changed_workspaces,
-    },
-];
+const EXTRA_STEPS: &[Step] = &[Step {
+    name: "portable crates",
+    hint: "rerun one test with `cargo test -p <CRATE> <NAME>`",
+    run: cargo_tests::run_portable,
+}];
 
 /// Runs the quick tier, the slow tier (`--slow`), the release tier (`--release`), or the steps whose names contain one
 /// of `arguments`. Only the quick tier stops at the first step that fails.
@@ -329,6 +302,18 @@ fn check_tools(root: &Path, _: &mut Counts) -> Result<(), String> {
     // Installs the optional tools if `ANACHRON_INSTALL=1`. A test that needs a missing one reports that
     // it was skipped.
     let _ = tools::ensure_installed(&OPTIONAL_TOOLS);
+    Ok(())
+}
+
+/// Fails if rustdoc warns about any item of a library. It has a target directory of its own, because it is an idle step.
+fn check_rustdoc(root: &Path, counts: &mut Counts) -> Result<(), String> {
+    let mut command = cargo(root);
+    command.args(["doc", "--workspace", "--lib", "--no-deps", "--document-private-items"]);
+    command
+        .args(["--locked", "--keep-going", "--quiet", "--target-dir"])
+        .arg(target_dir(root).join("rustdoc"));
+    run_command(command.env("RUSTDOCFLAGS", "--deny=warnings"))?;
+    counts.passed += 1;
     Ok(())
 }
 

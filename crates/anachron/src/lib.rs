@@ -121,8 +121,6 @@ pub mod programs;
 #[cfg(feature = "simulation")]
 mod released;
 #[cfg(feature = "simulation")]
-mod renamed;
-#[cfg(feature = "simulation")]
 pub mod runs;
 #[cfg(feature = "simulation")]
 pub mod scenarios;
@@ -150,8 +148,6 @@ pub use anachron_check::{check, record, stream};
 pub use anachron_page::timeline_svg;
 #[cfg(feature = "simulation")]
 pub use released::root::*;
-#[cfg(feature = "simulation")]
-pub use renamed::root::*;
 #[cfg(feature = "simulation")]
 pub use simulation::*;
 

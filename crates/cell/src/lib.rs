@@ -90,8 +90,6 @@ pub use unsupported::Supervisor;
 pub mod diagnostics;
 #[doc(hidden)]
 pub mod environment;
-mod renamed;
-pub use renamed::root::*;
 
 /// The values of a program's clocks, in nanoseconds.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]

@@ -9,7 +9,6 @@ use std::sync::{LazyLock, Mutex};
 use std::thread;
 use std::time::Duration;
 
-use anachron_checker::transactions::{IsolationResults, check_and_classify};
 use anachron_checker::{
     Algorithm, Budget, CheckOptions, HistoryVerdict, InvalidOperation, Limit, Progress, Subhistory,
     SubhistoryVerdict, Verdict, VerdictKind, combine, partition,
@@ -20,7 +19,6 @@ use anachron_vocabulary::Key;
 
 use crate::clock::Instant;
 use crate::memory::free_memory;
-pub use crate::renamed::check::*;
 
 /// Resource limits for checking one history.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -282,26 +280,6 @@ fn check_until_spent(
         .take_while(|_| !failures.exceed(allowance))
         .inspect(|verdict| failures.add(verdict))
         .collect()
-}
-
-/// Checks transactions and classifies their isolation. Returns `None` if their dependencies do not settle the
-/// verdict, or if there is too little free memory.
-#[doc(hidden)]
-#[deprecated = "use `anachron::check::Checker`"]
-pub fn judge_transactions(
-    history: &History,
-    options: &CheckOptions,
-    limits: Limits,
-    interrupted: &AtomicBool,
-) -> Result<Option<(HistoryVerdict, IsolationResults)>, InvalidOperation> {
-    if lacks_memory(history) {
-        return Ok(None);
-    }
-    let deadline = limits.time.and_then(|time| Instant::now().checked_add(time));
-    let mut stop =
-        || interrupted.load(Ordering::Relaxed) || deadline.is_some_and(|deadline| Instant::now() >= deadline);
-    let result = check_and_classify(history, options, &mut Budget::with_stop(&mut stop))?;
-    Ok(result.map(|(verdict, levels)| (combine(vec![verdict]), levels)))
 }
 
 /// Returns whether checking the history would exhaust the free memory.

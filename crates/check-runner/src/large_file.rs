@@ -9,7 +9,6 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::mpsc::sync_channel;
 use std::thread;
 
-pub use crate::renamed::large_file::*;
 use anachron_checker::CheckOptions;
 use anachron_checker::bulk::{BulkChecker, BulkVerdict};
 use anachron_history::format::Note;

@@ -6,5 +6,4 @@ pub mod check;
 pub mod clock;
 pub mod large_file;
 pub mod memory;
-mod renamed;
 pub mod runs;

@@ -7,7 +7,6 @@
 //! [`free_memory`] returns the memory that is left under the tightest of these limits. Reclaimable page cache
 //! counts as free. On Windows and macOS, only the machine's free memory is known. Elsewhere it returns 4 GiB.
 
-pub use crate::renamed::memory::*;
 use std::path::Path;
 use std::sync::{LazyLock, Mutex, PoisonError};
 use std::time::Duration;

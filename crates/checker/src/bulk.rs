@@ -40,7 +40,6 @@ use crate::stream::END;
 use queues::Queues;
 use registers::Registers;
 
-pub use crate::renamed::bulk::*;
 pub use prefilter::{Checkpoint, Lines, Prefilter, Progress};
 
 /// A checker for a history that is too large to hold in memory.

@@ -54,7 +54,6 @@ mod elements;
 mod initial_values;
 mod lengths;
 mod records;
-mod renamed;
 mod replay;
 mod search;
 mod splits;
@@ -73,10 +72,6 @@ use anachron_history::History;
 use anachron_sorted::{SortedMap, SortedSet};
 use anachron_vocabulary::{Key, Operation, OperationId, Outcome, Reply, Step, Value};
 
-#[allow(deprecated)]
-#[doc(hidden)] // on the types themselves, it would hide their auto traits from `cargo semver-checks`
-pub use self::renamed::{Held, Moment};
-pub use crate::renamed::proof::*;
 use crate::{CheckOptions, Model, SubhistoryVerdict, Verdict};
 pub(crate) use appends::{is_violation as is_append_violation, need_overwrite};
 pub use certificate::{Counterexample, CounterexampleOperation, Linearization, OperationForm, Start};

@@ -66,7 +66,6 @@ use std::sync::Arc;
 use anachron_vocabulary::{Key, Operation, Outcome, Reply, Value};
 
 use crate::decide::locality;
-pub use crate::renamed::stream::*;
 use crate::subhistory::find_problem;
 use crate::{Budget, CheckOptions, Limit, Model, ObjectState, Problem, Specification};
 use discarded::DiscardedClusters;

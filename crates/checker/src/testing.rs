@@ -40,7 +40,6 @@ pub use jepsen::jepsen;
 pub use mvcc::Mvcc;
 pub use operations::{arbitrary_operation, arbitrary_reply, execute, has_small_counterexamples, random_text};
 
-pub use crate::renamed::testing::*;
 use operations::next_operation;
 
 /// Returns the number of random cases that a test should run.

@@ -33,7 +33,6 @@ pub use crate::released::campaign::*;
 #[doc(hidden)]
 pub use crate::released::checks::with_stated_checks;
 pub use crate::released::tally::*;
-pub use crate::renamed::campaign::*;
 pub use crate::requirements::incomplete_after_healing;
 use crate::strategy::mode::options;
 use crate::strategy::{Mode, OptionError, StrategyEntry, built_in_strategies, configure};

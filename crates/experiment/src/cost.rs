@@ -11,7 +11,6 @@ use anachron_trace::{Endpoint, Event, EventKind, MessageId};
 use anachron_vocabulary::{NodeId, VirtualDuration, VirtualTime};
 use serde_json::json;
 
-pub use crate::renamed::cost::*;
 use crate::run::with_storm_limit;
 use crate::strategy::mode::{Cluster, options, with_value};
 use crate::strategy::{Mode, StrategyEntry};

@@ -41,7 +41,6 @@ pub mod metrics;
 pub mod mutants;
 mod prepare;
 mod released;
-mod renamed;
 pub mod reproduce;
 mod requirements;
 mod rerun;
@@ -66,9 +65,6 @@ pub use coverage::intern;
 pub use coverage::{CUT_SHORT, Miss, Request};
 pub use coverage::{Coverage, CoverageWarning};
 pub use released::run_result::RunResult;
-#[doc(hidden)]
-pub use renamed::lower;
-pub use renamed::root::*;
 #[doc(hidden)]
 pub use run::find_anomaly;
 pub use run::{Experiment, ExperimentError};

@@ -21,7 +21,6 @@ use crate::campaign::{self, Cause, Generator, Runner};
 use crate::catalogue::{Case, Plan, verify};
 use crate::check::Limits;
 pub use crate::released::mutants::*;
-pub use crate::renamed::mutants::*;
 use crate::shrink::{Settings, ShrinkError, ShrinkTarget, Shrunk, Size, shrink_with};
 use crate::strategy::mode::Consistency;
 use crate::strategy::{BugDoc, Mode, StrategyEntry, built_in_strategies};

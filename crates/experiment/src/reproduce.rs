@@ -21,7 +21,6 @@ use serde_json::{Map, Value as Json};
 use crate::Experiment;
 use crate::check::Limits;
 use crate::metrics::{Selection, Sums, Unit, built_in_metrics};
-pub use crate::renamed::reproduce::*;
 use crate::strategy::{StrategyEntry, built_in_strategies};
 use crate::sweep::sweep_together;
 

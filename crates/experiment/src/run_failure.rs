@@ -12,7 +12,6 @@ pub use crate::assess::failures::Unanswered;
 #[doc(hidden)]
 pub use crate::assess::failures::unexpected_failures;
 pub use crate::released::run_failure::*;
-pub use crate::renamed::run_failure::*;
 
 impl Unanswered {
     /// Finds the unanswered clients in a run of `variant`. The other variants are run only if some client

@@ -8,7 +8,6 @@ use std::fmt::Write as _;
 use crate::ExperimentError;
 use crate::campaign::replay_args;
 use crate::cost::{Cost, CostRange, Costs, measure};
-pub use crate::renamed::strategy_overview::*;
 use crate::strategy::mode::{Consistency, PaperCost, RequiredLinks};
 use crate::strategy::{Mode, StrategyEntry, modes};
 

@@ -12,7 +12,6 @@ use anachron_checker::explain::AnomalyKind;
 use anachron_trace::Fingerprint;
 
 pub use crate::released::sweep::*;
-pub use crate::renamed::sweep::*;
 pub(crate) use in_order::with_lookahead;
 pub use in_order::{in_batches, in_order, over_seeds};
 

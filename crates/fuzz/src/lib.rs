@@ -14,7 +14,6 @@ mod differential;
 pub mod mutate;
 mod online;
 mod parsers;
-mod renamed;
 mod small_history;
 
 /// A property that must hold for any input.

@@ -4,7 +4,6 @@
 //! fixed number of inputs deterministically. It mutates inputs from the corpus, because a parser would reject
 //! random bytes immediately, and it inserts tokens that parsers tend to mishandle.
 
-pub use crate::renamed::mutate::*;
 use anachron_checker::testing::TestRng;
 
 /// The maximum length of an input, in bytes. This is enough to expose a slow parser.

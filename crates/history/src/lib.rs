@@ -31,7 +31,6 @@ pub mod format;
 mod kinds;
 mod names;
 mod record;
-mod renamed;
 mod responses;
 mod servers;
 #[doc(hidden)]
@@ -48,6 +47,5 @@ pub use format::{
 pub use kinds::Kinds;
 pub use names::Names;
 pub use record::{History, Malformed, Record, TimeUnit, Timestamp};
-pub use renamed::root::*;
 pub use responses::{ResponseStats, describe_unanswered, unanswered_clients};
 pub use servers::Servers;

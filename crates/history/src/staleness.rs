@@ -18,7 +18,6 @@ use std::collections::BTreeMap;
 use anachron_vocabulary::{Key, Operation, Outcome, Reply, Value};
 
 use crate::Record;
-pub use crate::renamed::staleness::*;
 
 static PRESENT: Value = Value::Integer(1);
 static ABSENT: Value = Value::Null;

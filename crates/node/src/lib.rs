@@ -37,7 +37,6 @@ mod fact;
 pub mod machine;
 mod names;
 mod random;
-mod renamed;
 mod replica;
 mod request;
 mod state;
@@ -59,7 +58,6 @@ pub use disk::{Disk, DiskError, DiskErrorAction, Position};
 pub use fact::{Clock, Command, Datum, Entry, Holder, Property, Version, Writer};
 pub use names::{Names, Naming};
 pub use random::Random;
-pub use renamed::root::*;
 #[doc(hidden)]
 pub use replica::ClientContext;
 pub use replica::{Applied, Replica, View};

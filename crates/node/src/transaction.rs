@@ -2,7 +2,6 @@
 
 use std::sync::Arc;
 
-pub use crate::renamed::transaction::*;
 use anachron_vocabulary::{Clause, Step, Value};
 
 /// Returns a register's value after a step, or `None` for an invalid append. Any value can be appended to a

@@ -59,8 +59,6 @@ mod operations;
 #[cfg(feature = "simulation")]
 mod playground;
 #[cfg(feature = "simulation")]
-mod renamed;
-#[cfg(feature = "simulation")]
 mod requests;
 mod result_text;
 mod sample;
@@ -90,8 +88,6 @@ pub use html::{ASSETS, ENGINE_SCRIPT_BYTES, LOGO, engine_script};
 #[cfg(feature = "simulation")]
 pub use manifest::engine_manifest;
 pub use message_log::LoggedMessage;
-#[cfg(feature = "simulation")]
-pub use renamed::root::*;
 #[cfg(feature = "simulation")]
 pub use requests::handle_request;
 pub use sample::{OutcomeKind, Overview, Sampler, shown_operations};

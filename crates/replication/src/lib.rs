@@ -23,7 +23,6 @@ pub mod locks;
 pub mod multi_leader;
 pub mod multi_paxos;
 pub mod raft;
-mod renamed;
 pub mod single_leader;
 pub mod total_order;
 pub mod transactions;

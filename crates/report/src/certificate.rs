@@ -23,7 +23,6 @@ use serde_json::{Value as Json, json};
 
 use crate::digest::digest;
 use crate::jsonl;
-pub use crate::renamed::certificate::*;
 
 /// The version of the format.
 const VERSION: u64 = 1;

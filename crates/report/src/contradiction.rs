@@ -10,7 +10,6 @@ use anachron_history::History;
 use anachron_vocabulary::{Operation, OperationId, Outcome, Reply, Value};
 
 use crate::ReportInput;
-pub use crate::renamed::contradiction::*;
 
 /// The highlight of a value or an operation in a violation.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]

@@ -22,7 +22,6 @@ use crate::walkthrough::{CandidateOrder, CandidateOrders, WalkthroughStep};
 mod event;
 mod state;
 
-pub use crate::renamed::jsonl::*;
 pub use event::event;
 
 /// The version of the format.

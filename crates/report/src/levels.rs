@@ -8,7 +8,6 @@
 
 use std::fmt::Write as _;
 
-pub use crate::renamed::levels::*;
 use crate::style::{Ink, Style};
 use crate::text::{pad, sanitize, truncate, width, wrap};
 

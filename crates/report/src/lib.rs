@@ -44,7 +44,6 @@ pub mod notice;
 pub mod number;
 mod phrases;
 pub mod plot;
-mod renamed;
 #[doc(hidden)]
 pub mod script;
 mod style;
@@ -62,7 +61,6 @@ pub use content::{ReportContent, Span, plain_text};
 pub use contradiction::{Contradiction, Tone};
 pub use failure::{Failure, FailureTrace};
 pub use input::ReportInput;
-pub use renamed::root::*;
 pub use style::Style;
 pub use timeline::{Marks, NodeName, TimelineInput, Window, cropped_timeline, detailed_timeline, timeline};
 #[doc(hidden)]

@@ -6,7 +6,6 @@
 //! The image has its own background and follows `prefers-color-scheme`. It uses no scripts, web fonts or
 //! other features that an image viewer would not render.
 
-pub use crate::renamed::matrix::*;
 use crate::text::wrap;
 use crate::xml::{Attributes, Document};
 

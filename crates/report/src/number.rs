@@ -4,7 +4,6 @@
 
 use std::time::Duration;
 
-pub use crate::renamed::number::*;
 pub use anachron_statistics::{Rate, wilson};
 
 /// Formats a number with thousands separators: `1,204,331`.

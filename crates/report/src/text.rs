@@ -28,7 +28,6 @@ use textwrap::{WordSeparator, WordSplitter, WrapAlgorithm};
 use unicode_width::UnicodeWidthChar as _;
 
 use crate::Style;
-pub use crate::renamed::text::*;
 pub use layout::{paragraph, split_table, table};
 
 /// The maximum number of bytes of a string that are displayed.

@@ -22,7 +22,6 @@ use crate::describe::{format_relative_time, format_virtual_time, interval, phras
 use crate::failure::sources::Citation;
 use crate::listing::Listing;
 use crate::number::{count, thousands};
-pub use crate::renamed::verdict::*;
 use crate::style::{Ink, Style};
 use crate::text::{escape, pad, sanitize, truncate, width, wrap};
 

@@ -42,7 +42,6 @@ mod path;
 mod quantity;
 mod raw;
 mod regions;
-mod renamed;
 mod resolve;
 mod scenario;
 #[cfg(test)]
@@ -65,9 +64,6 @@ pub use json::strip_comments;
 pub use model::Model;
 pub use quantity::{Fraction, parse_duration};
 pub use regions::{PublishedTable, Regions};
-#[allow(deprecated)]
-#[doc(hidden)]
-pub use renamed::*;
 pub use scenario::{InPractice, Recovery, Scenario, SettingLists};
 pub use serialize::WriteError;
 #[doc(hidden)]
@@ -86,4 +82,3 @@ pub use anachron_world::{
     OperationKind, OperatorAction, PlannedFault, Retry, ScheduledFault, ScriptedOperation,
     SimulationSettings,
 };
-pub use renamed::root::*;

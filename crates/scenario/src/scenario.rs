@@ -269,18 +269,6 @@ impl Scenario {
         variant.operator.as_deref().unwrap_or(&self.operator)
     }
 
-    /// Builds the environment for a variant, with the scheduled faults and seed 0.
-    ///
-    /// An environment cannot represent the [`simulation_settings`](Self::simulation_settings), such as final reads or a client's
-    /// `rate`. Simulated alone, it runs with those of engine 3.
-    #[deprecated(
-        since = "0.1.0",
-        note = "this omits the scenario's settings; use `environment_and_settings`"
-    )]
-    pub fn environment(&self, variant: &Variant) -> Environment {
-        self.environment_and_settings(variant).0
-    }
-
     /// Builds the environment for a variant, with the scheduled faults and seed 0, and the settings that must accompany it.
     pub fn environment_and_settings(&self, variant: &Variant) -> (Environment, SimulationSettings) {
         let network = &self.cluster.network;

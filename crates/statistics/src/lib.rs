@@ -23,7 +23,6 @@
 mod bucket;
 mod pair;
 mod ratio;
-mod renamed;
 mod sample;
 
 pub use pair::Pair;

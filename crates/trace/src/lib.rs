@@ -18,7 +18,6 @@ mod fingerprint;
 mod investigation;
 mod observer;
 mod recorder;
-mod renamed;
 mod rule;
 
 #[doc(hidden)]
@@ -33,7 +32,6 @@ pub use fingerprint::{Fingerprint, FingerprintError, FingerprintHasher};
 pub use investigation::{Clue, Investigation, TracedCall};
 pub use observer::{Audit, NoopObserver, Observer, TraceLevel};
 pub use recorder::{BoundedRecorder, MAX_EVENTS, Recorder, Trace, TraceLimits};
-pub use renamed::root::*;
 #[doc(hidden)]
 pub use rule::Rule;
 

@@ -42,7 +42,6 @@ pub use investigator::Investigator;
 pub use promises::is_promise;
 pub use run_observer::RunObserver;
 
-pub use renamed::root::*;
 use shadow_log::LoggedEntry;
 use state::{ClusterState, Observation};
 use state_machine::COMMIT_MONOTONICITY;
@@ -287,6 +286,5 @@ impl Observer for InvariantMonitor {
     }
 }
 
-mod renamed;
 #[cfg(test)]
 mod tests;

@@ -5,7 +5,6 @@ mod attempts;
 mod reachability;
 mod traffic;
 
-pub use crate::renamed::metrics::*;
 use anachron_sorted::SortedMap;
 use anachron_trace::{Event, EventKind};
 use anachron_vocabulary::{NodeId, OperationId, VirtualDuration, VirtualTime};

@@ -1,72 +1,15 @@
-//! Tests the scenario files' expected verdicts, the validation of options, and that the guide matches this example.
+//! Tests the validation of options, and that the guide matches this example.
 
 use std::panic::catch_unwind;
-use std::sync::atomic::AtomicBool;
 
 use anachron::strategy::{Scenario, StrategyEntry, campaign};
 use anachron::{Experiment, ExperimentError};
-use anachron_checker::VerdictKind;
-use anachron_experiment::check::{Limits, cores};
-use anachron_experiment::explore::{Outcome, Settings, explore};
-use anachron_experiment::sweep::sweep;
-use anachron_scenario::ExpectedVerdict;
 
 use super::*;
 
 const TWO_HOSTS: &str = include_str!("../two-hosts.json");
-const STORM: &str = include_str!("../storm.json");
 
 static STRATEGIES: [StrategyEntry; 1] = [ENTRY];
-static NEVER_INTERRUPTED: AtomicBool = AtomicBool::new(false);
-
-#[test]
-fn every_variant_has_its_expected_verdict() {
-    for scenario in [TWO_HOSTS, STORM].map(|text| Scenario::parse(text).unwrap()) {
-        for variant in &scenario.variants {
-            let name = format!("{} {}", scenario.id, variant.name);
-            let experiment = Experiment::with_strategies(&STRATEGIES, &scenario, variant).unwrap();
-            let must_fail = variant.expect.verdict == ExpectedVerdict::NotLinearizable;
-            let expected = if must_fail { VerdictKind::NotLinearizable } else { VerdictKind::Linearizable };
-            assert_eq!(
-                experiment.run(variant.seed, Limits::default(), &NEVER_INTERRUPTED).verdict_kind(),
-                expected,
-                "{name}"
-            );
-            let Some(seeds) = &variant.expect.seeds else { continue };
-            let summary = sweep(
-                &experiment,
-                seeds.from..seeds.to,
-                cores(),
-                Limits::default(),
-                &NEVER_INTERRUPTED,
-                &mut |_| {},
-            );
-            assert_eq!(summary.violations > 0, must_fail, "{name}: {summary:?}");
-            assert_eq!(
-                (summary.undecided, summary.diverged, summary.stuck),
-                (0, 0, 0),
-                "{name}: {summary:?}"
-            );
-        }
-    }
-}
-
-#[test]
-fn model_checking_agrees_with_the_expected_verdicts() {
-    let scenario = Scenario::parse(TWO_HOSTS).unwrap();
-    for variant in &scenario.variants {
-        let result = explore(&STRATEGIES, &scenario, variant, Settings::default(), &mut |_| true).unwrap();
-        let must_pass = variant.expect.verdict == ExpectedVerdict::Linearizable;
-        assert_eq!(
-            result.report.outcome == Outcome::Sound,
-            must_pass,
-            "{}: {:?}",
-            variant.name,
-            result.steps
-        );
-        assert_eq!(result.story.is_some(), !must_pass, "{}: a counterexample can be replayed", variant.name);
-    }
-}
 
 #[test]
 fn invalid_options_are_rejected() {

@@ -67,6 +67,20 @@ fn run(arguments: &str) -> (Option<i32>, String) {
 }
 
 #[test]
+fn every_variant_has_its_expected_verdict() {
+    let (code, output) = run("catalogue two-hosts.json storm.json");
+    assert_eq!(code, Some(0), "{output}");
+}
+
+#[test]
+fn model_checking_agrees_with_the_expected_verdicts() {
+    for (variant, expected) in [("any-host", 1), ("answer-at-primary", 1), ("backup", 0)] {
+        let (code, output) = run(&format!("explore two-hosts.json --variant {variant}"));
+        assert_eq!(code, Some(expected), "{variant}: {output}");
+    }
+}
+
+#[test]
 fn the_description_warns_about_a_missing_prerequisite() {
     let command = "run --strategy primary-backup --nodes 2 --set strategy.options.reads=any";
     let warning = "`reads` has no effect: it needs a read";

@@ -11,8 +11,8 @@ use super::Edges;
 /// The text of each file, by its path under `src/`.
 pub(crate) type Sources = BTreeMap<String, String>;
 
-/// The modules that keep released names, types and files working. They may use any module.
-const COMPATIBILITY_MODULES: [&str; 2] = ["released", "renamed"];
+/// The module that keeps released types and files working. It may use any module.
+const COMPATIBILITY_MODULE: &str = "released";
 
 /// The keywords that are followed by the name of a new item.
 const ITEM_KEYWORDS: [&str; 6] = ["struct", "enum", "type", "fn", "const", "trait"];
@@ -161,7 +161,7 @@ pub(crate) fn dependencies(sources: &Sources) -> Edges {
     let mut edges = Edges::new();
     for file in &files {
         let targets = edges.entry(file.module().to_owned()).or_default();
-        if COMPATIBILITY_MODULES.contains(&file.module()) {
+        if file.module() == COMPATIBILITY_MODULE {
             continue;
         }
         let imported = file.root_names().into_iter().filter_map(|name| modules.get(name).copied());

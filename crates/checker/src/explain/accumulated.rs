@@ -11,7 +11,7 @@ use anachron_vocabulary::{Operation, OperationId, Outcome, Reply, Value};
 
 use super::appends::{Split, appends_by_suffix, split_read};
 use super::explanation::{Explanation, Sentence, all_hold};
-use super::fact::{Fact, OthersFact, Quantity};
+use super::fact::{Fact, Quantity};
 use super::kind::AnomalyKind;
 use super::omitted::{MAX_LISTED, is_verified};
 use super::render::{Renderer, count_of, format_occurrences, list};
@@ -105,10 +105,7 @@ struct Argument {
 impl Argument {
     fn conclude(self, counterexample: Counterexample, numbered: Vec<OperationId>) -> Explanation {
         let Self { kind, headline, mut sentences, conclusion } = self;
-        sentences.push(Sentence {
-            facts: vec![Fact::Others(OthersFact::Verified(counterexample))],
-            text: conclusion,
-        });
+        sentences.push(Sentence { facts: vec![Fact::Verified(counterexample)], text: conclusion });
         Explanation {
             kind,
             headline: format!("{}: {headline}", kind.title()),

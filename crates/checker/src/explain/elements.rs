@@ -239,8 +239,6 @@ impl ElementFact {
                                 if element == removed && inserts.iter().all(|id| i.contains(id)))
                         }))
             }
-            #[allow(deprecated)]
-            Self::LeftBehind { .. } => false,
             Self::Refused(add) => {
                 subject.model() == Model::Multiset
                     && subject.includes(*add)

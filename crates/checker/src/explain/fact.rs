@@ -13,7 +13,6 @@
 
 mod count;
 mod element;
-mod others;
 mod point;
 mod succession;
 
@@ -23,7 +22,6 @@ use anachron_vocabulary::{OperationId, Value};
 
 pub use count::{CountFact, Quantity};
 pub use element::ElementFact;
-pub use others::OthersFact;
 pub use point::Point;
 pub use succession::{SuccessionFact, Transition};
 
@@ -51,7 +49,6 @@ pub enum Exclusion {
 
 /// A statement that is true of the history or follows from earlier facts.
 #[derive(Clone, PartialEq, Eq, Debug)]
-#[allow(deprecated)]
 pub enum Fact {
     /// The operation belongs to the object and did not fail. As text, this fact describes the operation.
     Did(OperationId),
@@ -244,11 +241,8 @@ pub enum Fact {
     Element(ElementFact),
     /// A step of a counting argument.
     Count(CountFact),
-    #[deprecated(since = "0.1.0", note = "explanations no longer contain this fact")]
-    #[doc(hidden)]
-    Growth(crate::renamed::GrowthFact),
-    /// A fact about the operations that the counterexample omits.
-    Others(OthersFact),
+    /// The verifier accepts this counterexample, so the entire history is not linearizable. The `omitted` module checks it.
+    Verified(crate::Counterexample),
     /// Conclusion: the release specifies a fencing token that cannot have been granted before the release
     /// returned.
     NeverGranted(OperationId),
@@ -318,15 +312,8 @@ impl Fact {
             Self::Depends(dependency) => dependency.operations(),
             Self::Misread(misread) => misread.operations(),
             Self::Element(fact) => fact.operations(),
-            Self::Others(OthersFact::Verified(counterexample)) => {
-                counterexample.operations.iter().map(|op| op.id).collect()
-            }
-            #[allow(deprecated)]
-            Self::Growth(_)
-            | Self::Others(_)
-            | Self::BackAndForth { .. }
-            | Self::TwoWays { .. }
-            | Self::OnlyGrows => Vec::new(),
+            Self::Verified(counterexample) => counterexample.operations.iter().map(|op| op.id).collect(),
+            Self::BackAndForth { .. } | Self::TwoWays { .. } | Self::OnlyGrows => Vec::new(),
             Self::Succession(fact) => fact.operations(),
             Self::InTurn(observations) => observations.iter().map(|(id, _)| *id).collect(),
             Self::OnlyMakers { makers: writers, until, .. } => {

@@ -9,7 +9,7 @@
 use anachron_vocabulary::OperationId;
 
 use super::candidate::Candidate;
-use super::fact::{Fact, OthersFact};
+use super::fact::Fact;
 use super::kind::AnomalyKind;
 use super::render::{Renderer, count_of, these_operations};
 use super::subject::Subject;
@@ -37,7 +37,7 @@ pub(super) fn sufficiency_fact(
 ) -> Option<Fact> {
     let counterexample = Counterexample { operations: operations.to_vec(), ..Counterexample::default() };
     (count_omitted(subject, operations) > 0 && is_verified(subject, &counterexample))
-        .then_some(Fact::Others(OthersFact::Verified(counterexample)))
+        .then_some(Fact::Verified(counterexample))
 }
 
 /// Returns the step that lists the successful operations that were weakened to `form`, if there are any.
@@ -76,7 +76,7 @@ pub(super) fn explain(
     sentences.extend(weakened_operations_step(subject, &operations, OperationForm::AsWrite));
     let counterexample = Counterexample { operations, start, ..Counterexample::default() };
     is_verified(subject, &counterexample).then(|| {
-        sentences.push(vec![Fact::Others(OthersFact::Verified(counterexample))]);
+        sentences.push(vec![Fact::Verified(counterexample)]);
         Candidate { kind: AnomalyKind::NoOrder, headline, sentences }
     })
 }
@@ -86,7 +86,7 @@ fn other_operations(count: usize) -> String {
     if count == 1 { "operation".to_owned() } else { count_of(count, "operation") }
 }
 
-/// Returns the sentence for [`OthersFact::Verified`].
+/// Returns the sentence for [`Fact::Verified`].
 pub(super) fn describe(subject: &Subject<'_>, counterexample: &Counterexample) -> String {
     let (count, omitted) =
         (counterexample.operations.len(), count_omitted(subject, &counterexample.operations));

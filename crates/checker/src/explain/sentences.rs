@@ -22,7 +22,7 @@ use std::fmt::Write as _;
 use anachron_vocabulary::{Operation, OperationId, Outcome, Reply, Value};
 
 use super::checks::{missing_prerequisites, required_value};
-use super::fact::{Exclusion, Fact, Observation, OthersFact, Point};
+use super::fact::{Exclusion, Fact, Observation, Point};
 use super::omitted;
 use super::render::{
     MAX_ITEMS, Renderer, SHOWN_ITEMS, alternatives, count_of, cycle, format_occurrences, format_value, list,
@@ -238,11 +238,7 @@ impl Renderer<'_> {
                 unreachable!("`explain::transactions` renders these facts itself")
             }
             Fact::Element(fact) => fact.describe(self),
-            Fact::Others(OthersFact::Verified(counterexample)) => {
-                omitted::describe(self.subject, counterexample)
-            }
-            #[allow(deprecated)]
-            Fact::Growth(_) | Fact::Others(_) => unreachable!("explanations never contain a deprecated fact"),
+            Fact::Verified(counterexample) => omitted::describe(self.subject, counterexample),
             Fact::TokensFall { first, second } => tokens::describe_regression(self, *first, *second),
             Fact::Ring(points) => {
                 let labels: Vec<String> = points.iter().map(|&point| self.point(point)).collect();

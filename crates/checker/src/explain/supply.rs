@@ -9,7 +9,7 @@
 use anachron_vocabulary::OperationId;
 
 use super::explanation::{Explanation, Sentence};
-use super::fact::{Fact, OthersFact};
+use super::fact::Fact;
 use super::kind::AnomalyKind;
 use super::render::{Renderer, alternatives, count_of, format_assignment, format_name, format_value, list};
 use super::subject::Subject;
@@ -67,7 +67,7 @@ pub(super) fn explain(subject: &Subject<'_>, operations: &[CounterexampleOperati
     let counterexample =
         Counterexample { operations: operations.to_vec(), start: Start::Any, ..Counterexample::default() };
     sentences.push(Sentence {
-        facts: vec![Fact::Others(OthersFact::Verified(counterexample))],
+        facts: vec![Fact::Verified(counterexample)],
         text: format!(
             "That takes {needed} {written}{besides}, but {possible} can have taken effect at those times{outcomes}."
         ),

@@ -11,7 +11,7 @@ use super::checks::{
     is_missing_append, is_set_once, no_writer_between, observed_in_order, required_value, same_set,
     unchanged_value,
 };
-use super::fact::{Fact, OthersFact};
+use super::fact::Fact;
 use super::subject::{Subject, value_text};
 use super::{appends, counting, cycle, no_order, omitted, projection, tokens};
 use crate::transactions::{Dependency, DependencyKind};
@@ -130,12 +130,7 @@ impl Fact {
             }
             Self::Misread(misread) => misread.holds(subject.history(), subject.initial()),
             Self::Element(fact) => fact.holds(subject, earlier),
-            Self::Others(OthersFact::Verified(counterexample)) => {
-                omitted::is_verified(subject, counterexample)
-            }
-            // Deprecated facts cannot be checked, so they are never accepted.
-            #[allow(deprecated)]
-            Self::Growth(_) | Self::Others(_) => false,
+            Self::Verified(counterexample) => omitted::is_verified(subject, counterexample),
             Self::TokensFall { first, second } => tokens::is_regression(subject, *first, *second),
             Self::Ring(points) => cycle::cycle_holds(points, earlier),
             Self::LongestOrder { order, only: elements, .. } => {

@@ -64,7 +64,6 @@ use closure::{Closure, base_edges};
 use registers::Registers;
 use sessions::{Guarantee, Sharing};
 
-pub use crate::renamed::levels::*;
 pub use evidence::{Endpoint, Evidence, Link, LinkReason, VersionOrder, View};
 pub use level::{Level, LevelResult, LevelResults, StalenessBound, State};
 pub use registers::Undefined;

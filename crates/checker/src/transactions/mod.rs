@@ -62,7 +62,6 @@ use effort::Effort;
 use level::Definition;
 use observed::Observed;
 
-pub use crate::renamed::transactions::*;
 pub use anomaly::{Anomaly, Claims};
 pub use checker::IsolationChecker;
 pub use counterexample::IsolationCounterexample;

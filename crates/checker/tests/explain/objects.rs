@@ -72,8 +72,6 @@ pub(crate) fn counterexample(history: &History, facts: &[&Fact], model: Model) -
                     ElementFact::Overtook { taken, inside, .. } => {
                         elements.extend([taken.clone(), inside.clone()]);
                     }
-                    #[allow(deprecated)]
-                    ElementFact::LeftBehind { .. } => unreachable!("no argument produces this fact"),
                     ElementFact::Refused(add) => elements.extend(history.record(*add).operation.arguments()),
                     ElementFact::Lacks { append, .. } => {
                         elements.extend(history.record(*append).operation.arguments());

@@ -6,9 +6,6 @@ use std::path::{Path, PathBuf};
 /// The only items of the crate that the verifier may use: the options and the verdict types.
 const ALLOWED_IMPORTS: [&str; 5] = ["CheckOptions", "Model", "SubhistoryVerdict", "Verdict", "proof"];
 
-/// The only exception: a re-export of deprecated aliases, which forward to the verifier.
-const DEPRECATED_REEXPORT: &str = "pub use crate::renamed::proof::*;";
-
 fn files(dir: &Path) -> Vec<PathBuf> {
     let entries = fs::read_dir(dir).expect("a source directory").map(|entry| entry.expect("an entry").path());
     entries.flat_map(|path| if path.is_dir() { files(&path) } else { vec![path] }).collect()
@@ -38,7 +35,7 @@ fn verifier_is_independent_of_checker() {
         let text = fs::read_to_string(&file).expect("source text");
         // Ignore links in comments.
         let lines = text.lines().filter(|line| !line.trim_start().starts_with("//"));
-        let code = lines.filter(|&line| line != DEPRECATED_REEXPORT).collect::<Vec<_>>().join("\n");
+        let code = lines.collect::<Vec<_>>().join("\n");
         for name in crate_imports(&code) {
             imports += 1;
             assert!(ALLOWED_IMPORTS.contains(&name.as_str()), "{} uses crate::{name}", file.display());

@@ -33,7 +33,6 @@ use crate::strategy::{StrategyEntry, built_in_strategies};
 use crate::{Coverage, Experiment};
 
 pub use crate::released::catalogue::Warning;
-pub use crate::renamed::catalogue::*;
 #[doc(hidden)]
 pub use expectation::check_expectations;
 pub use outcome::{Outcome, outcome};

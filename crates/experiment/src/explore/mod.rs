@@ -24,7 +24,6 @@ use anachron_sorted::SortedSet;
 use anachron_vocabulary::{ClientId, NodeId, Operation, OperatorCommand, Reply, Value};
 
 use crate::check::Limits;
-pub use crate::renamed::explore::*;
 use crate::run::check_options;
 use crate::shrink::Failure;
 use crate::strategy::StrategyEntry;

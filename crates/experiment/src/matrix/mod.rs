@@ -13,7 +13,6 @@ use anachron_checker::levels::Level;
 use crate::strategy::mode::{Consistency, Convergence};
 use crate::strategy::{Mode, StrategyEntry};
 
-pub use crate::renamed::matrix::*;
 pub use scenario::{FaultPattern, MatrixScenario, Nodes, check_support};
 pub use survey::{SEEDS, row};
 

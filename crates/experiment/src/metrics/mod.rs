@@ -49,7 +49,6 @@ use clients::OUTCOMES;
 use scope::{Group, Scope, split_prefix};
 
 pub use crate::measurement::CustomMetric;
-pub use crate::renamed::metrics::*;
 use crate::{Experiment, RunResult};
 
 /// The value of one metric in one run.

@@ -44,7 +44,6 @@ pub(crate) use strategy::without_bug;
 
 use crate::assess::{Assessment, LINEARIZABILITY, Severity};
 use crate::check::Limits;
-pub use crate::renamed::shrink::*;
 pub use crate::run::Prepare;
 use crate::strategy::{StrategyEntry, built_in_strategies};
 use crate::{Experiment, ExperimentError};

@@ -47,7 +47,6 @@ use crate::strategy;
 use crate::watch::InvariantMonitor;
 use built_in::ENTRIES;
 
-pub use crate::renamed::strategy::*;
 pub use declared::Declared;
 pub use description::Description;
 #[doc(hidden)]

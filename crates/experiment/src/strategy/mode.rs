@@ -10,7 +10,6 @@
 
 use std::fmt;
 
-pub use crate::renamed::strategy_mode::*;
 use anachron_checker::explain::AnomalyKind;
 use anachron_checker::levels;
 

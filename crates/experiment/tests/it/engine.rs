@@ -22,7 +22,7 @@ use anachron_experiment::{ENGINE, Experiment, LATEST_ENGINE};
 use crate::scenarios_with;
 
 /// Each closed engine version, with the number of runs in its file.
-const CLOSED: [(u32, usize); 4] = [(1, 174), (2, 184), (3, 191), (4, 191)];
+const CLOSED: [(u32, usize); 2] = [(3, 191), (4, 191)];
 
 #[test]
 fn runs_change_only_with_engine_version() {

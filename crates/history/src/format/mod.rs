@@ -130,7 +130,6 @@ pub use successes::Successes;
 #[doc(hidden)]
 pub use template::SharedTrie;
 
-pub use crate::renamed::format::*;
 use crate::{History, Servers, TimeUnit};
 use error::{ParseResult, RawError};
 use json_objects::JsonFile;

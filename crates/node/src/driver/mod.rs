@@ -89,7 +89,6 @@ use std::fmt;
 
 use anachron_vocabulary::NodeId;
 
-pub use crate::renamed::driver::*;
 use crate::{Answer, Position, Replica, RequestId};
 use cluster::Cluster;
 use script::{Command, Nodes};

@@ -1,5 +1,4 @@
 //! Tests of the script driver, using a minimal replica.
 
-mod api_compatibility;
 mod driver;
 mod echo;

@@ -49,7 +49,6 @@ pub use messages::{Message, Record, Timer};
 use crate::common::{
     LamportClock, LamportTimestamp, PendingRequests, Registers, Settings, Timestamped, majority,
 };
-pub use crate::renamed::abd::*;
 use coordinator::Work;
 
 /// One node of an ABD cluster.

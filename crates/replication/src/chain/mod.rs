@@ -58,7 +58,6 @@ pub use injected_bugs::{InjectedBug, InjectedBugs};
 pub use messages::{Message, Record, Timer};
 
 use crate::common::{FailureDetector, Nonces, Settings};
-pub use crate::renamed::chain::*;
 use history::History;
 use master::Master;
 use reads::PendingRead;

@@ -30,7 +30,6 @@ pub(crate) mod votes;
 pub(crate) mod waits;
 mod wall_clock;
 
-pub use crate::renamed::common::*;
 pub use consensus_log::{ConsensusLog, MessageId, Submission};
 pub use content::Content;
 pub use disk_id::DiskId;

@@ -13,7 +13,6 @@ use crate::common::{
     Actors, Content, DottedVersions, HybridClock, LamportClock, LastWriterWins, VectorVersions, Versioning,
     VersioningParams, Versions, WallClock, Write,
 };
-pub use crate::renamed::leaderless_footprint::*;
 
 /// The number of nodes and clients that write a single key.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

@@ -61,7 +61,6 @@ pub use resource::Resource;
 pub use worker::{HeldLock, Worker};
 
 use crate::common::nested;
-pub use crate::renamed::locks::*;
 
 /// One node of a cluster whose lock nodes run the strategy `L`.
 #[derive(Debug)]

@@ -66,7 +66,6 @@ pub use log::Log;
 pub use messages::{Chosen, Message, Vote};
 pub use persistence::Record;
 
-pub use crate::renamed::multi_paxos::*;
 use commander::LeaderState;
 use connectivity::PreVoteState;
 use scout::Scout;

@@ -63,7 +63,6 @@ pub use injected_bugs::{InjectedBug, InjectedBugs};
 pub use log::{Command, Entry, EntryId, Index, Log};
 pub use messages::{Message, Record, Timer};
 
-pub use crate::renamed::single_leader::*;
 use delay::DelayedEntry;
 use durable::DurablePrefix;
 use replication::Progress;

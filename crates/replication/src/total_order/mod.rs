@@ -51,7 +51,6 @@ pub use service::Delivery;
 
 pub use crate::common::MessageId;
 
-pub use crate::renamed::total_order::*;
 use service::{Action, Service};
 
 /// One node: a total order broadcast protocol and the service that consumes its deliveries.

@@ -62,7 +62,6 @@ pub use injected_bugs::{InjectedBug, InjectedBugs};
 pub use messages::{Message, Requests, State};
 pub use persistence::Record;
 
-pub use crate::renamed::viewstamped::*;
 use connectivity::PreVoteState;
 use recovery::Recovery;
 use view_change::ViewChange;

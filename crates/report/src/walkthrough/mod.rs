@@ -45,7 +45,6 @@ pub use summary::{Summary, summary};
 pub use crate::trace_index::{MissingReason, ResultSource};
 
 use crate::phrases::Phrases;
-pub use crate::renamed::walkthrough::*;
 use crate::trace_index::{TraceIndex, virtual_time};
 use crate::{ReportContent, ReportInput, Span, Style};
 use messages::{VisibleMessage, select_messages};

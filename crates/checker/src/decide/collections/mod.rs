@@ -58,7 +58,6 @@ pub mod testing;
 pub(crate) use dispatch::{ObjectVerdict, assign_ranks, decide};
 pub use events::{Action, BuildError, Event};
 
-pub use crate::renamed::collections::*;
 use anachron_vocabulary::OperationId;
 
 /// An insert operation.

@@ -9,7 +9,6 @@ use std::collections::{BTreeSet, VecDeque};
 use anachron_vocabulary::OperationId;
 
 use super::{Action, Collection, CollectionVerdict, Event};
-pub use crate::renamed::collections_testing::*;
 use crate::testing::TestRng;
 
 /// The order in which a collection removes its elements.

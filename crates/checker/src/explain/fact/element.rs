@@ -4,7 +4,6 @@ use anachron_vocabulary::{OperationId, Value};
 
 /// A fact about the elements of a collection.
 #[derive(Clone, PartialEq, Eq, Debug)]
-#[allow(deprecated)]
 pub enum ElementFact {
     /// Only these operations can have inserted the element.
     Inserts {
@@ -72,9 +71,6 @@ pub enum ElementFact {
         /// The removal.
         at: OperationId,
     },
-    #[deprecated(since = "0.1.0", note = "explanations no longer contain this fact")]
-    #[doc(hidden)]
-    LeftBehind { ahead: crate::renamed::Ahead, takes: usize },
     /// Conclusion: an add returned false, although a multiset accepts every element.
     Refused(OperationId),
     /// Conclusion: the read started after the append returned, but does not contain its element.
@@ -114,8 +110,6 @@ impl ElementFact {
             Self::AllTaken { inserts, takers: removals, .. } => {
                 inserts.iter().chain(removals).copied().collect()
             }
-            #[allow(deprecated)]
-            Self::LeftBehind { .. } => Vec::new(),
             Self::Refused(add) => vec![*add],
             Self::NoneBetween { since, at, .. } | Self::MustBeInside { since, at, .. } => vec![*since, *at],
             Self::Overtook { insert, at, .. } => vec![*insert, *at],

@@ -95,8 +95,6 @@ impl ElementFact {
                     renderer.client(*at)
                 )
             }
-            #[allow(deprecated)]
-            Self::LeftBehind { .. } => unreachable!("no argument produces a deprecated fact"),
             Self::Refused(add) => format!(
                 "{object} is a multiset and accepts duplicates, so {} must succeed even if its element is \
                  already present.",

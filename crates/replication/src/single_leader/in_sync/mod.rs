@@ -61,7 +61,6 @@ pub use messages::{Message, Record, Timer};
 
 use super::log::claim_entries;
 use super::{Index, Log};
-pub use crate::renamed::single_leader_in_sync::*;
 use controller::Controller;
 use member::Member;
 

@@ -44,7 +44,6 @@ use anachron_vocabulary::{NodeId, VirtualDuration};
 
 use super::{Broadcast, Config, InjectedBug, MessageId, Output, Timer};
 use crate::common::{LamportClock, LamportTimestamp, digest, majority};
-pub use crate::renamed::total_order_lamport::*;
 use link::Peer;
 pub use messages::{Message, Record, TimestampedRequest};
 
