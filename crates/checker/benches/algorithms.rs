@@ -377,7 +377,7 @@ fn with_deletes(shape: &Shape) -> History {
     busy_clients(shape, |tenth, value| match tenth {
         0..5 => Operation::Read,
         5..8 => Operation::Write(value),
-        _ => Command { returns: Returns::Existed, ..Command::new(Operation::Delete) }.encode(),
+        _ => Command { returns: Returns::Existed, ..Command::new(Operation::Delete) }.into(),
     })
 }
 
@@ -423,7 +423,7 @@ fn busy_clients(shape: &Shape, choose: fn(u64, Value) -> Operation) -> History {
             (Operation::Peek, ObjectState::Sequence(queue)) => {
                 Reply::Value(queue.first().cloned().unwrap_or_default())
             }
-            (delete, ObjectState::Holds(value)) if Command::is_encoded_in(delete) => {
+            (delete, ObjectState::Holds(value)) if delete.is_command() => {
                 Reply::Answer(*value != Value::Null)
             }
             (operation, _) => execute(&object, &state, operation).expect("no operation blocks").1,

@@ -19,7 +19,6 @@ use std::sync::Arc;
 
 use anachron_history::{History, Record, Timestamp, staleness};
 use anachron_sorted::SortedSet;
-use anachron_vocabulary::command::Command;
 use anachron_vocabulary::{Key, Operation, OperationId, Outcome, Reply, Value};
 
 use crate::decide::zones;
@@ -119,7 +118,7 @@ pub fn first_anomalies(
     budget: &mut Budget<'_>,
 ) -> (Vec<OperationId>, bool) {
     // The streaming checker does not support commands.
-    if history.records.iter().any(|record| Command::is_encoded_in(&record.operation)) {
+    if history.records.iter().any(|record| record.operation.is_command()) {
         return (Vec::new(), false);
     }
     let (mut anomalies, mut complete) = (Vec::new(), true);

@@ -131,8 +131,8 @@ impl Model {
 
     /// Returns whether the model supports `operation`.
     pub fn supports(self, operation: &Operation) -> bool {
-        match Command::decode(operation) {
-            Some(command) => self.supports_command(&command),
+        match operation.as_command() {
+            Some(command) => self.supports_command(command),
             None => self.operations().contains(&operation.name()),
         }
     }

@@ -71,7 +71,7 @@ fn normalize_counter(history: &mut History) -> bool {
             Operation::Add(Value::Integer(amount)) => record.operation = Operation::Increment(amount),
             Operation::Read if record.outcome == absent => {
                 if exists_from.get(&record.key).is_some_and(|&time| time < record.call) {
-                    record.operation = Command::new(Operation::Read).encode();
+                    record.operation = Command::new(Operation::Read).into();
                 } else {
                     record.outcome = Outcome::Ok(Reply::Value(0.into()));
                 }
@@ -130,15 +130,13 @@ fn rewrite_writes(history: &mut History, insert: fn(Value) -> Operation) -> bool
 pub fn queue_or_stack(history: &History) -> Option<Model> {
     let (mut insert_end, mut remove_end) = (None, None);
     for record in &history.records {
-        let (expected_end, end) = match Command::decode(&record.operation)
-            .as_ref()
-            .map_or(&record.operation, |command| &command.base)
-        {
-            Operation::Read if record.operation.name() == "size" => continue,
-            &Operation::PushAt(end, _) => (&mut insert_end, end),
-            &(Operation::PopAt(end) | Operation::PeekAt(end)) => (&mut remove_end, end),
-            _ => return None,
-        };
+        let (expected_end, end) =
+            match record.operation.as_command().map_or(&record.operation, |command| &command.base) {
+                Operation::Read if record.operation.name() == "size" => continue,
+                &Operation::PushAt(end, _) => (&mut insert_end, end),
+                &(Operation::PopAt(end) | Operation::PeekAt(end)) => (&mut remove_end, end),
+                _ => return None,
+            };
         if *expected_end.get_or_insert(end) != end {
             return None;
         }
@@ -148,10 +146,10 @@ pub fn queue_or_stack(history: &History) -> Option<Model> {
 
 /// Rewrites a deque operation as the equivalent queue or stack operation.
 fn rewrite_deque_operation(record: &mut Record, model: Model) -> bool {
-    if let Some(command) = Command::decode(&record.operation) {
+    if let Some(command) = record.operation.as_command().cloned() {
         record.operation = command.base.clone();
         let is_changed = rewrite_deque_operation(record, model);
-        record.operation = Command { base: record.operation.clone(), ..command }.encode();
+        record.operation = Command { base: record.operation.clone(), ..command }.into();
         return is_changed;
     }
     record.operation = match (&record.operation, model) {

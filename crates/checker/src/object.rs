@@ -27,7 +27,6 @@ use std::collections::BTreeMap;
 use std::fmt;
 use std::sync::Arc;
 
-use anachron_vocabulary::command::Command;
 use anachron_vocabulary::{End, Operation, Reply, Step, Value};
 
 use crate::memory::bytes;
@@ -144,8 +143,8 @@ impl Specification for Object {
 
     fn step(&self, state: &ObjectState, operation: &Operation, reply: Option<&Reply>) -> Option<ObjectState> {
         use ObjectState::{Bag, Count, Fenced, Free, Held, HeldBy, Holds, Registers, Sequence};
-        if let Some(command) = Command::decode(operation) {
-            return commands::step(self, state, &command, reply);
+        if let Some(command) = operation.as_command() {
+            return commands::step(self, state, command, reply);
         }
         match state {
             Holds(value) if self.model == Model::LeaderRegister => {
@@ -198,7 +197,7 @@ impl Specification for Object {
             Operation::Dequeue | Operation::Pop | Operation::ExtractMin | Operation::PopAt(_) => {
                 reply == Some(&Reply::Value(Value::Null))
             }
-            other => Command::decode(other).is_some_and(|command| commands::is_observer(&command, reply)),
+            other => other.as_command().is_some_and(|command| commands::is_observer(command, reply)),
         }
     }
 

@@ -16,7 +16,6 @@ use std::collections::BTreeMap;
 use std::fmt;
 
 use anachron_history::{History, Kinds, Record};
-use anachron_vocabulary::command::Command;
 use anachron_vocabulary::{Key, Operation, OperationId, Outcome, Reply, Value};
 
 use crate::explain::render::list;
@@ -304,7 +303,7 @@ pub(crate) fn find_problem(model: Model, operation: &Operation, outcome: &Outcom
     if !model.supports(operation) {
         return Some(Problem::Unknown);
     }
-    if let Some(command) = Command::decode(operation) {
+    if let Some(command) = operation.as_command() {
         // Any reply is well-formed. One of the wrong type is illegal in every state.
         let is_invalid =
             |step: &Operation| find_problem(model, step, &Outcome::Unknown) == Some(Problem::Argument);

@@ -22,10 +22,12 @@ impl Kinds {
             return false;
         }
 
-        // Commands and the operations of custom models are encoded in the first three.
+        // Raw operations are packed into `Contains` and `Resign`.
         let has_several_names = matches!(
             record.operation,
             Operation::Interactive(_)
+                | Operation::Command(_)
+                | Operation::Custom { .. }
                 | Operation::Contains(_)
                 | Operation::Resign(_)
                 | Operation::PushAt(..)

@@ -31,9 +31,6 @@ pub struct Names {
     overflow: BTreeMap<Arc<str>, u32>,
     /// The number of the name of each small integer, or [`FREE`] if it has not been looked up as an integer.
     integers: Vec<u32>,
-    /// For the clients of a history, the number of decimal places of its timestamps. All fields of `History` are
-    /// public, so adding one there would break callers.
-    pub(crate) time_decimals: u32,
 }
 
 /// A hash table slot. An empty slot has the number [`FREE`].

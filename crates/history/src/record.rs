@@ -93,6 +93,8 @@ pub struct History {
     pub clients: Names,
     /// The unit of the timestamps.
     pub time_unit: TimeUnit,
+    /// The number of decimal places by which the file's times were shifted to make them integers.
+    pub time_decimals: u32,
 }
 
 /// An error indicating that a history is not well-formed.
@@ -154,11 +156,11 @@ impl History {
     /// Returns the power of ten by which the file's times were multiplied to make them integers.
     #[doc(hidden)]
     pub fn time_scale(&self) -> i64 {
-        10_i64.pow(self.clients.time_decimals)
+        10_i64.pow(self.time_decimals)
     }
 
     pub(crate) fn set_time_scale(&mut self, scale: i64) {
-        self.clients.time_decimals = scale.ilog10();
+        self.time_decimals = scale.ilog10();
     }
 
     /// Formats a time or a duration without a unit, as the file would write it.

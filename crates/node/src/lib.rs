@@ -28,7 +28,6 @@
 mod audit;
 mod call;
 mod clocks;
-mod compat;
 mod context;
 mod digest;
 mod disk;

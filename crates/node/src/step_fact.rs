@@ -2,7 +2,7 @@
 
 use anachron_vocabulary::{ClientId, NodeId, Value, VirtualDuration, VirtualTime};
 
-use crate::RequestId;
+use crate::{Datum, Property, RequestId};
 
 /// A fact that a replica states with [`Context::fact`](crate::Context::fact), for the explanation of a run.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -55,4 +55,41 @@ pub enum StepFact {
     /// The node ignores a script's command. The simulator states this, and the text says why.
     #[doc(hidden)]
     CommandIgnored(String),
+}
+
+impl StepFact {
+    /// Returns the fact's name and data, as a trace file shows them.
+    // Hidden because `anachron` re-exports this type, and only the writer of traces needs the method.
+    #[doc(hidden)]
+    pub fn into_property(self) -> (Property, Datum) {
+        let pair = |value: Value, number: i64| Datum::Value([value, number.into()].into_iter().collect());
+        let (name, datum) = match self {
+            Self::ReadQuorum(nodes) => ("read quorum", Datum::Nodes(nodes)),
+            Self::LeaseRead(left) => ("lease read", Datum::Time(VirtualTime(left.0))),
+            Self::LockRequested(client, record) => ("lock requested", pair(record, client.0.into())),
+            Self::LockExpired(record, ttl) => ("lock expired", pair(record, ttl.0.cast_signed())),
+            Self::Validated { reads, writes } => ("validated", pair(i64::from(reads).into(), writes.into())),
+            Self::TermName(name) => ("term name", Datum::Text(name)),
+            Self::VoteRefused(reason) => ("vote refused", Datum::Text(reason)),
+            Self::Waits { request, nodes, needed, reason } => {
+                let numbers = [request.client.0.into(), request.serial.cast_signed(), needed.into()];
+                let numbers = numbers.into_iter().chain(nodes.iter().map(|node| node.0.into()));
+                let fields = std::iter::once(Value::from(&*reason)).chain(numbers.map(Value::Integer));
+                ("waits", Datum::Value(fields.collect()))
+            }
+            Self::OutdatedTerm => ("outdated term", Datum::Flag(true)),
+            Self::LogMismatch => ("log mismatch", Datum::Flag(true)),
+            Self::OlderVersion => ("older version", Datum::Flag(true)),
+            Self::CommandIgnored(reason) => ("command ignored", Datum::Text(reason)),
+            Self::ScriptSteps(starts) => (
+                "script steps",
+                Datum::Value(starts.iter().map(|at| Value::Integer(at.0.cast_signed())).collect()),
+            ),
+            Self::ScriptClients(names) => {
+                ("script clients", Datum::Value(names.iter().map(|name| Value::from(&**name)).collect()))
+            }
+            Self::Ballots(proposers) => ("ballots", Datum::Number(proposers)),
+        };
+        (name.into(), datum)
+    }
 }

@@ -314,7 +314,7 @@ impl<'a> ViewData<'a> {
             ("status", status(view).into()),
             ("anomalies", anomalies.json(operations)),
             ("threads", count_threads(input.history).into()),
-            ("decimals", input.history.time_scale().ilog10().into()),
+            ("decimals", input.history.time_decimals.into()),
             ("clock", operations.clock(&coverage.event_times, self.timebase)),
         ]);
         // A sample of a file has no legal order, and another property has no verdict per object.

@@ -33,7 +33,7 @@ impl Label {
         };
         if let Some(label) = custom::label(&record.operation) {
             let value = result.map(|reply| format!("→ {reply}")).unwrap_or_default();
-            return Self { verb: format_value(label).into(), value, is_read: record.operation.is_read() };
+            return Self { verb: format_value(&label).into(), value, is_read: record.operation.is_read() };
         }
         let arguments = match &record.operation {
             Operation::CompareAndSet { expected, new } => {

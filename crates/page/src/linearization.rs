@@ -180,7 +180,7 @@ fn prefix_before(history: &History, last: &Record) -> Option<(Vec<OperationId>, 
         records.push(Record { outcome, ..record.clone() });
     }
     let keys = history.keys.clone();
-    Some((ids, History { records, keys, clients: history.clients.clone(), time_unit: history.time_unit }))
+    Some((ids, History { records, keys, clients: history.clients.clone(), ..*history }))
 }
 
 /// Formats a state, without the middle of a long one. Of a database, it shows only the keys that `record` accesses.

@@ -162,11 +162,9 @@ impl<'a> ScenarioRun<'a> {
                 _ => return None,
             })
         })?;
-        Some(
-            failure.with_final_contents(
-                run.rest.as_ref().map(|state| state.contents.clone()).unwrap_or_default(),
-            ),
-        )
+        Some(failure.with_final_contents(
+            run.rest.as_ref().and_then(|state| state.contents.clone()).unwrap_or_default(),
+        ))
     }
 
     /// Derives the cause of the violation in `input`, which is this run or a prefix of it, and tests it if the run `can_replay`.

@@ -7,7 +7,6 @@ use anachron_history::{History, write_json_lines};
 use anachron_report::custom;
 use anachron_report::jsonl::json_value;
 use anachron_vocabulary::Value;
-use anachron_vocabulary::command::Command;
 use serde_json::{Value as Json, json};
 
 use crate::Source;
@@ -26,7 +25,7 @@ impl Source<'_> {
                     && options.own_initial.is_empty()
                     && is_exact_in_javascript(&options.initial)
                     && !is_custom(history)
-                    && !history.records.iter().any(|record| Command::is_encoded_in(&record.operation))
+                    && !history.records.iter().any(|record| record.operation.is_command())
             }
         }
     }
@@ -148,7 +147,8 @@ mod tests {
         assert!(is_editable(Source::History { history, options }));
 
         let mut custom = history.clone();
-        custom.records[0].operation = custom::operation("Deposit(1)", false);
+        custom.records[0].operation =
+            anachron_vocabulary::Operation::Custom { label: "Deposit(1)".into(), is_read: false };
         assert!(!is_editable(Source::History { history: &custom, options }));
 
         let mut large = history.clone();

@@ -8,7 +8,7 @@ use anachron_report::script::without_dot;
 use anachron_report::walkthrough::{Walkthrough, summary};
 use anachron_report::{Contradiction, FailureTrace, ReportInput, Terms, with_node_names};
 use anachron_sorted::{SortedMap, SortedSet};
-use anachron_trace::{Endpoint, Event, EventKind, EventView, MessageId};
+use anachron_trace::{Endpoint, Event, EventKind, MessageId};
 use anachron_vocabulary::{
     ClientId, Key, NodeId, Operation, OperationId, Outcome, Reply, Value, VirtualTime,
 };
@@ -360,7 +360,7 @@ impl<'a> Builder<'a> {
                 self.push_change(time, *node, "commit index", Some(commit.to_string()));
                 (Some(Endpoint::Node(*node)), "state", format!("is {role}, {name}, commit index {commit}"))
             }
-            EventKind::Facts { .. } if matches!(event.what.view(), EventView::StepFact(_)) => return,
+            EventKind::StepFact { .. } => return,
             EventKind::Facts { node, changed } => {
                 let Some(state) = self.states.get_mut(node.index()) else { return };
                 state.apply(changed);
@@ -400,7 +400,7 @@ impl<'a> Builder<'a> {
             EventKind::Note { node, text } => {
                 (Some(Endpoint::Node(*node)), "log", with_node_names(text, &self.names))
             }
-            EventKind::Broken { node, invariant, text } => {
+            EventKind::Broken { node, invariant, text, .. } => {
                 #[cfg(feature = "simulation")]
                 let invariant = anachron_experiment::watch::invariant_title(invariant);
                 (Some(Endpoint::Node(*node)), "failure", format!("invariant violated ({invariant}): {text}"))

@@ -124,7 +124,7 @@ fn forget_incomplete_contents(run: &mut Run, reported: &BTreeSet<Key>) {
             && !reported.contains(&record.key)
     });
     if state.converged && (reported.is_empty() || has_unreported_update) {
-        state.contents.clear();
+        state.contents = None;
     }
 }
 
@@ -242,7 +242,7 @@ fn report_malformed_responses(
             let reason =
                 if malformed.is_fatal { "" } else { " No request of this type got a valid response." };
             let text = format!("had responded to {problem}.{reason}");
-            let what = EventKind::Broken { node, invariant: malformed.invariant, text };
+            let what = EventKind::Broken { node, invariant: malformed.invariant, text, location: None };
             observer.observe(Event { time: end, step: run.statistics.steps, what });
         }
     }
@@ -307,7 +307,7 @@ impl Observer for Tracker<'_> {
             | EventKind::Lost { .. }
             | EventKind::Timer { .. } => TraceLevel::Everything,
             EventKind::Note { .. } => TraceLevel::Nodes,
-            EventKind::Facts { .. } => TraceLevel::State,
+            EventKind::Facts { .. } | EventKind::StepFact { .. } => TraceLevel::State,
             _ => TraceLevel::Invariants,
         };
         if self.inner.attention() < level {

@@ -63,7 +63,7 @@ fn describe(record: &Record, key: &str, columns: usize, style: Style) -> String 
         Outcome::Ok(Reply::Answer(answer)) => format!(" {arrow} {answer}"),
         Outcome::Ok(Reply::Done) | Outcome::Failed | Outcome::Unknown => String::new(),
     };
-    if let Some(label) = custom {
+    if let Some(label) = &custom {
         return format!("{}{}{result}", show(label), object(" on "));
     }
     match (&record.operation, &record.outcome) {

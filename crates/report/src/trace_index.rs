@@ -185,7 +185,9 @@ impl<'a> TraceIndex<'a> {
             script_clients: script_clients(events),
             initial_values: BTreeMap::new(),
             stamps: Vec::new(),
-            has_state: events.iter().any(|event| matches!(event.what, EventKind::Facts { .. })),
+            has_state: events
+                .iter()
+                .any(|event| matches!(event.what, EventKind::Facts { .. } | EventKind::StepFact { .. })),
         };
         for (position, event) in events.iter().enumerate() {
             if event.time <= until || matches!(event.what, EventKind::FaultEnds { .. }) {

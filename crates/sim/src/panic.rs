@@ -33,14 +33,6 @@ pub struct Panic {
     pub location: Option<String>,
 }
 
-impl Panic {
-    /// Extracts the location from a string that contains a formatted `Panic`.
-    pub fn location_in(text: &str) -> Option<&str> {
-        let (_, rest) = text.split_once("panicked")?;
-        Some(rest.strip_prefix(" at ")?.split_once(": ")?.0)
-    }
-}
-
 /// For example, `panicked at src/kv.rs:12:5: index out of bounds`.
 impl fmt::Display for Panic {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {

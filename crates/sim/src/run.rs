@@ -77,9 +77,9 @@ pub struct Statistics {
 pub struct FinalState {
     /// Whether the replicas of each key store the same value.
     pub converged: bool,
-    /// The keys and values that each node stores. They are empty for a node that is not a member of the cluster. The list itself
-    /// is empty if node programs have not reported their values.
-    pub contents: Vec<Vec<(Key, Value)>>,
+    /// The keys and values that each node stores. They are empty for a node that is not a member of the cluster. This is
+    /// `None` if node programs have not reported their values.
+    pub contents: Option<Vec<Vec<(Key, Value)>>>,
     /// Whether a probe operation succeeded before its deadline.
     pub progressed: bool,
 }
@@ -87,7 +87,7 @@ pub struct FinalState {
 impl FinalState {
     /// Returns whether the replicas have converged, or `None` if their values are unknown.
     pub fn convergence(&self) -> Option<bool> {
-        (!self.contents.is_empty()).then_some(self.converged)
+        self.contents.is_some().then_some(self.converged)
     }
 }
 

@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use anachron_node::{Change, Datum, Entry, Summary, Version};
+use anachron_node::{Change, Datum, Entry, StepFact, Summary, Version};
 use anachron_vocabulary::{
     ClientId, Endpoint, Key, NodeId, Operation, OperationId, OperatorCommand, Outcome, VirtualTime,
 };
@@ -46,6 +46,8 @@ impl Event {
                         changed.iter().filter_map(|(_, changed)| changed.as_ref()).map(datum_size).sum();
                     size_of_val(&**changed) + data + ALLOCATION_OVERHEAD
                 }
+                // The lists and texts of a fact take about as much as two changes.
+                EventKind::StepFact { .. } => 2 * size_of::<Change>() + ALLOCATION_OVERHEAD,
                 _ => ALLOCATION_OVERHEAD,
             }
     }
@@ -201,6 +203,13 @@ pub enum EventKind {
         /// them.
         changed: Vec<Change>,
     },
+    /// A replica stated a fact about its current step, for the explanation of the run.
+    StepFact {
+        /// The node.
+        node: NodeId,
+        /// The fact.
+        fact: StepFact,
+    },
     /// A replica emitted a note: a human-readable message that explains what it is doing.
     Note {
         /// The node.
@@ -216,6 +225,8 @@ pub enum EventKind {
         invariant: &'static str,
         /// A description of the violation.
         text: String,
+        /// The source position as `file:line:column`, if the violation is a panic.
+        location: Option<String>,
     },
     /// A fault began. An instantaneous fault, such as a clock step, ends at the same time.
     FaultBegins {

@@ -12,7 +12,6 @@
 //! strategy.
 
 mod activity;
-mod compat;
 mod event;
 mod fingerprint;
 mod investigation;
@@ -24,8 +23,6 @@ mod rule;
 pub use activity::{Activity, Idle, Limitation, StepFinding, StepProblem};
 pub use anachron_node::Summary;
 pub use anachron_vocabulary::Endpoint;
-#[doc(hidden)]
-pub use compat::EventView;
 pub use event::{Event, EventKind, Loss, MessageId};
 pub use fingerprint::{Fingerprint, FingerprintError, FingerprintHasher};
 #[doc(hidden)]

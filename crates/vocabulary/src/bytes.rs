@@ -6,6 +6,7 @@
 use std::fmt;
 use std::sync::Arc;
 
+use crate::command::{Command, Guard, Returns};
 use crate::{
     Clause, ClientId, Comparison, End, Interactive, Key, NodeId, Operation, OperationId, Reply, Step, Value,
 };
@@ -54,6 +55,20 @@ pub struct Reader<'a> {
 impl<'a> Reader<'a> {
     fn take(&mut self, length: usize) -> Result<&'a [u8], DecodeError> {
         self.bytes.split_off(..length).ok_or(DecodeError::Truncated)
+    }
+
+    /// Decodes a part that is one level deeper.
+    fn nested<T>(
+        &mut self,
+        decode: impl FnOnce(&mut Self) -> Result<T, DecodeError>,
+    ) -> Result<T, DecodeError> {
+        if self.depth == MAX_DEPTH {
+            return Err(DecodeError::TooDeep);
+        }
+        self.depth += 1;
+        let part = decode(self);
+        self.depth -= 1;
+        part
     }
 }
 
@@ -198,14 +213,29 @@ impl<T: Codec> Codec for Arc<[T]> {
     }
 
     fn decode(input: &mut Reader<'_>) -> Result<Self, DecodeError> {
-        if input.depth == MAX_DEPTH {
-            return Err(DecodeError::TooDeep);
-        }
-        input.depth += 1;
         // The length may be corrupt, so do not use it to preallocate the list.
-        let items = (0..u32::decode(input)?).map(|_| T::decode(input)).collect();
-        input.depth -= 1;
-        items
+        input.nested(|input| (0..u32::decode(input)?).map(|_| T::decode(input)).collect())
+    }
+}
+
+impl Codec for Arc<Command> {
+    fn encode(&self, out: &mut Vec<u8>) {
+        self.base.encode(out);
+        self.is_batch.encode(out);
+        self.guard.encode(out);
+        self.returns.encode(out);
+        // An entry is never empty, so the empty string stands for none.
+        self.entry.clone().unwrap_or_default().encode(out);
+    }
+
+    fn decode(input: &mut Reader<'_>) -> Result<Self, DecodeError> {
+        Ok(Self::new(Command {
+            base: input.nested(Operation::decode)?,
+            is_batch: Codec::decode(input)?,
+            guard: Codec::decode(input)?,
+            returns: Codec::decode(input)?,
+            entry: Some(Arc::<str>::decode(input)?).filter(|entry| !entry.is_empty()),
+        }))
     }
 }
 
@@ -233,6 +263,10 @@ enum_codec!(Step { 0 => Read(name), 1 => Write(name, value), 2 => Append(name, v
 enum_codec!(Clause { 0 => Take(step), 1 => If(name, comparison, value), 2 => Add(name, amount), });
 enum_codec!(Comparison { 0 => Equal, 1 => Different, 2 => Less, 3 => NotLess, });
 enum_codec!(Interactive { 0 => Plan(clauses), 1 => Snapshot(names), 2 => Commit { snapshot, steps }, });
+enum_codec!(Guard { 0 => Always, 1 => Absent, 2 => Present, 3 => Equals(value), 4 => Tag { tag, value }, });
+enum_codec!(Returns {
+    0 => Plain, 1 => Previous, 2 => Current, 3 => Existed, 4 => Size, 5 => FirstIndex, 6 => LastIndex, 7 => Tag,
+});
 enum_codec!(Operation {
     0 => Read, 1 => Write(value), 2 => CompareAndSet { expected, new }, 3 => Append(value),
     4 => Acquire, 5 => Release, 6 => Delete, 7 => MultiRead(names), 8 => MultiWrite(pairs),
@@ -241,6 +275,7 @@ enum_codec!(Operation {
     19 => Increment(amount), 20 => Insert(value), 21 => ExtractMin, 22 => Drain, 23 => Transaction(steps),
     24 => AcquireAs(value), 25 => ReleaseAs(value), 26 => AcquirePermits(count), 27 => ReleasePermits(count),
     28 => Interactive(part), 29 => Peek, 30 => PushAt(end, value), 31 => PopAt(end), 32 => PeekAt(end),
+    33 => Command(command), 34 => Custom { label, is_read },
 });
 
 #[cfg(test)]
@@ -262,6 +297,9 @@ mod tests {
                 [Clause::If("x".into(), Comparison::Less, list)].into(),
             )),
             Operation::Interactive(Interactive::Commit { snapshot: 7, steps }),
+            Command { guard: Guard::Absent, entry: Some("x".into()), ..Command::new(Operation::Delete) }
+                .into(),
+            Operation::Custom { label: "Withdraw(80)".into(), is_read: false },
             Operation::PushAt(End::Back, "".into()),
         ]
     }

@@ -1,21 +1,15 @@
 //! Operations with a condition or an additional result, such as put-if-absent, get-and-set and size.
-//!
-//! [`Operation`] is a closed set, so a [`Command`] is encoded as an [`Interactive`] commit with a reserved
-//! snapshot. Histories contain no other interactive operations, so code that does not know commands cannot
-//! mistake one for a plain read or write.
 
 use std::sync::Arc;
 
-use crate::{End, Interactive, Operation, Step, Value};
-
-/// The snapshot that marks a command. Log indices are never negative.
-const MARKER: i64 = i64::MIN;
+use crate::{Operation, Value};
 
 /// A plain operation, the condition under which it applies, and the meaning of its result.
 ///
 /// A boolean reply says whether the condition held, except with [`Returns::Existed`]. A bare acknowledgement
 /// means that it held.
-#[derive(Clone, PartialEq, Eq, Debug)]
+#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+#[cfg_attr(feature = "serde", derive(serde::Serialize, serde::Deserialize))]
 pub struct Command {
     /// A read, write, delete, append, increment or insertion.
     pub base: Operation,
@@ -30,7 +24,8 @@ pub struct Command {
 }
 
 /// The condition under which a command applies.
-#[derive(Clone, PartialEq, Eq, Debug)]
+#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+#[cfg_attr(feature = "serde", derive(serde::Serialize, serde::Deserialize))]
 pub enum Guard {
     /// No condition.
     Always,
@@ -50,7 +45,8 @@ pub enum Guard {
 }
 
 /// The meaning of a command's result.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
+#[cfg_attr(feature = "serde", derive(serde::Serialize, serde::Deserialize))]
 pub enum Returns {
     /// The result of the plain operation.
     Plain,
@@ -70,92 +66,21 @@ pub enum Returns {
     Tag,
 }
 
-impl Returns {
-    /// All variants, in the order of their discriminants.
-    const ALL: [Self; 8] = [
-        Self::Plain,
-        Self::Previous,
-        Self::Current,
-        Self::Existed,
-        Self::Size,
-        Self::FirstIndex,
-        Self::LastIndex,
-        Self::Tag,
-    ];
+impl From<Command> for Operation {
+    fn from(command: Command) -> Self {
+        Self::Command(Arc::new(command))
+    }
 }
 
 impl Command {
     /// Creates a command that behaves like `operation`.
     pub fn new(operation: Operation) -> Self {
         let (base, guard) = match operation {
+            Operation::Command(command) => return Arc::unwrap_or_clone(command),
             Operation::CompareAndSet { expected, new } => (Operation::Write(new), Guard::Equals(expected)),
             other => (other, Guard::Always),
         };
         Self { base, is_batch: false, guard, returns: Returns::Plain, entry: None }
-    }
-
-    /// Returns whether `operation` encodes a command.
-    #[inline]
-    pub fn is_encoded_in(operation: &Operation) -> bool {
-        matches!(operation, Operation::Interactive(Interactive::Commit { snapshot: MARKER, .. }))
-    }
-
-    /// Returns the command that `operation` encodes, if any.
-    #[inline]
-    pub fn decode(operation: &Operation) -> Option<Self> {
-        if let Operation::Interactive(phase) = operation { Self::from_phase(phase) } else { None }
-    }
-
-    pub(crate) fn from_phase(phase: &Interactive) -> Option<Self> {
-        use Value::{Integer, List, Text};
-        let Interactive::Commit { snapshot: MARKER, steps } = phase else { return None };
-        let [Step::Write(entry, List(parts))] = &**steps else { return None };
-        let [Text(name), argument, Integer(batch), Integer(returns), guard @ ..] = &**parts else {
-            return None;
-        };
-        let base = match (&**name, argument.clone()) {
-            ("read", _) => Operation::Read,
-            ("delete", _) => Operation::Delete,
-            ("write", value) => Operation::Write(value),
-            ("append", value) => Operation::Append(value),
-            ("increment", Integer(amount)) => Operation::Increment(amount),
-            ("enqueue", value) => Operation::Enqueue(value),
-            ("push", value) => Operation::Push(value),
-            ("insert", value) => Operation::Insert(value),
-            ("push-front", value) => Operation::PushAt(End::Front, value),
-            ("push-back", value) => Operation::PushAt(End::Back, value),
-            _ => return None,
-        };
-        let guard = match guard {
-            [] => Guard::Always,
-            [Integer(0)] => Guard::Absent,
-            [Integer(1)] => Guard::Present,
-            [Integer(2), value] => Guard::Equals(value.clone()),
-            [Integer(3), tag, value] => Guard::Tag { tag: tag.clone(), value: value.clone() },
-            _ => return None,
-        };
-        let returns = *Returns::ALL.get(usize::try_from(*returns).ok()?)?;
-        let entry = (!entry.is_empty()).then(|| Arc::clone(entry));
-        Some(Self { base, is_batch: *batch != 0, guard, returns, entry })
-    }
-
-    /// Encodes the command as an operation.
-    pub fn encode(self) -> Operation {
-        let head = [
-            self.base.name().into(),
-            self.argument(),
-            i64::from(self.is_batch).into(),
-            (self.returns as i64).into(),
-        ];
-        let guard = match self.guard {
-            Guard::Always => Vec::new(),
-            Guard::Absent => vec![0.into()],
-            Guard::Present => vec![1.into()],
-            Guard::Equals(value) => vec![2.into(), value],
-            Guard::Tag { tag, value } => vec![3.into(), tag, value],
-        };
-        let step = Step::Write(self.entry.unwrap_or_default(), head.into_iter().chain(guard).collect());
-        Operation::Interactive(Interactive::Commit { snapshot: MARKER, steps: [step].into() })
     }
 
     /// Returns the argument of the plain operation, or null if it has none.

@@ -3,6 +3,7 @@
 use std::fmt;
 use std::sync::Arc;
 
+use crate::command::Command;
 use crate::unicode::{extends_previous, quote};
 use crate::{Interactive, Step};
 
@@ -155,6 +156,15 @@ pub enum Operation {
     PopAt(End),
     /// Returns the element at one end of a deque without removing it, or [`Value::Null`] if it is empty.
     PeekAt(End),
+    /// An operation with a condition or an additional result. Only recorded histories have these.
+    Command(Arc<Command>),
+    /// An operation of a custom specification. It is for display only, and no built-in model can check it.
+    Custom {
+        /// The text that reports show, such as `Withdraw(80)`.
+        label: Arc<str>,
+        /// Whether the operation is read-only.
+        is_read: bool,
+    },
 }
 
 /// An end of a deque.
@@ -173,7 +183,7 @@ impl Operation {
     pub fn name(&self) -> &'static str {
         match self {
             Self::Read => "read",
-            Self::Write(_) => "write",
+            Self::Write(_) | Self::Custom { is_read: false, .. } => "write",
             Self::CompareAndSet { .. } => "cas",
             Self::Append(_) => "append",
             Self::Delete => "delete",
@@ -189,7 +199,7 @@ impl Operation {
             Self::Pop => "pop",
             Self::Add(_) => "add",
             Self::Remove(_) => "remove",
-            Self::Contains(_) => "contains",
+            Self::Contains(_) | Self::Custom { is_read: true, .. } => "contains",
             Self::Increment(_) => "increment",
             Self::Insert(_) => "insert",
             Self::ExtractMin => "extract-min",
@@ -207,6 +217,7 @@ impl Operation {
             Self::PopAt(End::Back) => "pop-back",
             Self::PeekAt(End::Front) => "peek-front",
             Self::PeekAt(End::Back) => "peek-back",
+            Self::Command(command) => command.name(),
         }
     }
 
@@ -255,6 +266,11 @@ impl Operation {
                 .map(|(name, value)| Value::from_iter([Value::Text(Arc::clone(name)), value.clone()]))
                 .collect(),
             Self::Interactive(interactive) => interactive.arguments(),
+            Self::Command(command) => command.arguments(),
+            // No history file can express an empty literal, so JSON output cannot be mistaken for a built-in operation.
+            Self::Custom { label, .. } => {
+                vec![Value::from_iter([Value::Literal("".into()), Value::Literal(Arc::clone(label))])]
+            }
         }
     }
 
@@ -274,8 +290,22 @@ impl Operation {
             Self::Read | Self::MultiRead(_) | Self::Contains(_) | Self::Peek | Self::PeekAt(_) => true,
             Self::Transaction(steps) => steps.iter().all(|step| matches!(step, Step::Read(_))),
             Self::Interactive(interactive) => interactive.is_read(),
+            Self::Command(command) => command.base.is_read(),
+            Self::Custom { is_read, .. } => *is_read,
             _ => false,
         }
+    }
+
+    /// Returns the command, if the operation is one.
+    #[inline]
+    pub fn as_command(&self) -> Option<&Command> {
+        if let Self::Command(command) = self { Some(command) } else { None }
+    }
+
+    /// Returns whether the operation is a command.
+    #[inline]
+    pub fn is_command(&self) -> bool {
+        matches!(self, Self::Command(_))
     }
 }
 

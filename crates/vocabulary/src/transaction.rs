@@ -12,7 +12,6 @@
 use std::fmt;
 use std::sync::Arc;
 
-use crate::command::Command;
 use crate::{Operation, Value};
 
 /// One step of a [`Transaction`](Operation::Transaction), with the name of its register.
@@ -205,9 +204,6 @@ impl Interactive {
 
     /// Returns the name under which this phase appears in traces.
     pub(crate) fn name(&self) -> &'static str {
-        if let Some(command) = Command::from_phase(self) {
-            return command.name();
-        }
         match self {
             Self::Plan(_) => "txn",
             Self::Snapshot(_) => "snapshot",
@@ -216,9 +212,6 @@ impl Interactive {
     }
 
     pub(crate) fn arguments(&self) -> Vec<Value> {
-        if let Some(command) = Command::from_phase(self) {
-            return command.arguments();
-        }
         match self {
             Self::Plan(clauses) => {
                 clauses.iter().map(|clause| clause.parts().into_iter().collect()).collect()
@@ -229,9 +222,6 @@ impl Interactive {
     }
 
     pub(crate) fn is_read(&self) -> bool {
-        if let Some(command) = Command::from_phase(self) {
-            return command.base.is_read();
-        }
         let is_read = |step: &Step| matches!(step, Step::Read(_));
         match self {
             Self::Plan(clauses) => clauses.iter().all(|clause| match clause {

@@ -73,6 +73,8 @@ pub struct InvariantViolation {
     pub at: VirtualTime,
     /// A description of the first violation.
     pub text: String,
+    /// The source position as `file:line:column`, if the first violation is a panic.
+    pub location: Option<String>,
     /// The total number of violations.
     pub times: u64,
 }
@@ -178,8 +180,13 @@ mod tests {
     #[test]
     fn violation_displays_time_cause_title_and_count() {
         let text = "n1 votes twice".to_owned();
-        let once =
-            InvariantViolation { invariant: "One vote a term", at: VirtualTime(30_000_000), text, times: 1 };
+        let once = InvariantViolation {
+            invariant: "One vote a term",
+            at: VirtualTime(30_000_000),
+            text,
+            location: None,
+            times: 1,
+        };
         assert_eq!(once.to_string(), "Invariant violated at 30 ms: n1 votes twice (One Vote per Term)");
         assert_eq!(
             InvariantViolation { times: 3, ..once }.to_string(),

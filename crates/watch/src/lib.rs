@@ -104,6 +104,7 @@ impl InvariantMonitor {
         invariant: &'static str,
         at: VirtualTime,
         text: String,
+        location: Option<String>,
         observation: Option<&Observation<'_>>,
     ) {
         if let Some(existing) = self.violations.iter_mut().find(|existing| existing.invariant == invariant) {
@@ -112,7 +113,7 @@ impl InvariantMonitor {
         }
         let clues = observation.map(|observation| investigator::clues(&self.cluster, observation));
         self.clues.push((invariant, clues.unwrap_or_default()));
-        let violation = InvariantViolation { invariant, at, text, times: 1 };
+        let violation = InvariantViolation { invariant, at, text, location, times: 1 };
         let messages = if invariant == COMMIT_MONOTONICITY { &mut self.went_back } else { &mut self.broken };
         if !promises::is_promise(invariant) {
             messages.push(violation.to_string());
@@ -126,7 +127,7 @@ impl InvariantMonitor {
     fn check(&mut self, time: VirtualTime, observation: Observation<'_>) {
         for invariant in invariant::applicable_to(&self.cluster, &observation) {
             if let Some(text) = (invariant.check)(&self.cluster, &observation) {
-                self.record_violation(invariant.name, time, text, Some(&observation));
+                self.record_violation(invariant.name, time, text, None, Some(&observation));
             }
         }
         self.cluster.record(time, observation);
@@ -155,9 +156,9 @@ impl InvariantMonitor {
             &EventKind::Applied { node, changes, digest } => {
                 self.check(time, Observation::Applied { node, update_count: changes, digest });
             }
-            EventKind::Broken { node, invariant, text } => {
+            EventKind::Broken { node, invariant, text, location } => {
                 let text = format!("{} {text}", self.cluster.name(*node));
-                self.record_violation(invariant, time, text, None);
+                self.record_violation(invariant, time, text, location.clone(), None);
             }
             _ => {}
         }

@@ -36,7 +36,7 @@ pub struct TraceMetrics {
     pub sides: SortedMap<OperationId, Side>,
 }
 
-/// What a trace shows beyond [`TraceMetrics`], which cannot gain fields.
+/// The details of a trace that only some metrics need. Unlike [`TraceMetrics`], they are not kept with the result of a run.
 #[doc(hidden)]
 #[derive(Clone, Debug, Default)]
 #[non_exhaustive]

@@ -162,6 +162,7 @@ fn repeated_violation_is_reported_once_with_count() {
         node: NodeId(0),
         invariant: "Election Safety",
         text: "sees a second leader, n2".to_owned(),
+        location: None,
     };
     let violations = monitor_events(vec![event(), event(), event()]).into_violations(false);
     let messages: Vec<String> = violations.iter().map(ToString::to_string).collect();

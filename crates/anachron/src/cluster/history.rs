@@ -171,6 +171,5 @@ fn align_timestamps(history: &mut History, epoch: u64, workload: Range<VirtualTi
     for record in &mut history.records {
         (record.call, record.end) = (convert(record.call), record.end.map(convert));
     }
-    // The names also hold the number of decimals that the timestamps had.
-    (history.time_unit, history.clients) = (TimeUnit::Nanoseconds, history.clients.iter().collect());
+    (history.time_unit, history.time_decimals) = (TimeUnit::Nanoseconds, 0);
 }

@@ -312,6 +312,7 @@ impl ClusterRun {
                 invariant: report.rule(),
                 at: VirtualTime(report.time.0.saturating_sub(self.start.0)),
                 text: self.sanitizer_headline(report),
+                location: None,
                 times: 1,
             })
         });
@@ -330,6 +331,7 @@ impl ClusterRun {
                 },
                 at: VirtualTime::ZERO + self.end().since(self.start),
                 text: self.finding_headline()?,
+                location: None,
                 times: 1,
             }),
             Finding::TestFailed(exit) => {

@@ -123,8 +123,13 @@ impl Evidence<'_> {
         match self.shared_state.with_log(check) {
             Some(Ok(Some(Breach { rule: (invariant, _), at, summary, details }))) => {
                 let text = format!("{summary}, which violates {invariant}.\n{}", details.join("\n"));
-                let violation =
-                    InvariantViolation { invariant, at, text: text.trim_end().to_owned(), times: 1 };
+                let violation = InvariantViolation {
+                    invariant,
+                    at,
+                    text: text.trim_end().to_owned(),
+                    location: None,
+                    times: 1,
+                };
                 states.violation = Some(violation);
             }
             Some(Err(reason)) => {
@@ -263,7 +268,10 @@ impl<'a> Checker<'a> {
             } else if let Some(index) = lost {
                 let verb = if index > log.last() { "deletes" } else { "replaces" };
                 let text = format!("{verb} its committed entry at index {index}");
-                self.observe(report, EventKind::Broken { node, invariant: STATE_MACHINE_SAFETY, text });
+                self.observe(
+                    report,
+                    EventKind::Broken { node, invariant: STATE_MACHINE_SAFETY, text, location: None },
+                );
             } else {
                 applied = applied.max(before.commit);
             }

@@ -7,7 +7,7 @@ use std::time::Duration;
 use anachron_program::{JournalEntry, operation_stats, summarize_message};
 use anachron_report::number::count;
 use anachron_report::text::truncate;
-use anachron_report::{Style, TimelineInput, Window, custom, timeline};
+use anachron_report::{Style, TimelineInput, Window, timeline};
 use anachron_vocabulary::{OperationId, Outcome, VirtualTime};
 
 use super::availability::virtual_time;
@@ -62,7 +62,8 @@ impl TestRun<'_> {
         // The history records each `generate` as a dequeue.
         let mut history = input.history.clone();
         for record in &mut history.records {
-            record.operation = custom::operation("generate", false);
+            record.operation =
+                anachron_vocabulary::Operation::Custom { label: "generate".into(), is_read: false };
         }
         timeline(&TimelineInput { history: &history, ..*input })
     }

@@ -179,8 +179,12 @@ impl ProgramStrategy {
             Some(rest) => rest.to_owned(),
             None => format!("and its peers report that {}", violation.text),
         };
-        let what =
-            EventKind::Broken { node: NodeId::from_index(index), invariant: violation.invariant, text };
+        let what = EventKind::Broken {
+            node: NodeId::from_index(index),
+            invariant: violation.invariant,
+            text,
+            location: None,
+        };
         Event { time: violation.at, step, what }
     }
 }

@@ -166,17 +166,17 @@ impl Report<'_> {
     /// Names a node that lacks a value in the end, and the read repair that would have supplied it.
     fn divergence_note(&self, style: Style) -> Option<String> {
         let state = self.run.trial.run.rest.as_ref().filter(|state| !state.converged)?;
-        let holders = |item| state.contents.iter().filter(|contents| contents.contains(item)).count();
+        let replicas = state.contents.as_ref()?;
+        let holders = |item| replicas.iter().filter(|contents| contents.contains(item)).count();
         let keys = &self.source().scenario.keys;
-        let stored = state.contents.iter().flatten().filter(|(key, _)| key.index() < keys.len());
+        let stored = replicas.iter().flatten().filter(|(key, _)| key.index() < keys.len());
         let item @ (key, value) =
-            stored.filter(|item| holders(*item) < state.contents.len()).max_by_key(|item| holders(*item))?;
-        let lagging =
-            NodeId::from_index(state.contents.iter().position(|contents| !contents.contains(item))?);
+            stored.filter(|item| holders(*item) < replicas.len()).max_by_key(|item| holders(*item))?;
+        let lagging = NodeId::from_index(replicas.iter().position(|contents| !contents.contains(item))?);
 
         let name = self.node_name(lagging);
         let (key_name, value) = (&keys[key.index()], format_value(value, style));
-        let mut note = match state.contents[lagging.index()].iter().find(|(other, _)| other == key) {
+        let mut note = match replicas[lagging.index()].iter().find(|(other, _)| other == key) {
             Some((_, own)) => {
                 format!("In the end, {name} has {key_name}={}, not {value}.", format_value(own, style))
             }

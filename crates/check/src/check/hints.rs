@@ -23,7 +23,6 @@ use anachron_checker::{
 use anachron_history::{History, Record, Timestamp};
 use anachron_report::jsonl::json_value;
 use anachron_sorted::{SortedMap, SortedSet};
-use anachron_vocabulary::command::Command;
 use anachron_vocabulary::{Key, Operation, OperationId, Outcome, Reply, Value};
 
 use super::analysis::OptionalChecks;
@@ -216,7 +215,7 @@ impl Hints<'_> {
         let is_earlier_update = |other: &Record| {
             other.key == subhistory.key && !other.operation.is_read() && other.precedes(read)
         };
-        if Command::is_encoded_in(&read.operation)
+        if read.operation.is_command()
             || self.history.records.iter().any(is_earlier_update)
             || self.is_unlikely_initial(observed)
         {
@@ -423,7 +422,7 @@ fn is_violation(object: &SubhistoryVerdict) -> bool {
 pub(super) fn is_blind_update(record: &Record) -> bool {
     record.outcome == Outcome::Ok(Reply::Done)
         && !is_lock_operation(&record.operation)
-        && !Command::is_encoded_in(&record.operation)
+        && !record.operation.is_command()
 }
 
 /// Returns the values that an operation writes.

@@ -18,7 +18,6 @@ use std::mem::discriminant;
 use anachron_checker::{Model, queue_or_stack, writes_add_elements};
 use anachron_history::{History, Parsed, Record};
 use anachron_sorted::SortedSet;
-use anachron_vocabulary::command::Command;
 use anachron_vocabulary::{Operation, Outcome, Reply, Step, Value};
 
 use super::{Setting, Syntax};
@@ -104,7 +103,7 @@ fn distinct_kinds<'h>(examples: &[&'h Record]) -> Vec<&'h Operation> {
     let mut plain: Vec<&Operation> = Vec::new();
     let mut commands = Vec::new();
     for Record { operation, .. } in examples {
-        if Command::is_encoded_in(operation) {
+        if operation.is_command() {
             commands.push(operation);
         } else if !plain
             .iter()
@@ -120,7 +119,7 @@ fn distinct_kinds<'h>(examples: &[&'h Record]) -> Vec<&'h Operation> {
 /// Returns the model that checks a history for which the caller chose `model`. A counter that is also written is a
 /// key, and the keys of a store with a size form one object.
 pub(super) fn widen_model(history: &History, model: Model) -> Model {
-    let mut commands = history.records.iter().filter_map(|record| Command::decode(&record.operation));
+    let mut commands = history.records.iter().filter_map(|record| record.operation.as_command());
     match model {
         Model::Counter if commands.any(|command| matches!(command.base, Operation::Increment(_))) => {
             Model::KeyValue
@@ -314,7 +313,7 @@ fn has_duplicates(elements: &[Value]) -> bool {
 fn may_add_twice(history: &History) -> bool {
     let mut added = BTreeSet::new();
     history.records.iter().any(|record| match &record.operation {
-        operation if Command::is_encoded_in(operation) => true,
+        operation if operation.is_command() => true,
         Operation::Add(element) => !added.insert(element),
         _ => false,
     })

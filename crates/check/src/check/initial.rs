@@ -29,7 +29,7 @@ fn registers(operation: &Operation) -> Vec<Arc<str>> {
         Operation::MultiRead(names) => names.to_vec(),
         Operation::MultiWrite(pairs) => pairs.iter().map(|(name, _)| Arc::clone(name)).collect(),
         Operation::Transaction(steps) => steps.iter().map(|step| Arc::clone(step.register())).collect(),
-        other => Command::decode(other).and_then(|command| command.entry).into_iter().collect(),
+        other => other.as_command().and_then(|command| command.entry.clone()).into_iter().collect(),
     }
 }
 
@@ -110,10 +110,11 @@ impl Checker {
 /// Adds operations that write `entries` to each object before its first operation.
 fn write_first(history: &mut History, entries: &[(String, Value)], model: Model) {
     let pairs = entries.iter().map(|(name, value)| (Arc::from(name.as_str()), value.clone()));
-    let operations = if history.records.iter().any(|record| Command::is_encoded_in(&record.operation)) {
+    let operations = if history.records.iter().any(|record| record.operation.is_command()) {
         pairs
-            .map(|(key, value)| {
-                Command { entry: Some(key), ..Command::new(Operation::Write(value)) }.encode()
+            .map(|(key, value): (Arc<str>, Value)| {
+                let entry = (!key.is_empty()).then_some(key);
+                Command { entry, ..Command::new(Operation::Write(value)) }.into()
             })
             .collect()
     } else {

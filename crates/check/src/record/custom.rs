@@ -7,7 +7,6 @@ use std::fmt::{Debug, Display};
 use anachron_checker::explain::Explanation;
 use anachron_checker::stores::Diagnose;
 use anachron_checker::{Budget, Event, HistoryVerdict, SubhistoryVerdict};
-use anachron_report::custom;
 use anachron_vocabulary::{Key, OperationId};
 
 use super::log::{self, Entry, Status};
@@ -86,7 +85,7 @@ impl<S: Specification<State: Debug, Operation: Debug, Reply: Debug>> Recorder<S>
         let (specification, entries) = (&*self.semantics, self.log.entries());
         let label = |entry: &Entry<S::Operation, S::Reply>| {
             let is_read = specification.is_observer(&entry.operation, None);
-            custom::operation(&format!("{:?}", entry.operation), is_read)
+            anachron_vocabulary::Operation::Custom { label: format!("{:?}", entry.operation).into(), is_read }
         };
         let history = log::history(&entries, label, |reply| match format!("{reply:?}").as_str() {
             "()" => Reply::Done,

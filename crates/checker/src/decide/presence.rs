@@ -78,23 +78,22 @@ fn search_as_register(subhistory: &Subhistory<'_>, budget: &mut Budget<'_>) -> O
 
 /// Returns whether an operation neither appends nor uses an entity tag, of which a register knows nothing.
 fn fits_register(record: &Record) -> bool {
-    let command =
-        Command::decode(&record.operation).unwrap_or_else(|| Command::new(record.operation.clone()));
+    let command = Command::new(record.operation.clone());
     !matches!(command.base, Operation::Append(_)) && command.returns != Returns::Tag
 }
 
 /// Returns whether a command reported that the key had a value, or applies only if it has one.
 fn needs_value(record: &Record) -> bool {
-    Command::decode(&record.operation).is_some_and(|Command { guard, returns, .. }| {
-        guard == Guard::Present
-            || (returns == Returns::Existed && record.outcome == Outcome::Ok(Reply::Answer(true)))
+    record.operation.as_command().is_some_and(|Command { guard, returns, .. }| {
+        *guard == Guard::Present
+            || (*returns == Returns::Existed && record.outcome == Outcome::Ok(Reply::Answer(true)))
     })
 }
 
 /// Replaces a query that found a value, which the relaxation would omit, with a failed compare-and-set.
 fn query_as_failed_cas(record: &Record) -> Record {
     let query = Command { returns: Returns::Existed, ..Command::new(Operation::Read) };
-    if Command::decode(&record.operation) != Some(query) || !needs_value(record) {
+    if record.operation.as_command() != Some(&query) || !needs_value(record) {
         return record.clone();
     }
     let operation = Operation::CompareAndSet { expected: Value::Null, new: Value::Null };

@@ -4,7 +4,7 @@
 //! explanation are about the relaxation, and its text describes each operation as it was recorded.
 
 use anachron_history::History;
-use anachron_vocabulary::command::{Command, Guard, Returns};
+use anachron_vocabulary::command::{Guard, Returns};
 use anachron_vocabulary::{Operation, OperationId, Outcome, Reply, Value};
 
 use super::render::{Renderer, format_assignment, format_name, format_value};
@@ -13,7 +13,7 @@ use crate::proof::{Flaw, Relaxation, verify_counterexample};
 use crate::{Budget, CheckOptions, Counterexample, Start};
 
 pub(super) fn has_commands(subject: &Subject<'_>) -> bool {
-    subject.non_failed().any(|id| Command::is_encoded_in(&subject.record(id).operation))
+    subject.non_failed().any(|id| subject.record(id).operation.is_command())
 }
 
 pub(super) fn explain(
@@ -43,7 +43,7 @@ fn explain_relaxation(
     ids.sort_unstable();
     let relaxation = Relaxation::new(ids.iter().map(|&id| (id, subject.record(id))), subject.model())?;
     let mut history: History = subject.history().clone();
-    for record in history.records.iter_mut().filter(|record| Command::is_encoded_in(&record.operation)) {
+    for record in history.records.iter_mut().filter(|record| record.operation.is_command()) {
         (record.operation, record.outcome) = (Operation::Read, Outcome::Failed);
     }
     for (id, record) in relaxation.ids.iter().zip(relaxation.history.records) {
@@ -89,7 +89,7 @@ fn without_cas(text: &str) -> String {
 /// plain operation.
 pub(super) fn describe(renderer: &Renderer<'_>, id: OperationId) -> Option<String> {
     let record = renderer.subject.record(id);
-    let command = Command::decode(&record.operation)?;
+    let command = record.operation.as_command()?;
     let object = command.entry.as_ref().map_or_else(|| renderer.object(), |key| format_name(key, "key"));
     let (name, argument) = (command.name(), format_value(&command.argument()));
     let action = match (&command.base, &command.entry) {

@@ -35,6 +35,7 @@ fn project(subject: &Subject<'_>, register: &str) -> History {
         keys: Names::default(),
         clients: original.clients.clone(),
         time_unit: original.time_unit,
+        time_decimals: original.time_decimals,
     };
     let (register_key, other_key) = (Key(history.keys.intern(register)), Key(history.keys.intern("")));
     for record in &mut history.records {

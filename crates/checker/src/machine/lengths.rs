@@ -64,7 +64,7 @@ pub(crate) struct LengthMachine {
 
 /// Returns the suffix of an unconditional append, whether or not it returns the length.
 fn suffix_of(operation: &Operation) -> Option<Arc<str>> {
-    match (operation, Command::decode(operation)) {
+    match (operation, operation.as_command()) {
         (Operation::Append(Value::Text(suffix)), _) => Some(Arc::clone(suffix)),
         (
             _,
@@ -74,7 +74,7 @@ fn suffix_of(operation: &Operation) -> Option<Arc<str>> {
                 returns: Returns::Size,
                 ..
             }),
-        ) => Some(suffix),
+        ) => Some(Arc::clone(suffix)),
         _ => None,
     }
 }
@@ -92,7 +92,7 @@ impl LengthMachine {
                 | (Operation::CompareAndSet { expected: Value::Text(text), .. }, _) => {
                     observed.push(Arc::clone(text));
                 }
-                (operation, _) if !Command::is_encoded_in(operation) => {}
+                (operation, _) if !operation.is_command() => {}
                 (
                     operation,
                     Outcome::Unknown | Outcome::Ok(Reply::Done | Reply::Value(Value::Integer(_))),

@@ -18,7 +18,7 @@ use crate::{
 };
 
 fn append(suffix: Value) -> Operation {
-    Command { returns: Returns::Size, ..Command::new(Operation::Append(suffix)) }.encode()
+    Command { returns: Returns::Size, ..Command::new(Operation::Append(suffix)) }.into()
 }
 
 /// Records an atomic key whose operations take effect 10 ticks apart, and last up to `spread` ticks on either side.
@@ -27,7 +27,7 @@ fn record(operations: Vec<Operation>, spread: u64, timeout_permille: u64, rng: &
     let (mut state, mut records) = (object.initial(), Vec::new());
     for (operation, index) in operations.into_iter().zip(0_u32..) {
         let result = match object.step(&state, &operation, None) {
-            Some(ObjectState::Holds(Value::Text(text))) if Command::is_encoded_in(&operation) => {
+            Some(ObjectState::Holds(Value::Text(text))) if operation.is_command() => {
                 let length = i64::try_from(text.len()).expect("a short string");
                 Some((ObjectState::Holds(Value::Text(text)), Reply::Value(length.into())))
             }
@@ -63,7 +63,7 @@ fn small_history(rng: &mut TestRng) -> History {
     };
     let mut operations: Vec<Operation> = (0..8).map(operation).collect();
     // Without an append that returns a length, a key has another check, and other rules for its counterexamples.
-    if !operations.iter().any(Command::is_encoded_in) {
+    if !operations.iter().any(Operation::is_command) {
         operations[0] = append("a".into());
     }
     let mut history = record(operations, rng.choose(&[5, 20, 40]), rng.choose(&[0, 200, 500]), rng);
@@ -170,7 +170,7 @@ fn lengths_with_timeouts_take_linear_work() {
 
         // Change a length that the next read contradicts.
         let is_observed = |pair: &[Record]| {
-            Command::is_encoded_in(&pair[0].operation)
+            pair[0].operation.is_command()
                 && pair[1].operation == Operation::Read
                 && pair.iter().all(|record| record.end.is_some())
         };

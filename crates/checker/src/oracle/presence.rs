@@ -32,7 +32,7 @@ struct Workload {
 }
 
 fn operation(kind: u64, value: Value, other: Value) -> Operation {
-    let command = |base, guard, returns| Command { guard, returns, ..Command::new(base) }.encode();
+    let command = |base, guard, returns| Command { guard, returns, ..Command::new(base) }.into();
     match kind {
         0..5 => Operation::Read,
         5..8 => Operation::Write(value),
@@ -57,7 +57,7 @@ impl Workload {
             let [value, other] =
                 [(); 2].map(|()| if self.values == 0 { index.into() } else { rng.below_i64(self.values) });
             let operation = operation(rng.below(self.kinds), value.into(), other.into());
-            let reply = match Command::decode(&operation) {
+            let reply = match operation.as_command() {
                 Some(command) => {
                     let is_present = state != ObjectState::Holds(Value::Null);
                     Reply::Answer(is_present != (command.guard == Guard::Absent))
@@ -142,7 +142,7 @@ fn no_reduction_loses_a_linearization_with_conditional_deletes() {
         let mut plain = history.clone();
         let mut conditional = Vec::new();
         for (index, record) in plain.records.iter_mut().enumerate() {
-            if !Command::is_encoded_in(&record.operation) {
+            if !record.operation.is_command() {
                 continue;
             }
             (record.operation, record.outcome) = match record.outcome {

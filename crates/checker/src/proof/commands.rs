@@ -47,8 +47,8 @@ impl Relaxation {
         let model = if model == Model::Register { Model::CasRegister } else { model };
         let mut relaxation = Self { history: History::default(), ids: Vec::new(), model };
         for (id, record) in records.filter(|(_, record)| record.outcome != Outcome::Failed) {
-            let (operation, outcome) = match Command::decode(&record.operation) {
-                Some(command) => relax(command, &record.outcome, model)?,
+            let (operation, outcome) = match record.operation.as_command() {
+                Some(command) => relax(command.clone(), &record.outcome, model)?,
                 None => (record.operation.clone(), record.outcome.clone()),
             };
             if outcome != Outcome::Failed {
@@ -196,7 +196,7 @@ pub(super) fn verify_any_initial(
 
 /// Returns whether a record is a command that left the value and its known tag unchanged.
 pub(super) fn is_read_only(record: &Record) -> bool {
-    Command::decode(&record.operation).is_some_and(|Command { base, returns, .. }| {
+    record.operation.as_command().is_some_and(|&Command { ref base, returns, .. }| {
         let returned_false = record.outcome == Outcome::Ok(Reply::Answer(false));
         match base {
             Operation::Read => returns != Returns::Tag || record.outcome == Outcome::Unknown,

@@ -60,7 +60,7 @@ fn text(value: &Value) -> Option<Arc<str>> {
 /// Returns an operation's access to a string, or `None` if it has another effect or may have none.
 fn access(record: &Record) -> Option<Access> {
     let result = if let Outcome::Ok(Reply::Value(result)) = &record.outcome { Some(result) } else { None };
-    match (&record.operation, Command::decode(&record.operation)) {
+    match (&record.operation, record.operation.as_command()) {
         (Operation::Read, _) => text(result?).map(Access::Read),
         (Operation::Write(value), _) => text(value).map(Access::Write),
         (Operation::Delete, _) => text(&Value::Null).map(Access::Write),
@@ -75,7 +75,7 @@ fn access(record: &Record) -> Option<Access> {
             }),
         ) => {
             let length = if let Some(&Value::Integer(length)) = result { Some(length) } else { None };
-            Some(Access::Append(text(&suffix)?, length))
+            Some(Access::Append(text(suffix)?, length))
         }
         _ => None,
     }

@@ -6,7 +6,6 @@ use std::cell::OnceCell;
 
 use anachron_history::{History, Record};
 use anachron_sorted::SortedSet;
-use anachron_vocabulary::command::Command;
 use anachron_vocabulary::{Key, Operation, OperationId, Outcome, Reply, Value};
 
 use super::CounterexampleOperation;
@@ -30,7 +29,7 @@ impl<'h> ObjectRecords<'h> {
         let has_commands = ids
             .iter()
             .map(|&id| history.record(id))
-            .any(|record| Command::is_encoded_in(&record.operation) && record.outcome != Outcome::Failed);
+            .any(|record| record.operation.is_command() && record.outcome != Outcome::Failed);
         Self { history, key, has_commands, ids, mutations: OnceCell::new() }
     }
 

@@ -115,8 +115,8 @@ impl ReplayState {
     /// Applies an operation. Returns whether it is legal and consistent with `reply`, if that is known. The
     /// state is unspecified if this returns `false`.
     pub(super) fn apply(&mut self, operation: &Operation, reply: Option<&Reply>) -> bool {
-        if let Some(command) = Command::decode(operation) {
-            return self.apply_command(&command, reply);
+        if let Some(command) = operation.as_command() {
+            return self.apply_command(command, reply);
         }
         match self {
             Self::Tagged { .. } => self.apply_command(&Command::new(operation.clone()), reply),

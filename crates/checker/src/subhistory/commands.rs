@@ -4,7 +4,6 @@
 //! does the object. If it has one, that order often satisfies the commands too. Only otherwise does the general
 //! search run.
 
-use anachron_vocabulary::command::Command;
 use anachron_vocabulary::{OperationId, Outcome, Value};
 
 use crate::decide::{check_without_hints, lengths, presence};
@@ -26,7 +25,7 @@ const SMALL_OBJECT: (usize, usize) = (30, 3);
 
 impl Subhistory<'_> {
     pub(crate) fn has_commands(&self) -> bool {
-        self.ids.iter().any(|&id| Command::is_encoded_in(&self.history.record(id).operation))
+        self.ids.iter().any(|&id| self.history.record(id).operation.is_command())
     }
 
     pub(crate) fn check_commands(&self, budget: &mut Budget<'_>) -> SubhistoryVerdict {

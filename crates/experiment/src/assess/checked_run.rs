@@ -351,7 +351,13 @@ fn discard_invalid_replies(history: &mut History, options: &CheckOptions) -> Opt
         );
         let at = VirtualTime(u64::try_from(record.end.unwrap_or(record.call).0).unwrap_or(0));
         violation
-            .get_or_insert(InvariantViolation { invariant: REPLY_INVARIANT, at, text, times: 0 })
+            .get_or_insert(InvariantViolation {
+                invariant: REPLY_INVARIANT,
+                at,
+                text,
+                location: None,
+                times: 0,
+            })
             .times += 1;
         record.outcome = Outcome::Unknown;
     }

@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use anachron_sim::{PANIC_INVARIANT, Panic};
+use anachron_sim::PANIC_INVARIANT;
 use anachron_vocabulary::{Value, VirtualTime};
 
 use super::{Finding, Kind, UNANSWERED};
@@ -56,10 +56,9 @@ impl From<Evidence> for Finding {
 
 impl From<&InvariantViolation> for Finding {
     fn from(violation: &InvariantViolation) -> Self {
-        let InvariantViolation { invariant, at, ref text, .. } = *violation;
+        let InvariantViolation { invariant, at, ref text, ref location, .. } = *violation;
         let finding = if invariant == PANIC_INVARIANT {
-            // A trace event has no field for the location.
-            let detail = Panic::location_in(text).unwrap_or_default().to_owned();
+            let detail = location.clone().unwrap_or_default();
             Self { detail, ..Self::new(Kind::Panic, invariant, text) }
         } else {
             Self::new(Kind::Invariant, invariant, violation.to_string())

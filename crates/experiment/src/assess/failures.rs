@@ -186,7 +186,8 @@ fn is_retained(final_state: &FinalState, value: &Value) -> bool {
         Value::List(siblings) => siblings.contains(value),
         stored => stored == value,
     };
-    let mut replicas = final_state.contents.iter().filter(|contents| !contents.is_empty()).peekable();
+    let mut replicas =
+        final_state.contents.iter().flatten().filter(|contents| !contents.is_empty()).peekable();
     replicas.peek().is_some()
         && replicas.all(|stored| stored.iter().any(|(_, stored)| contains_value(stored)))
 }

@@ -267,9 +267,10 @@ fn has_converged(final_state: &FinalState, guarantee: Convergence) -> bool {
             let value_at = |key: Key, contents: &Vec<(Key, Value)>| {
                 contents.iter().find(|(stored_key, _)| *stored_key == key).map(|(_, value)| value.clone())
             };
-            let majority = final_state.contents.len() / 2 + 1;
-            final_state.contents.iter().flatten().all(|&(key, _)| {
-                let values: Vec<_> = final_state.contents.iter().map(|node| value_at(key, node)).collect();
+            let Some(replicas) = &final_state.contents else { return true };
+            let majority = replicas.len() / 2 + 1;
+            replicas.iter().flatten().all(|&(key, _)| {
+                let values: Vec<_> = replicas.iter().map(|node| value_at(key, node)).collect();
                 values.iter().any(|value| values.iter().filter(|other| *other == value).count() >= majority)
             })
         }

@@ -10,7 +10,7 @@
 pub(super) mod events;
 mod literals;
 
-use anachron_trace::{Event, EventKind, EventView};
+use anachron_trace::{Event, EventKind};
 use anachron_vocabulary::{Endpoint, NodeId};
 
 use super::clients::{OperationSet, outcome_name};
@@ -236,10 +236,8 @@ fn event_fields<'r>(experiment: &'r Experiment, event: &'r Event) -> [Option<Val
         EventKind::Paused { node: id } => ("paused", node(id)),
         EventKind::Resumed { node: id } => ("resumed", node(id)),
         EventKind::Applied { node: id, .. } => ("applied", node(id)),
-        EventKind::Facts { node: id, .. } => match event.what.view() {
-            EventView::StepFact(_) => ("step-fact", node(id)),
-            EventView::StateChanges(_) | EventView::Other => ("facts", node(id)),
-        },
+        EventKind::Facts { node: id, .. } => ("facts", node(id)),
+        EventKind::StepFact { node: id, .. } => ("step-fact", node(id)),
         EventKind::Note { node: id, .. } => ("note", node(id)),
         EventKind::Broken { node: id, .. } => ("broken", node(id)),
         EventKind::Operator { node: id, .. } => ("operator", node(id)),

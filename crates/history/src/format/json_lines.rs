@@ -38,7 +38,7 @@ mod plan;
 use std::cmp::Reverse;
 use std::collections::BinaryHeap;
 
-use anachron_vocabulary::command::{Command, Guard, Returns};
+use anachron_vocabulary::command::{Guard, Returns};
 use anachron_vocabulary::{ClientId, Key, Operation, OperationId, Outcome, Reply, Value};
 
 use super::ambiguity::Interpretation;
@@ -564,7 +564,7 @@ pub(super) fn is_key_value(history: &History) -> bool {
             && match (&record.operation, &record.outcome) {
                 (Operation::Read, Outcome::Ok(Reply::Value(value)))
                 | (Operation::Write(value) | Operation::Append(value), _) => is_text(value),
-                (operation, outcome) if let Some(command) = Command::decode(operation) => {
+                (operation, outcome) if let Some(command) = operation.as_command() => {
                     is_text(&command.argument())
                         && matches!(command.base, Operation::Write(_) | Operation::Append(_))
                         && command.guard == Guard::Always

@@ -77,21 +77,20 @@ fn write(history: &History, header: &str, explicit_grants: bool, mut out: impl i
 fn write_fields(history: &History, record: &Record, explicit_grants: bool, out: &mut String) {
     out.push_str("\"client\":");
     write_name(history.client_name(record.client), out);
-    let command = Command::decode(&record.operation);
-    let key =
-        command.as_ref().and_then(|command| command.entry.as_deref()).unwrap_or(history.key_name(record.key));
+    let command = record.operation.as_command();
+    let key = command.and_then(|command| command.entry.as_deref()).unwrap_or(history.key_name(record.key));
     if !key.is_empty() {
         out.push_str(",\"key\":");
         quote(key, out);
     }
     out.push_str(",\"f\":\"");
-    out.push_str(match &command {
+    out.push_str(match command {
         Some(Command { base: Operation::Append(_), is_batch: true, .. }) => "append-all",
         _ => record.operation.name(),
     });
     out.push_str("\",\"arg\":");
-    write_argument(command.as_ref().map_or(&record.operation, |command| &command.base), out);
-    let outcome = command.as_ref().and_then(|command| write_command_fields(command, &record.outcome, out));
+    write_argument(command.map_or(&record.operation, |command| &command.base), out);
+    let outcome = command.and_then(|command| write_command_fields(command, &record.outcome, out));
     out.push_str(",\"ret\":");
     match outcome.as_ref().unwrap_or(&record.outcome) {
         Outcome::Ok(Reply::Value(value)) => write_value(value, out),
@@ -148,6 +147,7 @@ fn write_argument(operation: &Operation, out: &mut String) {
     match operation {
         Operation::Transaction(_)
         | Operation::Interactive(_)
+        | Operation::Command(_)
         | Operation::CompareAndSet { .. }
         | Operation::MultiRead(_) => write_list(out, "[]", &operation.arguments(), write_value),
         Operation::MultiWrite(pairs) => write_list(out, "{}", pairs.iter(), |(name, value), out| {

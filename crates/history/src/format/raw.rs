@@ -1,6 +1,6 @@
 //! Raw operations, which keep their argument and result as they were recorded.
 //!
-//! [`Operation`] is a closed set that cannot describe etcd's requests, watches or the operations of a user's
+//! The built-in operations cannot describe etcd's requests, watches or the operations of a user's
 //! model. A raw operation is therefore packed into the argument of a built-in one, with a reply of a type that
 //! no built-in model accepts for it. A [`History`] thus holds every field wherever it is passed, and checking
 //! it against a built-in model is an error.
@@ -73,6 +73,18 @@ impl<'a> RawOperation<'a> {
         let body = [self.f.into(), self.client.clone(), self.key.clone(), self.arg.clone(), self.ret.clone()];
         let packed = head.into_iter().chain(body).chain(self.fields.iter().cloned()).collect();
         if is_read { Operation::Contains(packed) } else { Operation::Resign(packed) }
+    }
+
+    /// Returns the label of the raw operation that `operation` holds, if any.
+    pub fn label(operation: &Operation) -> Option<&Value> {
+        let (Operation::Contains(Value::List(packed)) | Operation::Resign(Value::List(packed))) = operation
+        else {
+            return None;
+        };
+        match &**packed {
+            [Value::Literal(tag), label, ..] if tag.is_empty() => Some(label),
+            _ => None,
+        }
     }
 
     /// Returns the raw operation that `operation` holds, if any.

@@ -71,7 +71,7 @@ impl Updates {
     #[inline]
     pub(super) fn inspect(&mut self, operation: &Operation) {
         self.has_batch_or_increment |= store::batch(operation).is_some()
-            || matches!(operation, Operation::Increment(_) | Operation::Add(_) | Operation::Interactive(_));
+            || matches!(operation, Operation::Increment(_) | Operation::Add(_) | Operation::Command(_));
     }
 
     /// Takes the screened details of the call or the return, at offset `at`, of the record at `index`.
@@ -319,7 +319,7 @@ fn is_number(value: &Value) -> bool {
 
 /// Returns the command that behaves like a record's operation.
 fn as_command(record: &crate::Record) -> Command {
-    Command::decode(&record.operation).unwrap_or_else(|| Command::new(record.operation.clone()))
+    Command::new(record.operation.clone())
 }
 
 fn is_ok(record: &crate::Record) -> bool {

@@ -7,7 +7,7 @@
 //! A Go program gets `""` or 0 for a missing key. Taken as a stored value, that would be a garbage read, which would also hide
 //! any real violation. The operations are changed in place, so that a large file need not be read again.
 
-use anachron_vocabulary::command::{Command, Returns};
+use anachron_vocabulary::command::Returns;
 use anachron_vocabulary::{Operation, Outcome, Reply, Value};
 
 use super::disambiguate::returns_element;
@@ -40,7 +40,7 @@ fn stores(operation: &Operation, matches: fn(&Value) -> bool) -> bool {
     match operation {
         Operation::Read => false,
         Operation::Write(value) | Operation::CompareAndSet { new: value, .. } => matches(value),
-        _ if let Some(command) = Command::decode(operation) => stores(&command.base, matches),
+        _ if let Some(command) = operation.as_command() => stores(&command.base, matches),
         _ => operation.arguments().iter().any(matches),
     }
 }
@@ -51,7 +51,7 @@ fn is_empty_text(value: &Value) -> bool {
 
 /// Returns whether an operation makes 0 or `""` a possible result, as a stored value or as a count.
 pub(super) fn explains_zero(operation: &Operation) -> bool {
-    match Command::decode(operation) {
+    match operation.as_command() {
         Some(command) => {
             matches!(command.returns, Returns::Size | Returns::FirstIndex | Returns::LastIndex)
                 || explains_zero(&command.base)

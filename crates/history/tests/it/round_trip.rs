@@ -3,7 +3,6 @@
 use std::sync::Arc;
 
 use anachron_history::{Format, History, Record, TimeUnit, Timestamp, parse, write_json_lines};
-use anachron_vocabulary::command::Command;
 use anachron_vocabulary::{ClientId, Key, Operation, Outcome, Reply, Step, Value};
 use proptest::prelude::*;
 
@@ -178,7 +177,7 @@ proptest! {
         prop_assert_eq!(text.lines().count(), history.records.len());
         let reparsed = parse(text.as_bytes(), None).unwrap_or_else(|error| panic!("{error}\n{text}")).history;
         // Increments of written keys, and batches, are deliberately read as commands.
-        let mut commands = reparsed.records.iter().filter_map(|record| Command::decode(&record.operation));
+        let mut commands = reparsed.records.iter().filter_map(|record| record.operation.as_command());
         prop_assume!(!commands.any(|command| command.is_batch || command.name() == "increment"));
         prop_assert_eq!(&reparsed.records, &history.records);
         prop_assert!(reparsed.keys.iter().eq(history.keys.iter()) && reparsed.clients.iter().eq(history.clients.iter()));

@@ -4,7 +4,7 @@ use std::cell::RefCell;
 use std::collections::BTreeMap;
 
 use anachron_history::Record;
-use anachron_node::{Datum, Property, RequestId, State, Summary};
+use anachron_node::{Datum, Property, RequestId, State, StepFact, Summary};
 use anachron_report::ReportInput;
 use anachron_trace::{Endpoint, Event, EventKind};
 use anachron_vocabulary::{NodeId, Operation, OperationId, Value, VirtualTime};
@@ -297,11 +297,11 @@ fn contains(datum: &Datum, value: &Value) -> bool {
 /// Names a term in the words that the nodes have stated: `term 2`, `view 2` or `ballot 2.n3`.
 pub(crate) fn term_name(input: &ReportInput<'_>, term: u64) -> String {
     let name = input.events.iter().take_while(|event| event.time.0 == 0).find_map(|event| {
-        let EventKind::Facts { changed, .. } = &event.what else { return None };
-        match changed.first()? {
-            (Property::Own("term name"), Some(name)) => Some(format!("{name} {term}")),
-            (Property::Own("ballots"), _) if term == 0 => Some("ballot 0".to_owned()),
-            (Property::Own("ballots"), Some(Datum::Number(proposers))) => Some(format!(
+        let EventKind::StepFact { fact, .. } = &event.what else { return None };
+        match fact {
+            StepFact::TermName(name) => Some(format!("{name} {term}")),
+            StepFact::Ballots(_) if term == 0 => Some("ballot 0".to_owned()),
+            StepFact::Ballots(proposers) => Some(format!(
                 "ballot {}.{}",
                 term / proposers,
                 input.nodes[usize::try_from(term % proposers).ok()?].name

@@ -662,6 +662,8 @@ fn is_supported(operation: &Operation) -> bool {
         | Operation::PeekAt(_)
         | Operation::Transaction(_)
         | Operation::Interactive(_)
+        | Operation::Command(_)
+        | Operation::Custom { .. }
         | Operation::AcquireAs(_)
         | Operation::ReleaseAs(_)
         | Operation::AcquirePermits(_)

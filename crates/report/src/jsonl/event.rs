@@ -35,7 +35,7 @@ use std::borrow::Cow;
 
 use anachron_history::History;
 use anachron_node::{Naming, Property};
-use anachron_trace::{Endpoint, Event, EventKind, EventView};
+use anachron_trace::{Endpoint, Event, EventKind};
 use anachron_vocabulary::{NodeId, Operation, Outcome};
 use serde_json::{Value as Json, json};
 
@@ -122,8 +122,8 @@ fn event_fields(names: &dyn Naming, kind: &EventKind) -> (&'static str, Json) {
             let digest = format!("{digest:016x}");
             ("applied", json!({ "node": names.node(*node), "changes": changes, "digest": digest }))
         }
-        kind @ EventKind::Facts { node, .. } if let EventView::StepFact(fact) = kind.view() => {
-            let (property, datum) = fact.into_property();
+        EventKind::StepFact { node, fact } => {
+            let (property, datum) = fact.clone().into_property();
             ("step-fact", merge_fields(property_to_json(names, property, Some(&datum)), node_only(*node)))
         }
         EventKind::Facts { node, changed } => {
@@ -147,7 +147,7 @@ fn event_fields(names: &dyn Naming, kind: &EventKind) -> (&'static str, Json) {
         EventKind::Note { node, text } => {
             ("note", json!({ "node": names.node(*node), "text": rename_nodes(text) }))
         }
-        EventKind::Broken { node, invariant, text } => (
+        EventKind::Broken { node, invariant, text, .. } => (
             "broken",
             json!({ "node": names.node(*node), "invariant": invariant, "text": rename_nodes(text) }),
         ),

@@ -5,7 +5,7 @@
 //! ```
 
 use anachron_node::{Datum, Naming as _, Property};
-use anachron_trace::{Endpoint, EventKind, EventView, Loss};
+use anachron_trace::{Endpoint, EventKind, Loss};
 use anachron_vocabulary::{Key, OperationId, OperatorCommand, Outcome, Reply};
 
 use super::state::MAX_LISTED;
@@ -56,7 +56,7 @@ impl Phrases<'_> {
         self.input(step, event).unwrap_or_else(|| {
             let effects = match event {
                 EventKind::Role { .. } => self.status_effects(step).into_iter().flatten().collect(),
-                EventKind::Facts { .. } if matches!(event.view(), EventView::StepFact(_)) => Vec::new(),
+                EventKind::StepFact { .. } => Vec::new(),
                 EventKind::Facts { .. } => Self { is_exact: true, ..*self }.change_effects(step).concat(),
                 EventKind::Applied { changes, .. } => {
                     vec![format!("has applied {}", count(*changes, "update"))]

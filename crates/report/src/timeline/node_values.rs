@@ -79,10 +79,9 @@ pub(super) fn value_labels(
     let mut lost = Vec::new();
     let last_reports = LazyCell::new(|| last_reports(input.events, node));
     // A truncated trace goes on with crashes and boots, but without values or messages.
-    let last_detail = input
-        .events
-        .iter()
-        .rposition(|event| matches!(event.what, EventKind::Facts { .. } | EventKind::Sent { .. }));
+    let last_detail = input.events.iter().rposition(|event| {
+        matches!(event.what, EventKind::Facts { .. } | EventKind::StepFact { .. } | EventKind::Sent { .. })
+    });
     for (index, event) in input.events.iter().enumerate().take(last_detail.map_or(0, |last| last + 1)) {
         let changed = match &event.what {
             EventKind::Facts { node: source, changed } if *source == node => &changed[..],

@@ -45,7 +45,8 @@ pub(crate) fn subject(event: &EventKind) -> Option<NodeId> {
         | EventKind::Booted { node, .. }
         | EventKind::Paused { node }
         | EventKind::Resumed { node }
-        | EventKind::Facts { node, .. } => Some(node),
+        | EventKind::Facts { node, .. }
+        | EventKind::StepFact { node, .. } => Some(node),
         _ => None,
     }
 }

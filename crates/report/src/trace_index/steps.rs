@@ -129,6 +129,7 @@ fn classify(event: &EventKind, messages: &Messages<'_>) -> (Option<Endpoint>, bo
         }
         EventKind::Role { node, .. }
         | EventKind::Facts { node, .. }
+        | EventKind::StepFact { node, .. }
         | EventKind::Appended { node, .. }
         | EventKind::Applied { node, .. }
         | EventKind::Note { node, .. }

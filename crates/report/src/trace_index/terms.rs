@@ -1,12 +1,12 @@
 //! Names the terms of a run as its protocol does: `term 2`, `view 2` or `ballot 2.n3`.
 
 use anachron_node::{Clock, Naming, StepFact};
-use anachron_trace::{Event, EventKind, EventView};
+use anachron_trace::{Event, EventKind};
 use anachron_vocabulary::NodeId;
 
 /// Returns the fact that an event states about its step, if it does.
 pub(crate) fn step_fact(event: &Event) -> Option<StepFact> {
-    if let EventView::StepFact(fact) = event.what.view() { Some(fact) } else { None }
+    if let EventKind::StepFact { fact, .. } = &event.what { Some(fact.clone()) } else { None }
 }
 
 /// How a protocol names its terms.

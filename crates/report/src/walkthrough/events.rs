@@ -71,6 +71,7 @@ fn describe(phrases: &Phrases<'_>, position: usize) -> Option<(String, Vec<Strin
             });
             (phrases.node(*node), predicates.collect())
         }
+        EventKind::StepFact { node, .. } => (phrases.node(*node), Vec::new()),
         EventKind::Crashed { node, .. } => of_node(*node, "crashes"),
         EventKind::Booted { node, boot: 2.. } => of_node(*node, "restarts"),
         EventKind::Paused { node } => of_node(*node, "pauses"),

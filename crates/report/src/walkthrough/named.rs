@@ -185,7 +185,9 @@ fn causing_messages(trace: &TraceIndex<'_>, event: &Event) -> Vec<usize> {
             };
             (0..all.len()).filter(is_simultaneous).flat_map(with_causes).collect()
         }
-        EventKind::Role { node, .. } | EventKind::Facts { node, .. } => trace.chain(node, event.step),
+        EventKind::Role { node, .. } | EventKind::Facts { node, .. } | EventKind::StepFact { node, .. } => {
+            trace.chain(node, event.step)
+        }
         EventKind::Return { .. } => {
             let response = all.iter().position(
                 |message| matches!(message.delivery, Delivery::Delivered { step, .. } if step == event.step),

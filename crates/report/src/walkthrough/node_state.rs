@@ -155,6 +155,7 @@ impl SnapshotBuilder<'_> {
                     }
                     self.fill_snapshot(&state, status.role, grantee, &mut next);
                 }
+                EventKind::StepFact { .. } => self.fill_snapshot(&state, status.role, grantee, &mut next),
                 _ => {}
             }
             next.state = NodeState {

@@ -75,7 +75,7 @@ impl<'w> Simulation<'w> {
         if self.ending != Ending::TimeUp || self.step >= self.env.step_limit {
             return None;
         }
-        Some(FinalState { converged, contents, progressed })
+        Some(FinalState { converged, contents: Some(contents), progressed })
     }
 
     /// Returns the nodes that have been removed from the cluster, or have never joined it.

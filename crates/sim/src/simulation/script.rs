@@ -124,7 +124,7 @@ impl Driver<'_, '_> {
         }
 
         for fact in facts {
-            self.simulation.observe_at(TraceLevel::State, || EventKind::step_fact(node, fact));
+            self.simulation.observe_at(TraceLevel::State, || EventKind::StepFact { node, fact });
         }
     }
 

@@ -280,8 +280,9 @@ impl Simulation<'_> {
             IgnoredCommand::NotLeader => "the node is not the leader",
             _ => "this strategy has no such command",
         };
-        self.observe_at(TraceLevel::State, || {
-            EventKind::step_fact(node, StepFact::CommandIgnored(reason.to_owned()))
+        self.observe_at(TraceLevel::State, || EventKind::StepFact {
+            node,
+            fact: StepFact::CommandIgnored(reason.to_owned()),
         });
     }
 
@@ -307,7 +308,12 @@ impl Simulation<'_> {
     pub(crate) fn trace_violation(&mut self, node: NodeId, invariant: &'static str, text: &str) {
         if self.trace_level >= TraceLevel::Invariants {
             let text = self.trace_state.names.readable(text);
-            self.observe_at(TraceLevel::Invariants, || EventKind::Broken { node, invariant, text });
+            self.observe_at(TraceLevel::Invariants, || EventKind::Broken {
+                node,
+                invariant,
+                text,
+                location: None,
+            });
         }
     }
 
@@ -436,7 +442,7 @@ impl Simulation<'_> {
             self.observe_at(TraceLevel::State, || EventKind::Facts { node, changed });
         }
         for fact in std::mem::take(&mut self.step_facts) {
-            self.observe_at(TraceLevel::State, || EventKind::step_fact(node, fact));
+            self.observe_at(TraceLevel::State, || EventKind::StepFact { node, fact });
         }
     }
 }

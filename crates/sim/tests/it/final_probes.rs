@@ -41,7 +41,7 @@ fn replicas_converge_after_healing() {
     let contents = vec![(KEY, Value::Integer(1))];
     let final_state = FinalState {
         converged: true,
-        contents: vec![contents.clone(), contents.clone(), contents],
+        contents: Some(vec![contents.clone(), contents.clone(), contents]),
         progressed: true,
     };
     assert_eq!(run.rest, Some(final_state));
@@ -157,7 +157,7 @@ fn divergence_is_detected() {
             .rest
             .expect("probes are enabled");
         assert_eq!((final_state.converged, final_state.progressed), (!diverge, true));
-        assert_eq!(final_state.contents.len(), 3);
+        assert_eq!(final_state.contents.map(|nodes| nodes.len()), Some(3));
     }
     let without_probes = Environment { afterwards: None, ..with_probes(3) };
     assert_eq!(simulate::<Unreplicated>(&without_probes, &true, &mut NoopObserver).rest, None);

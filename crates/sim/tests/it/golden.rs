@@ -53,8 +53,9 @@ fn format_event(event: &Event) -> String {
             let facts = changed.iter().map(|(property, datum)| format!("{property} {}", fact(datum)));
             format!("{node} shows {}", facts.collect::<Vec<_>>().join(", "))
         }
+        EventKind::StepFact { node, fact } => format!("{node} states {fact:?}"),
         EventKind::Note { node, text } => format!("{node} notes: {text}"),
-        EventKind::Broken { node, invariant, text } => format!("{node} violates {invariant}: {text}"),
+        EventKind::Broken { node, invariant, text, .. } => format!("{node} violates {invariant}: {text}"),
         EventKind::FaultBegins { label, .. } => format!("fault begins: {label}"),
         EventKind::FaultEnds { fault } => format!("fault {fault} ends"),
         EventKind::Operator { node, label, .. } => format!("{node} receives operator command: {label}"),

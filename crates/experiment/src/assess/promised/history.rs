@@ -101,9 +101,10 @@ fn matches_state(
     replica_of: Option<fn(Key, usize) -> NodeId>,
 ) -> bool {
     let Outcome::Ok(Reply::Value(result)) = &read.outcome else { return false };
+    let Some(contents) = &state.contents else { return false };
     // A fallback may keep its own copy of a key, which is older or newer than that of the replicas.
-    let replica = replica_of.map(|replica_of| replica_of(read.key, state.contents.len()).index());
-    let replicas = replica.map_or(&state.contents[..], |node| &state.contents[node..=node]);
+    let replica = replica_of.map(|replica_of| replica_of(read.key, contents.len()).index());
+    let replicas = replica.map_or(&contents[..], |node| &contents[node..=node]);
     let stored = replicas.iter().flatten().find(|(key, _)| *key == read.key);
     match stored {
         Some((_, value)) => siblings(result) == siblings(value),
@@ -225,7 +226,7 @@ mod tests {
         };
         for (replica, value) in [(vec![(key, 2.into())], 2.into()), (Vec::new(), Value::Null)] {
             let contents = vec![vec![(key, 1.into())], Vec::new(), replica];
-            let state = FinalState { converged: true, contents, progressed: true };
+            let state = FinalState { converged: true, contents: Some(contents), progressed: true };
             assert!(matches_state(&read(value), &state, &Value::Null, Some(first_replica)));
             assert!(!matches_state(&read(1.into()), &state, &Value::Null, Some(first_replica)));
         }

@@ -98,7 +98,7 @@ impl Observer for Timeline {
             EventKind::Applied { node, changes, .. } => {
                 self.nodes[node.index()].applied.push((event.time, changes));
             }
-            EventKind::Broken { node, invariant: PANIC_INVARIANT, text } => {
+            EventKind::Broken { node, invariant: PANIC_INVARIANT, text, .. } => {
                 self.panic = Some(NodePanic { time: event.time, node, message: text });
             }
             _ => {}

@@ -10,7 +10,6 @@
 //! in both types. The table is therefore examined only when a cell needs it, and such a cell fits no template before that.
 
 use anachron_sorted::SortedMap;
-use anachron_vocabulary::command::Command;
 use anachron_vocabulary::{Operation, Outcome, Reply, Value};
 
 use super::column::{Column, Content};
@@ -381,7 +380,7 @@ pub(in crate::format) fn read_digits_as_strings(history: &mut History) {
     let records = &mut history.records;
     if !records.iter().any(|record| matches!(record.operation, Operation::Append(Value::Text(_))))
         || records.iter().any(|record| {
-            Command::is_encoded_in(&record.operation)
+            record.operation.is_command()
                 || matches!(&record.outcome, Outcome::Ok(Reply::Value(Value::List(_))))
         })
     {

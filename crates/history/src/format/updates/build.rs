@@ -74,7 +74,7 @@ pub(super) fn rewrite(
     }
     if guard != Guard::Always || returns != Returns::Plain || is_batch {
         record.operation =
-            Command { base: record.operation.clone(), is_batch, guard, returns, entry: None }.encode();
+            Command { base: record.operation.clone(), is_batch, guard, returns, entry: None }.into();
     }
     Ok(())
 }
@@ -119,7 +119,7 @@ fn rewrite_cas(record: &mut Record, entry: &Entry, stored: &Detail) -> ParseResu
         Outcome::Failed | Outcome::Unknown => return Ok(()),
     };
     let guard = Guard::Equals(expected.clone());
-    record.operation = Command { guard, returns, ..Command::new(Operation::Write(new.clone())) }.encode();
+    record.operation = Command { guard, returns, ..Command::new(Operation::Write(new.clone())) }.into();
     record.outcome = Outcome::Ok(Reply::Value(value.clone()));
     Ok(())
 }
@@ -146,7 +146,7 @@ fn rewrite_read(record: &mut Record, entry: &Entry) -> ParseResult<()> {
             _ => Reply::Answer(as_bool(value).ok_or_else(|| invalid("`true` or `false`"))?),
         });
     }
-    record.operation = Command { returns, ..Command::new(Operation::Read) }.encode();
+    record.operation = Command { returns, ..Command::new(Operation::Read) }.into();
     Ok(())
 }
 

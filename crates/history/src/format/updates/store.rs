@@ -23,9 +23,9 @@ fn result(record: &Record) -> Option<&Value> {
 pub(super) fn resolve_tags(history: &mut History, entries: &BTreeMap<usize, Entry>) -> ParseResult<()> {
     let mut values: BTreeMap<(Key, Value), Value> = BTreeMap::new();
     for record in &history.records {
-        let command = Command::decode(&record.operation).filter(|command| command.returns == Returns::Tag);
-        let (value, tag) = match (command.map(|command| command.base), result(record)) {
-            (Some(Operation::Write(value)), Some(tag)) => (value, tag),
+        let command = record.operation.as_command().filter(|command| command.returns == Returns::Tag);
+        let (value, tag) = match (command.map(|command| &command.base), result(record)) {
+            (Some(Operation::Write(value)), Some(tag)) => (value.clone(), tag),
             (Some(Operation::Read), Some(Value::List(pair))) => (pair[0].clone(), &pair[1]),
             _ => continue,
         };
@@ -53,7 +53,7 @@ pub(super) fn resolve_tags(history: &mut History, entries: &BTreeMap<usize, Entr
             }
             None => {}
         }
-        record.operation = command.encode();
+        record.operation = command.into();
     }
     Ok(())
 }
@@ -67,7 +67,7 @@ pub(super) fn mark_effective_deletes(history: &mut History, entries: &BTreeMap<u
     for record in
         history.records.iter_mut().filter(|record| record.operation == Operation::Delete && is_ok(record))
     {
-        record.operation = Command { returns: Returns::Existed, ..Command::new(Operation::Delete) }.encode();
+        record.operation = Command { returns: Returns::Existed, ..Command::new(Operation::Delete) }.into();
         record.outcome = Outcome::Ok(Reply::Answer(true));
     }
 }
@@ -104,7 +104,7 @@ pub(super) fn mark_batches(history: &mut History) {
     for record in &mut history.records {
         let command = as_command(record);
         if batch(&command.base).is_some() {
-            record.operation = Command { is_batch: true, ..command }.encode();
+            record.operation = Command { is_batch: true, ..command }.into();
         }
     }
 }
@@ -132,7 +132,7 @@ pub(super) fn merge_into_map(history: &mut History) {
     }
     for record in &mut history.records {
         let entry = (record.key != unnamed).then(|| history.keys.name(record.key.0).into());
-        (record.operation, record.key) = (Command { entry, ..as_command(record) }.encode(), Key(0));
+        (record.operation, record.key) = (Command { entry, ..as_command(record) }.into(), Key(0));
     }
     history.keys = std::iter::once("").collect();
 }
@@ -169,7 +169,7 @@ pub(super) fn combine_writes_and_increments(history: &mut History) {
     }
     for record in records.iter_mut().filter(|record| is_numeric[record.key.index()]) {
         if let Some(amount) = amount(&record.operation) {
-            record.operation = Command::new(Operation::Increment(amount)).encode();
+            record.operation = Command::new(Operation::Increment(amount)).into();
         }
         map_values(record, |value| {
             if let Value::Text(text) = value
@@ -185,7 +185,7 @@ pub(super) fn combine_writes_and_increments(history: &mut History) {
 /// Applies `change` to each stored value that a record writes, expects or returns.
 fn map_values(record: &mut Record, change: impl Fn(&mut Value)) {
     let mut returns_tag = false;
-    if let Some(mut command) = Command::decode(&record.operation) {
+    if let Some(mut command) = record.operation.as_command().cloned() {
         if let Operation::Write(value) = &mut command.base {
             change(value);
         }
@@ -193,7 +193,7 @@ fn map_values(record: &mut Record, change: impl Fn(&mut Value)) {
             change(value);
         }
         returns_tag = command.returns == Returns::Tag;
-        record.operation = command.encode();
+        record.operation = command.into();
     }
     match &mut record.operation {
         Operation::Write(value) => change(value),
@@ -207,7 +207,7 @@ fn map_values(record: &mut Record, change: impl Fn(&mut Value)) {
 
 /// Returns 0 if keys are both written and incremented, and nothing suggests that a key can be absent.
 pub(in crate::format) fn implied_zero(history: &History) -> Option<Value> {
-    let mut commands = history.records.iter().filter_map(|record| Command::decode(&record.operation));
+    let mut commands = history.records.iter().filter_map(|record| record.operation.as_command());
     commands.find(|command| matches!(command.base, Operation::Increment(_)) && command.entry.is_none())?;
     let is_numeric = |record: &Record| {
         let Command { base, guard, returns, .. } = as_command(record);
@@ -228,7 +228,7 @@ pub(in crate::format) fn implied_zero(history: &History) -> Option<Value> {
 /// Reads Go's `""` as an absent key, if the history has commands and never writes that string.
 pub(in crate::format) fn empty_strings_to_null(history: &mut History) {
     let (records, empty) = (&mut history.records, Value::from(""));
-    if records.iter().any(|record| Command::is_encoded_in(&record.operation))
+    if records.iter().any(|record| record.operation.is_command())
         && records.iter().all(|record| as_command(record).argument() != empty)
     {
         replace_with_null(records, &empty);

@@ -106,6 +106,9 @@ impl Trace {
                         "{node}: the count is unchanged"
                     );
                 }
+                EventKind::StepFact { node, .. } => {
+                    assert_eq!(up.get(node), Some(&true), "{node} is down at {time}: {what:?}");
+                }
                 EventKind::Facts { node, changed } => {
                     assert_eq!(up.get(node), Some(&true), "{node} is down at {time}: {what:?}");
                     assert!(!changed.is_empty(), "{node}: no fact has changed");
