@@ -10,7 +10,7 @@ use crate::step::run_command;
 /// The commit of the last release.
 pub(crate) const LAST_RELEASE: &str = "2eaee26b";
 
-/// The commits of the other releases.
+/// The commits of the other releases, oldest first.
 pub(crate) const EARLIER_RELEASES: &[&str] = &[
     "7cbd060", "75e585e", "8f4f13f", "a9be2f9b", "8c6ad1e6", "250aee7e", "dceb7f4b", "09d7463a", "85231092",
     "78a96d8f", "90f53199",

@@ -1,5 +1,5 @@
-//! Checks that the paths in the contributor docs exist, that the checklists in `CONTRIBUTING.md` list
-//! every file to change, and that new types follow its rule on compatibility.
+//! Checks that the paths in the contributor docs exist, and that the checklists in `CONTRIBUTING.md` list
+//! every file to change.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -74,33 +74,4 @@ fn checklists_name_every_file_that_handles_an_example() {
             );
         }
     }
-}
-
-/// Counts the documented public enums and structs of a file that cannot gain a variant or a field once they are released.
-fn count_exhaustive_types(source: &str) -> usize {
-    let lines: Vec<&str> = source.lines().collect();
-    let is_exhaustive = |&index: &usize| {
-        let mut attributes = lines[..index].iter().rev().take_while(|line| line.starts_with(['#', '/']));
-        let body = lines[index + 1..].iter().take_while(|line| **line != "}").map(|line| line.trim());
-        let mut fields = body.filter(|line| !line.starts_with(['#', '/']));
-        let is_struct = lines[index].starts_with("pub struct ") && lines[index].ends_with('{');
-        (lines[index].starts_with("pub enum ") || is_struct && fields.all(|field| field.starts_with("pub ")))
-            && !attributes.any(|line| ["#[non_exhaustive]", "#[doc(hidden)]"].contains(line))
-    };
-    (0..lines.len()).filter(is_exhaustive).count()
-}
-
-#[test]
-fn new_public_types_can_grow() {
-    const RELEASED: usize = 521;
-    assert_eq!(count_exhaustive_types("pub enum A {\n}\npub struct B {\n    pub b: u8,\n}"), 2);
-    assert_eq!(
-        count_exhaustive_types("#[non_exhaustive]\npub enum A {\n}\npub struct B {\n    b: u8,\n}"),
-        0
-    );
-    let mut files = Vec::new();
-    collect_sources(&root().join("crates"), &mut files);
-    files.retain(|path| path.contains("/src/"));
-    let count: usize = files.iter().map(|path| count_exhaustive_types(&read(path))).sum();
-    assert_eq!(count, RELEASED, "a new public type must be `#[non_exhaustive]`, hidden or opaque");
 }

@@ -97,7 +97,6 @@ pub fn check_history(
 }
 
 /// The counterexamples that a check minimizes.
-#[doc(hidden)]
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub enum Minimize {
@@ -112,7 +111,9 @@ pub enum Minimize {
 }
 
 /// Like [`check_history`], with a choice of counterexamples. The verdict on the history does not depend on it.
-#[doc(hidden)]
+///
+/// # Errors
+/// Returns the first operation that the model does not support.
 pub fn check_objects(
     history: &History,
     options: &CheckOptions,

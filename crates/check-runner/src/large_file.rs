@@ -51,22 +51,12 @@ pub enum LargeFileVerdict {
 /// Checks a history in the native JSON Lines format. `open` opens the input, and is called again to extract a
 /// violation.
 ///
-/// Returns `None` if the history needs a full check, or after an interrupt.
+/// Returns `None` if the history needs a full check, or after an interrupt. The verdict comes with the note on
+/// the kinds of operation that never succeeded.
 ///
 /// # Errors
 /// Fails if the input cannot be read.
 pub fn check_large_file<T: Read + Send>(
-    open: impl Fn() -> io::Result<T>,
-    options: &CheckOptions,
-    memory: usize,
-    interrupted: &AtomicBool,
-) -> io::Result<Option<LargeFileVerdict>> {
-    Ok(check_with_note(open, options, memory, interrupted)?.map(|(verdict, _)| verdict))
-}
-
-/// Like [`check_large_file`], but also returns the note on the kinds of operation that never succeeded.
-#[doc(hidden)]
-pub fn check_with_note<T: Read + Send>(
     open: impl Fn() -> io::Result<T>,
     options: &CheckOptions,
     memory: usize,
@@ -297,6 +287,7 @@ mod tests {
         let options = CheckOptions::new(model).initial(anachron_checker::testing::initial(model));
         check_large_file(|| Ok(text), &options, usize::MAX, &AtomicBool::new(false))
             .expect("reading from memory cannot fail")
+            .map(|(verdict, _)| verdict)
     }
 
     #[test]

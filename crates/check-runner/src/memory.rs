@@ -73,7 +73,6 @@ pub fn memory_allowance() -> usize {
 }
 
 /// Returns the physical memory of this process's data, if the system reports it.
-#[doc(hidden)]
 pub fn resident_memory() -> Option<usize> {
     parse_kb_field(&read("/proc/self/status")?, "RssAnon:")
 }

@@ -2,6 +2,8 @@
 //! for tests of concurrent code. It infers the model, applies the user's settings, looks for doubts about the verdict, and decides
 //! what passes. The parsers are in `history`, and the algorithms in `checker`.
 //!
+//! This crate is internal to Anachron, and may change in any release. Programs should depend on `anachron`.
+//!
 //! The `anachron` crate re-exports [`check`], [`record`] and [`stream`], and the examples use those paths.
 //!
 //! # Source files

@@ -128,7 +128,7 @@ impl Stream {
     }
 
     /// Returns the entire input if iteration has finished and the input must be checked like a file. Otherwise returns the stream.
-    #[doc(hidden)]
+    #[doc(hidden)] // internal, but `anachron` re-exports the type
     pub fn into_buffered(self) -> Result<Vec<u8>, Box<Self>> {
         match self.end {
             // The text alone does not show that it is truncated.

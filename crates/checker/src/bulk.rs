@@ -89,7 +89,6 @@ impl BulkChecker {
     }
 
     /// Counts `bytes` that the caller has allocated against the memory limit.
-    #[doc(hidden)]
     pub fn charge(&mut self, bytes: usize) {
         self.summary.take_if(|summary| match summary {
             Summary::Registers(registers) => !registers.clusters.memory.charge(bytes),

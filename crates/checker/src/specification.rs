@@ -66,20 +66,20 @@ pub trait Specification {
 
     /// Returns whether the search should call [`step_all`](Self::step_all), because a step takes a round trip to
     /// another process.
-    #[doc(hidden)]
+    #[doc(hidden)] // internal, but `anachron` re-exports the trait
     fn is_remote(&self) -> bool {
         false
     }
 
     /// Returns the result of [`step`](Self::step) for each of several independent steps.
-    #[doc(hidden)]
+    #[doc(hidden)] // internal, but `anachron` re-exports the trait
     fn step_all(&self, steps: &[StepArguments<'_, Self>]) -> Vec<Option<Self::State>> {
         steps.iter().map(|&(state, operation, reply)| self.step(state, operation, reply)).collect()
     }
 
     /// Guesses in which states the operations of unknown outcome took effect, in at most `tries` cheap attempts. A wrong
     /// guess only wastes time.
-    #[doc(hidden)]
+    #[doc(hidden)] // internal, but `anachron` re-exports the trait
     fn guess_unknown(&self, _tries: u64, _budget: &mut Budget<'_>) -> Option<StepFilter<'_, Self>> {
         None
     }
@@ -266,7 +266,7 @@ impl SubhistoryVerdict {
 
     /// Like [`from_specification`](Self::from_specification), but without partitions, and the counterexample is the part of
     /// the history that the search reached. This suits a specification whose steps are slow or depend on the entire history.
-    #[doc(hidden)]
+    #[doc(hidden)] // internal, but `anachron` re-exports the type
     pub fn from_search<S: Specification>(
         specification: &S,
         key: Key,

@@ -20,6 +20,7 @@ use crate::{Event, Specification};
 
 /// The reason why an operation's result is impossible.
 #[derive(Clone, Debug)]
+#[allow(missing_docs)] // the names document the fields
 pub struct Anomaly {
     pub kind: AnomalyKind,
     /// The anomaly's name, or empty if `text` only adds detail and cannot serve as a headline.
@@ -33,6 +34,7 @@ pub struct Anomaly {
 }
 
 impl Anomaly {
+    /// Creates an anomaly without a caveat.
     pub fn new(
         kind: AnomalyKind,
         title: &'static str,

@@ -51,7 +51,6 @@ mod limit;
 mod object;
 mod pruning;
 pub(crate) mod retention;
-#[doc(hidden)]
 pub mod size;
 #[cfg(test)]
 mod tests;
@@ -94,7 +93,6 @@ pub struct StreamOperation {
 
 impl StreamOperation {
     /// Returns the approximate memory use in bytes.
-    #[doc(hidden)]
     pub fn bytes(&self) -> usize {
         size_of::<Self>() + self.heap_bytes()
     }
@@ -551,7 +549,8 @@ impl OnlineChecker {
     }
 
     /// Returns the number of objects that are checked with the zone test.
-    pub fn zone_checked_count(&self) -> usize {
+    #[cfg(test)]
+    pub(crate) fn zone_checked_count(&self) -> usize {
         self.objects.values().filter(|object| object.uses_zones()).count()
     }
 }

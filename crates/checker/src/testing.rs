@@ -34,9 +34,7 @@ use anachron_vocabulary::{ClientId, Key, Operation, OperationId, Outcome, Reply,
 use crate::{Model, Object, Specification};
 
 pub use events::events;
-#[doc(hidden)]
 pub use jepsen::jepsen;
-#[doc(hidden)]
 pub use mvcc::Mvcc;
 pub use operations::{arbitrary_operation, arbitrary_reply, execute, has_small_counterexamples, random_text};
 

@@ -150,7 +150,6 @@ impl CompactReader {
     }
 
     /// Like [`find`](Self::find), for lines that this reader has read before. It parses only those that contain the key's name.
-    #[doc(hidden)]
     pub fn find_again(&mut self, lines: &[u8], key: u32, values: &[u64], found: &mut Vec<u8>) -> Option<()> {
         let name = self.keys.name(key);
         let lines = std::str::from_utf8(lines).ok()?.split_inclusive('\n');
@@ -166,7 +165,6 @@ impl CompactReader {
     }
 
     /// Returns which kinds of operation have succeeded.
-    #[doc(hidden)]
     pub fn successes(&self) -> Successes {
         let mut successes = Successes::default();
         for ((name, observes), is_ok) in KINDS.into_iter().zip(self.successes) {
@@ -203,7 +201,6 @@ impl CompactReader {
     }
 
     /// Returns the approximate memory of the interned clients, objects and strings, in bytes.
-    #[doc(hidden)]
     pub fn interned_bytes(&self) -> usize {
         self.clients.bytes() + self.keys.bytes() + self.texts.bytes() + size_of_val(&self.latest[..])
     }

@@ -16,7 +16,7 @@ use crate::{History, Timestamp};
 
 /// The observations of one value that a client tried to add.
 #[derive(Debug)]
-#[doc(hidden)]
+#[allow(missing_docs)] // the names document the fields
 pub struct Element<'h> {
     pub value: &'h Value,
     /// The first attempt to add the value.
@@ -32,7 +32,6 @@ pub struct Element<'h> {
 
 /// The observations of one set.
 #[derive(Debug)]
-#[doc(hidden)]
 pub struct Elements<'h> {
     /// Sorted by value.
     pub added: Vec<Element<'h>>,

@@ -7,7 +7,6 @@ use anachron_vocabulary::{Operation, Outcome};
 use crate::{History, Record};
 
 /// The variants of [`Operation`] that have been seen, each with whether it succeeded.
-#[doc(hidden)]
 #[derive(Default)]
 pub struct Kinds(Vec<(Discriminant<Operation>, bool)>);
 
@@ -43,7 +42,7 @@ impl Kinds {
 
 impl History {
     /// Returns records that include the first of each kind, and the first of each kind that succeeded.
-    #[doc(hidden)]
+    #[doc(hidden)] // internal, but `anachron` re-exports the type
     pub fn examples(&self) -> Vec<&Record> {
         let mut kinds = Kinds::default();
         self.records.iter().filter(|record| kinds.insert(record)).collect()

@@ -1,5 +1,7 @@
 //! Histories of client operations: their calls, returns and real-time order.
 //!
+//! This crate is internal to Anachron, and may change in any release. Programs should depend on `anachron`.
+//!
 //! A history is the checker's only input. Histories from the simulator and from real systems have the same
 //! representation.
 //!
@@ -25,7 +27,6 @@
 //! | Operations that are passed to the checker uninterpreted | `format/raw.rs` |
 
 mod compact;
-#[doc(hidden)]
 pub mod elements;
 pub mod format;
 mod kinds;
@@ -33,7 +34,6 @@ mod names;
 mod record;
 mod responses;
 mod servers;
-#[doc(hidden)]
 pub mod shell;
 pub mod staleness;
 
@@ -43,7 +43,6 @@ pub use format::{
     ParsedLine, ReadOptions, Reading, fault_bands, parse, parse_with, read, write_json_lines,
     write_operations,
 };
-#[doc(hidden)]
 pub use kinds::Kinds;
 pub use names::Names;
 pub use record::{History, Malformed, Record, TimeUnit, Timestamp};

@@ -154,7 +154,7 @@ impl History {
     }
 
     /// Returns the power of ten by which the file's times were multiplied to make them integers.
-    #[doc(hidden)]
+    #[doc(hidden)] // internal, but `anachron` re-exports the type
     pub fn time_scale(&self) -> i64 {
         10_i64.pow(self.time_decimals)
     }
@@ -164,7 +164,7 @@ impl History {
     }
 
     /// Formats a time or a duration without a unit, as the file would write it.
-    #[doc(hidden)]
+    #[doc(hidden)] // internal, but `anachron` re-exports the type
     pub fn format_unitless(&self, time: i64) -> String {
         decimal(time, self.time_scale())
     }

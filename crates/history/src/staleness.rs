@@ -38,13 +38,16 @@ pub fn measure_reads<'v>(records: &[Record], initial: impl Fn(Key) -> &'v Value)
 }
 
 /// Like [`measure_reads`], but returns one entry per record, with `None` for records that are not such reads.
-pub fn measure_records<'v>(records: &[Record], initial: impl Fn(Key) -> &'v Value) -> Vec<Option<Staleness>> {
+pub(crate) fn measure_records<'v>(
+    records: &[Record],
+    initial: impl Fn(Key) -> &'v Value,
+) -> Vec<Option<Staleness>> {
     measure(records, DataType::Register, initial)
 }
 
 /// What the objects of a history are.
-#[doc(hidden)]
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[allow(missing_docs)] // the names document the variants
 pub enum DataType {
     Register,
     Set,
@@ -53,7 +56,6 @@ pub enum DataType {
 }
 
 /// Returns the staleness of each record, or `None` unless it is a successful read that can be measured.
-#[doc(hidden)]
 pub fn measure<'v>(
     records: &[Record],
     model: DataType,

@@ -9,7 +9,6 @@ use anachron_vocabulary::{NodeId, VirtualDuration};
 use crate::{Effect, Replica};
 
 /// The buffer in which the contexts of one step collect their calls.
-#[doc(hidden)]
 #[derive(Debug, Default)]
 pub struct CallLog {
     /// A `RefCell` would make a `Context` neither `Send` nor `Sync`.
@@ -28,7 +27,6 @@ impl CallLog {
 }
 
 /// One call that requests an [`Effect`].
-#[doc(hidden)]
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Call {
     /// The name of the method, such as `send_after_sync`.

@@ -5,7 +5,6 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use anachron_vocabulary::VirtualTime;
 
 /// The clocks that a step has read. The flags are atomic only so that a [`Context`](crate::Context) is `Sync`.
-#[doc(hidden)]
 #[derive(Default)]
 pub struct ClockReads {
     monotonic: AtomicBool,
@@ -27,8 +26,8 @@ impl ClockReads {
 }
 
 /// The clocks of a step. A wrapped replica gets a copy, so that only its own reads count.
-#[doc(hidden)]
 #[derive(Clone, Copy)]
+#[allow(missing_docs)] // the names document the fields
 pub struct StepClocks<'a> {
     pub monotonic: VirtualTime,
     pub wall: i64,

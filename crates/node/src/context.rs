@@ -178,34 +178,34 @@ impl<'a, R: Replica> Context<'a, R> {
     }
 
     /// Collects the calls to [`version_fact`](Self::version_fact) in `buffer`, if there is one.
-    #[doc(hidden)]
+    #[doc(hidden)] // internal, but `anachron` re-exports the type
     #[must_use]
     pub fn with_version_facts(self, buffer: Option<&'a mut Vec<VersionFact>>) -> Self {
         Self { version_facts: buffer, ..self }
     }
 
     /// Records the replica's reads of its clocks in `reads`, if that is given.
-    #[doc(hidden)]
+    #[doc(hidden)] // internal, but `anachron` re-exports the type
     #[must_use]
     pub fn with_clock_reads(self, reads: Option<&'a ClockReads>) -> Self {
         Self { clocks: StepClocks { reads, ..self.clocks }, ..self }
     }
 
     /// Sets the number of the simulation step, and the buffer that collects its calls.
-    #[doc(hidden)]
+    #[doc(hidden)] // internal, but `anachron` re-exports the type
     #[must_use]
     pub fn in_step(self, (step, calls): (u64, Option<&'a CallLog>)) -> Self {
         Self { calls, step, ..self }
     }
 
     /// Returns the argument of [`in_step`](Self::in_step), for the context of a wrapped replica.
-    #[doc(hidden)]
+    #[doc(hidden)] // internal, but `anachron` re-exports the type
     pub fn traced_step(&self) -> (u64, Option<&'a CallLog>) {
         (self.step, self.calls)
     }
 
     /// Runs `forward`, whose calls only pass on those of a wrapped replica, and so are not cited.
-    #[doc(hidden)]
+    #[doc(hidden)] // internal, but `anachron` re-exports the type
     pub fn forwarding<T>(&mut self, forward: impl FnOnce(&mut Self) -> T) -> T {
         let calls = self.calls.take();
         let result = forward(self);
@@ -214,13 +214,13 @@ impl<'a, R: Replica> Context<'a, R> {
     }
 
     /// Returns the clocks without counting that as a read, for the context of a wrapped replica.
-    #[doc(hidden)]
+    #[doc(hidden)] // internal, but `anachron` re-exports the type
     pub fn step_clocks(&self) -> StepClocks<'a> {
         self.clocks
     }
 
     /// Returns what the context of a wrapped replica borrows from this one: the random stream and the buffers for facts.
-    #[doc(hidden)]
+    #[doc(hidden)] // internal, but `anachron` re-exports the type
     pub fn shared_parts(
         &mut self,
     ) -> (&mut Random, Option<&mut Vec<StepFact>>, Option<&mut Vec<VersionFact>>) {
@@ -398,7 +398,7 @@ impl<'a, R: Replica> Context<'a, R> {
     }
 
     /// States what this step has done with versions. `fact` is called only if they are checked or measured.
-    #[doc(hidden)]
+    #[doc(hidden)] // internal, but `anachron` re-exports the type
     #[inline]
     pub fn version_fact(&mut self, fact: impl FnOnce() -> VersionFact) {
         if let Some(facts) = &mut self.version_facts {
@@ -407,7 +407,7 @@ impl<'a, R: Replica> Context<'a, R> {
     }
 
     /// States a fact about each message that this step has sent so far. `fact` also receives the position that the message waits for.
-    #[doc(hidden)]
+    #[doc(hidden)] // internal, but `anachron` re-exports the type
     #[inline]
     pub fn version_facts_of_sends(&mut self, fact: impl Fn(NodeId, Position, &R::Message) -> VersionFact) {
         let peers = self.peers();

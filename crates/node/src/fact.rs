@@ -49,7 +49,7 @@ pub enum Property {
 
 impl Property {
     /// The index of the first log entry that a leader's replication delay holds back.
-    #[doc(hidden)]
+    #[doc(hidden)] // internal, but `anachron` re-exports the type
     pub const FIRST_DELAYED_ENTRY: Self = Self::Own("first delayed entry");
 
     /// Returns the property's key in JSON traces, such as `x`, `voted for` or `entry 7`. The keys are stable;

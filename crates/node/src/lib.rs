@@ -1,5 +1,7 @@
 //! The sans-IO interface between a replication strategy and the code that runs it.
 //!
+//! This crate is internal to Anachron, and may change in any release. Programs should depend on `anachron`.
+//!
 //! A strategy is a state machine that implements [`Replica`]. It receives one input at a time (boot, client
 //! request, message, timer, completed sync or operator command) and writes [`Effect`]s to a buffer that its
 //! driver owns. It performs no I/O and takes all time and randomness from its [`Context`], so the same type
@@ -46,23 +48,18 @@ mod versions;
 
 pub use anachron_vocabulary::OperatorCommand;
 pub use audit::{AuditedBallot, AuditedLog, Claim, LogOutline, Quorums, Voters};
-#[doc(hidden)]
 pub use call::{Call, CallLog};
-#[doc(hidden)]
 pub use clocks::{ClockReads, StepClocks};
 pub use context::{Context, ContextParts, Effect, IgnoredCommand};
-#[doc(hidden)]
 pub use digest::digest;
 pub use disk::{Disk, DiskError, DiskErrorAction, Position};
 pub use fact::{Clock, Command, Datum, Entry, Holder, Property, Version, Writer};
 pub use names::{Names, Naming};
 pub use random::Random;
-#[doc(hidden)]
 pub use replica::ClientContext;
 pub use replica::{Applied, Replica, View};
 pub use request::{Answer, Refusal, Request, RequestId};
 pub use state::{Change, State};
 pub use step_fact::StepFact;
 pub use summary::Summary;
-#[doc(hidden)]
 pub use versions::{AuditedVersion, VersionFact};

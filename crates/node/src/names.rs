@@ -76,7 +76,7 @@ impl Names {
     }
 
     /// Replaces the name of the last client.
-    #[doc(hidden)]
+    #[doc(hidden)] // internal, but `anachron` re-exports the type
     pub fn rename_last_client(&mut self, name: &str) {
         if let Some(last) = self.clients.last_mut() {
             name.clone_into(last);

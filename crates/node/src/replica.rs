@@ -11,7 +11,6 @@ use crate::{
 };
 
 /// Data that a client receives with a response and passes on with its next requests for that key, such as a version vector.
-#[doc(hidden)]
 pub type ClientContext = std::sync::Arc<dyn std::any::Any + Send + Sync>;
 
 /// The state machine of a replication strategy. Each node has one instance. Implement `boot`, `on_client`, `on_message`, `on_timer`,
@@ -53,11 +52,11 @@ pub trait Replica: Sized {
     const SOMETIMES: &'static [&'static str] = &[];
 
     /// Whether the simulator calls `context_for_client` and `on_client_context`.
-    #[doc(hidden)]
+    #[doc(hidden)] // internal, but `anachron` re-exports the trait
     const USES_CLIENT_CONTEXTS: bool = false;
 
     /// The timer that a script fires to make a leader start a new election, if the protocol allows that.
-    #[doc(hidden)]
+    #[doc(hidden)] // internal, but `anachron` re-exports the trait
     const REELECTION_TIMER: Option<Self::Timer> = None;
 
     /// Starts the node. The disk is empty the first time, and holds the surviving records after a crash. The
@@ -125,14 +124,14 @@ pub trait Replica: Sized {
     }
 
     /// Returns the context that accompanies the response which this step has sent to `request`.
-    #[doc(hidden)]
+    #[doc(hidden)] // internal, but `anachron` re-exports the trait
     fn context_for_client(&self, request: RequestId) -> Option<ClientContext> {
         let _ = request;
         None
     }
 
     /// Receives the context that accompanies a request, just before [`on_client`](Self::on_client).
-    #[doc(hidden)]
+    #[doc(hidden)] // internal, but `anachron` re-exports the trait
     fn on_client_context(&mut self, request: &Request, context: Option<&ClientContext>) {
         let _ = (request, context);
     }

@@ -47,13 +47,13 @@ pub enum StepFact {
     /// The node ignores the version in this step's message, because it stores a newer one.
     OlderVersion,
     /// The run follows a script, whose steps start at these times. The simulator states this when the first node boots.
-    #[doc(hidden)]
+    #[doc(hidden)] // internal, but `anachron` re-exports the type
     ScriptSteps(Vec<VirtualTime>),
     /// What a script calls its clients, in order of ID. The simulator states this if the history has another name for one.
-    #[doc(hidden)]
+    #[doc(hidden)] // internal, but `anachron` re-exports the type
     ScriptClients(Vec<String>),
     /// The node ignores a script's command. The simulator states this, and the text says why.
-    #[doc(hidden)]
+    #[doc(hidden)] // internal, but `anachron` re-exports the type
     CommandIgnored(String),
 }
 

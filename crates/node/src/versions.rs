@@ -8,7 +8,6 @@ use crate::{Clock, Position, RequestId};
 
 /// One version of a key.
 #[derive(Clone, PartialEq, Eq, Debug)]
-#[doc(hidden)]
 pub struct AuditedVersion {
     /// A digest of the clock and the content.
     pub id: u64,
@@ -22,7 +21,6 @@ pub struct AuditedVersion {
 
 /// Something that a node has done with versions in the current step.
 #[derive(Clone, Debug)]
-#[doc(hidden)]
 pub enum VersionFact {
     /// A message has arrived.
     Received {

@@ -209,7 +209,7 @@ impl<'a> ViewData<'a> {
         let input = &view.telling;
         let timebase = Timebase::new(input, origin);
         let (contradiction, mut content) =
-            (input.contradiction(), input.content_with(coverage.cause.as_ref(), Style::default()));
+            (input.contradiction(), input.content(coverage.cause.as_ref(), Style::default()));
         let failure =
             coverage.failure.as_ref().map(|failure| FailureTrace::new(input, failure, Style::default()));
         if let Some(property) = &view.ruling {

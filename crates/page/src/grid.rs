@@ -17,7 +17,6 @@ pub(crate) use open::{draw, show_guarantee};
 
 /// The results of a sweep or a catalogue.
 #[derive(Debug, Default, Serialize)]
-#[doc(hidden)]
 pub struct Grid {
     /// What was run.
     pub title: String,
@@ -44,7 +43,6 @@ pub struct Grid {
 /// A result, in increasing order of interest.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize)]
 #[serde(rename_all = "lowercase")]
-#[doc(hidden)]
 pub enum Status {
     /// Every check passed.
     Passed,
@@ -60,7 +58,6 @@ pub enum Status {
 
 /// One variant with one combination of settings.
 #[derive(Debug, Default, Serialize)]
-#[doc(hidden)]
 pub struct Subject {
     /// The name to display.
     pub label: String,
@@ -82,7 +79,6 @@ pub struct Subject {
 
 /// A replay command of the form `{start} --seed N{options} --expect-run FINGERPRINT{end}`.
 #[derive(Debug, Default, Serialize)]
-#[doc(hidden)]
 pub struct ReplayTemplate {
     /// The text before the seed.
     pub start: String,
@@ -96,7 +92,6 @@ pub struct ReplayTemplate {
 
 /// A run that can be opened.
 #[derive(Clone, Debug, Serialize)]
-#[doc(hidden)]
 pub struct Run {
     /// The index of its subject.
     pub subject: usize,
@@ -116,7 +111,6 @@ fn as_text<S: Serializer>(number: &impl ToString, serializer: S) -> Result<S::Ok
 
 /// A row of a sweep, or a scenario of a catalogue.
 #[derive(Debug, Serialize)]
-#[doc(hidden)]
 pub struct Row {
     /// The name.
     pub label: String,
@@ -128,7 +122,6 @@ pub struct Row {
 
 /// A seed, a range of seeds or an expectation.
 #[derive(Debug, Serialize)]
-#[doc(hidden)]
 pub struct Cell {
     /// The seeds, or the name of the variant.
     pub label: String,
@@ -144,7 +137,6 @@ pub struct Cell {
 
 /// The runs of one row that have the same cause.
 #[derive(Debug, Serialize)]
-#[doc(hidden)]
 pub struct Finding {
     /// The cause, by which the findings of all rows are grouped.
     pub cause: String,
@@ -162,7 +154,6 @@ pub struct Finding {
 
 /// A table and some paragraphs, either of which may be empty.
 #[derive(Debug, Default, Serialize)]
-#[doc(hidden)]
 pub struct Section {
     /// The heading.
     pub title: String,

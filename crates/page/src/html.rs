@@ -29,7 +29,6 @@ const LOADER_DIGEST: &str = include_str!("../web/dist/loader.js.sha256");
 const STYLE_DIGEST: &str = include_str!("../web/dist/style.css.sha256");
 
 /// The logo of reports and of the site, which shows three operations on a timeline.
-#[doc(hidden)]
 pub const LOGO: &str = "<svg viewBox=\"0 0 24 24\" width=\"24\" height=\"24\" aria-hidden=\"true\">\
     <path d=\"M3 5h9\"/><path d=\"M7 12h9\"/><path d=\"M14 19h7\"/></svg>";
 
@@ -94,7 +93,6 @@ pub(crate) fn write_document(
 }
 
 /// The approximate length of [`engine_script`], by which a page shows the progress of its download.
-#[doc(hidden)]
 pub const ENGINE_SCRIPT_BYTES: usize = WASM_MODULE.len() / 3 * 4;
 
 /// Returns the WebAssembly module as a script, for the pages of a site. Unlike `fetch`, a script tag also

@@ -17,7 +17,6 @@ use crate::ScenarioRun;
 
 impl ScenarioRun<'_> {
     /// Repeats the run to find what conflicts in its failure, and the replicas' calls in the `traced` interval.
-    #[doc(hidden)]
     pub fn investigate(
         &self,
         experiment: &Experiment,
@@ -36,7 +35,6 @@ impl ScenarioRun<'_> {
     }
 
     /// Returns a failure of this run, which is traced in full, with its evidence.
-    #[doc(hidden)]
     pub fn with_evidence(&self, failure: Failure, experiment: &Experiment) -> Failure {
         let investigation = self.investigate(experiment, None, &AtomicBool::new(false));
         // The reader has the source code at hand only if the protocol is not built in.
@@ -44,14 +42,12 @@ impl ScenarioRun<'_> {
     }
 
     /// Returns the counterexample to linearizability as a failure, whose trace has the steps behind its results.
-    #[doc(hidden)]
     pub fn counterexample(&self) -> Option<Failure> {
         let explanation = self.explanation?;
         Some(Failure::guarantee(LINEARIZABILITY, explanation.numbered.clone(), &explanation.headline))
     }
 
     /// Returns the violation of the guarantee of a mode that does not promise linearizability, with its own counterexample.
-    #[doc(hidden)]
     pub fn broken_guarantee(&self, mode: &Mode, assessment: &Assessment) -> Option<Failure> {
         let finding = assessment.find(Kind::Consistency).filter(|_| !mode.is_linearizable())?;
         let history = &self.trial.run.history;

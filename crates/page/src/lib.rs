@@ -1,5 +1,7 @@
 //! Writes a simulated run or a checked history as one self-contained HTML file.
 //!
+//! This crate is internal to Anachron, and may change in any release. Programs should depend on `anachron`.
+//!
 //! ```text
 //! ReportInput ─▶ data (columns, gzip, base64) ─┐
 //! dist/page.js, dist/style.css ────────────────┴─▶ one file with script, styles, fonts and data
@@ -40,7 +42,6 @@ mod explore;
 mod failure;
 mod figure;
 #[cfg(feature = "simulation")]
-#[doc(hidden)]
 pub mod grid;
 mod hosts;
 mod html;
@@ -52,7 +53,6 @@ mod linearization;
 mod manifest;
 mod message_log;
 #[cfg(feature = "simulation")]
-#[doc(hidden)]
 pub mod notices;
 mod objects;
 mod operations;
@@ -81,7 +81,6 @@ use anachron_report::{Failure, ReportInput};
 use anachron_trace::Fingerprint;
 use anachron_vocabulary::{NodeId, OperationId, VirtualTime};
 
-#[doc(hidden)]
 pub use figure::{ScriptFigure, timeline_svg};
 pub use hosts::HostActivity;
 pub use html::{ASSETS, ENGINE_SCRIPT_BYTES, LOGO, engine_script};
@@ -94,7 +93,6 @@ pub use sample::{OutcomeKind, Overview, Sampler, shown_operations};
 #[cfg(feature = "simulation")]
 pub use scenario_run::{ScenarioRun, node_names};
 #[cfg(feature = "simulation")]
-#[doc(hidden)]
 pub use script::strategy_line;
 
 /// One tab of a report: a scenario variant or a checked file.
@@ -163,10 +161,10 @@ pub struct Coverage {
     /// The account of the result. The report shows its notices above the timeline, and adds its remarks to the `text`.
     pub account: anachron_report::notice::Account,
     /// The times of a recorded history's events, if its timestamps are event numbers.
-    #[doc(hidden)]
+    #[doc(hidden)] // internal, but `anachron` re-exports the type
     pub event_times: anachron_history::format::EventTimes,
     /// The figure of a script's steps, which replaces the timeline.
-    #[doc(hidden)]
+    #[doc(hidden)] // internal, but `anachron` re-exports the type
     pub script: Option<ScriptFigure>,
     /// The scenario's captions for this run.
     captions: Option<walkthrough::Captions>,
@@ -220,24 +218,15 @@ impl Page<'_> {
         }
     }
 
-    /// Writes the report as a self-contained HTML file.
+    /// Writes the report as a self-contained HTML file. `coverage` has one entry per view, or none if all are complete.
     ///
     /// # Errors
     /// Returns an error if writing to `out` fails.
-    pub fn write(&self, out: &mut impl Write) -> io::Result<()> {
-        self.write_with(&[], out)
-    }
-
-    /// Like [`write`](Self::write), for views that may be incomplete. `coverage` has one entry per view.
-    ///
-    /// # Errors
-    /// Returns an error if writing to `out` fails.
-    pub fn write_with(&self, coverage: &[Coverage], out: &mut impl Write) -> io::Result<()> {
+    pub fn write(&self, coverage: &[Coverage], out: &mut impl Write) -> io::Result<()> {
         html::write(self, coverage, out)
     }
 
     /// Draws the slides of the open view as SVG documents. Empty unless it shows a script.
-    #[doc(hidden)]
     pub fn slides(&self, coverage: &[Coverage]) -> Vec<String> {
         let script = coverage.get(self.open).and_then(|coverage| coverage.script.as_ref());
         script
@@ -245,19 +234,11 @@ impl Page<'_> {
             .unwrap_or_default()
     }
 
-    /// Writes the report as an HTML fragment, for a site page that loads [`ASSETS`].
+    /// Writes the report as an HTML fragment, for a site page that loads [`ASSETS`]. `coverage` is as for [`write`](Self::write).
     ///
     /// # Errors
     /// Returns an error if writing to `out` fails.
-    pub fn write_figure(&self, out: &mut impl Write) -> io::Result<()> {
-        self.write_figure_with(&[], out)
-    }
-
-    /// Like [`write_figure`](Self::write_figure), for views that may be incomplete.
-    ///
-    /// # Errors
-    /// Returns an error if writing to `out` fails.
-    pub fn write_figure_with(&self, coverage: &[Coverage], out: &mut impl Write) -> io::Result<()> {
+    pub fn write_figure(&self, coverage: &[Coverage], out: &mut impl Write) -> io::Result<()> {
         html::write_figure(self, coverage, out)
     }
 }

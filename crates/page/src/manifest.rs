@@ -36,7 +36,6 @@ const REPORT_STEPS: u64 = 3_000;
 const HISTORIES: usize = 50;
 
 /// Returns the manifest of a WebAssembly module that produces the same runs and reports as this build.
-#[doc(hidden)]
 pub fn engine_manifest() -> String {
     let (mut runs, mut reports) = (FingerprintHasher::default(), FingerprintHasher::default());
     for mode in built_in_strategies().iter().flat_map(|entry| entry.modes) {

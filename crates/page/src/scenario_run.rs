@@ -168,7 +168,6 @@ impl<'a> ScenarioRun<'a> {
     }
 
     /// Derives the cause of the violation in `input`, which is this run or a prefix of it, and tests it if the run `can_replay`.
-    #[doc(hidden)]
     pub fn cause(
         &self,
         input: &ReportInput<'_>,
@@ -251,13 +250,11 @@ impl<'a> ScenarioRun<'a> {
     }
 
     /// Returns the sentences that say what a passing run has exercised, and the warnings of any run.
-    #[doc(hidden)]
     pub fn coverage_note(&self, account: &anachron_experiment::Coverage) -> String {
         self.note_with_warnings(account, &account.warnings())
     }
 
     /// Like [`Self::coverage_note`], with only the given warnings.
-    #[doc(hidden)]
     pub fn note_with_warnings(
         &self,
         account: &anachron_experiment::Coverage,

@@ -120,7 +120,7 @@ mod tests {
     fn is_editable(source: Source<'_>) -> bool {
         let mut html = Vec::new();
         Page { title: String::new(), views: Vec::new(), open: 0, source: Some(source) }
-            .write(&mut html)
+            .write(&[], &mut html)
             .unwrap();
         let html = String::from_utf8(html).unwrap();
         let has_source = !crate::html::read_data(html.as_bytes()).unwrap()["source"].is_null();

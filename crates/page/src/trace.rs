@@ -360,7 +360,6 @@ impl<'a> Builder<'a> {
                 self.push_change(time, *node, "commit index", Some(commit.to_string()));
                 (Some(Endpoint::Node(*node)), "state", format!("is {role}, {name}, commit index {commit}"))
             }
-            EventKind::StepFact { .. } => return,
             EventKind::Facts { node, changed } => {
                 let Some(state) = self.states.get_mut(node.index()) else { return };
                 state.apply(changed);
@@ -436,7 +435,7 @@ impl<'a> Builder<'a> {
                     .push(json!({ "from": at, "to": at, "label": label, "nodes": [node.0], "side": [] }));
                 (Some(Endpoint::Node(*node)), "fault", format!("receives an operator command: {label}"))
             }
-            EventKind::Applied { .. } => return,
+            EventKind::Applied { .. } | EventKind::StepFact { .. } => return,
         };
         self.data.events.push(object([
             ("at", at.into()),

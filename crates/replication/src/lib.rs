@@ -1,5 +1,7 @@
 //! Replication strategies, one module each, and their injectable bugs.
 //!
+//! This crate is internal to Anachron, and may change in any release. Programs should depend on `anachron`.
+//!
 //! Every strategy is a [`Replica`](anachron_node::Replica): a sans-IO state machine. Strategies never import
 //! each other. Shared code (the replicated state machine, client sessions, clocks and quorums) is in
 //! [`common`].

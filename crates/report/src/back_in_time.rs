@@ -157,7 +157,6 @@ impl<'a> ReportInput<'a> {
     }
 
     /// Describes reads that go back in time, unless the anomalous read does, which the headline has already said.
-    #[doc(hidden)]
     pub fn later_back_in_time(&self, style: Style) -> Option<String> {
         let anomalous = self.history.record(self.anomalous_operation()?);
         if self.regressions().iter().any(|regression| regression.last() == anomalous) {

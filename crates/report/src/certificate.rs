@@ -98,7 +98,7 @@ impl Certificate {
     }
 
     /// Returns whether the certificate was made for this history.
-    #[doc(hidden)]
+    #[doc(hidden)] // internal, but `anachron` re-exports the type
     pub fn is_for(&self, history: &History) -> bool {
         self.history_hash == digest(history)
     }

@@ -88,7 +88,7 @@ impl<'a> Contradiction<'a> {
 
     /// Returns the highlight of the expected value. If two values contradict each other, both are highlighted
     /// as anomalous.
-    pub fn expected_tone(&self) -> Tone {
+    pub(crate) fn expected_tone(&self) -> Tone {
         if self.parted.is_some() { Tone::Got } else { Tone::Want }
     }
 }

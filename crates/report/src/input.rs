@@ -52,7 +52,6 @@ impl<'a> ReportInput<'a> {
     }
 
     /// Returns words such as ` on x` that say whose operations a counterexample counts, if there are several objects.
-    #[doc(hidden)]
     pub fn counted_object(&self) -> String {
         let name = self.violation().map_or("", |(subhistory, _)| self.history.key_name(subhistory.key));
         match name {
@@ -124,14 +123,8 @@ impl<'a> ReportInput<'a> {
         Contradiction::new(self)
     }
 
-    /// Builds the content of the report.
-    pub fn content(&self, style: Style) -> ReportContent {
-        self.content_with(None, style)
-    }
-
     /// Builds the content of the report, with a cause that replays have tested if there is one.
-    #[doc(hidden)]
-    pub fn content_with(&self, cause: Option<&Cause>, style: Style) -> ReportContent {
+    pub fn content(&self, cause: Option<&Cause>, style: Style) -> ReportContent {
         ReportContent::new(self, cause.map_or_else(|| self.cause(style), |cause| cause.lines.clone()), style)
     }
 
@@ -199,7 +192,6 @@ impl<'a> ReportInput<'a> {
     }
 
     /// Returns the sentence that follows the title of a violation, such as `Client B read X=5 after the write of X=10 had completed.`
-    #[doc(hidden)]
     pub fn violation_sentence(&self) -> String {
         Headline::new(&quote_leading_name(&self.worded_headline(), &self.worded_history())).sentence()
     }

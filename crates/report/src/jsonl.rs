@@ -41,7 +41,6 @@ pub fn line(kind: &str, fields: Json) -> String {
 }
 
 /// Adds a last field to a record that [`line()`] has formatted.
-#[doc(hidden)]
 pub fn with_field(record: &str, name: &str, value: &Json) -> String {
     let fields = record.strip_suffix('}').expect("a record is an object");
     format!("{fields},\"{name}\":{}}}", escape_unprintable(&value.to_string()))
@@ -112,13 +111,8 @@ fn outcome_name(outcome: &Outcome) -> &'static str {
 }
 
 /// Formats an `operation` record: the fields of the native history format, plus the operation's ID and the
-/// time unit.
-pub fn operation(history: &History, id: OperationId) -> String {
-    operation_with_node(history, id, None)
-}
-
-/// Like [`operation`], but adds the node that responded, if it is known: `"node":"n2"`.
-pub fn operation_with_node(history: &History, id: OperationId, node: Option<&str>) -> String {
+/// time unit. It includes the node that responded, if that is known: `"node":"n2"`.
+pub fn operation(history: &History, id: OperationId, node: Option<&str>) -> String {
     let record = history.record(id);
     let (arg, ret) = argument_and_result(&record.operation, &record.outcome);
     let unit = match history.time_unit {
@@ -213,7 +207,6 @@ pub fn file_verdict(verdict: &FileVerdict<'_>) -> String {
 }
 
 /// Returns the fields of a [`file_verdict`], so that more can be added.
-#[doc(hidden)]
 pub fn file_verdict_fields(verdict: &FileVerdict<'_>) -> serde_json::Value {
     json!({
         "file": verdict.file,
@@ -350,14 +343,8 @@ pub struct ExplanationRecord<'a> {
     pub cause: &'a [CauseLine],
 }
 
-/// Formats an `explanation` record.
-pub fn explanation(record: &ExplanationRecord<'_>) -> String {
-    explanation_with(record, None)
-}
-
 /// Formats an `explanation` record, with the cited faults and the replays of a tested cause.
-#[doc(hidden)]
-pub fn explanation_with(record: &ExplanationRecord<'_>, tested: Option<&Cause>) -> String {
+pub fn explanation(record: &ExplanationRecord<'_>, tested: Option<&Cause>) -> String {
     let cause: Vec<Json> =
         record.cause.iter().map(|line| json!({ "at_ns": line.at.0, "text": line.text })).collect();
     let mut fields = json!({
@@ -446,13 +433,8 @@ pub struct Run<'a> {
     pub replay: &'a str,
 }
 
-/// Formats a `run` record.
-pub fn run(run: &Run<'_>) -> String {
-    run_with_fields(run, Json::Null)
-}
-
-/// Like [`run`], but adds the fields of `extra`.
-pub fn run_with_fields(run: &Run<'_>, extra: Json) -> String {
+/// Formats a `run` record, and adds the fields of `extra`.
+pub fn run(run: &Run<'_>, extra: Json) -> String {
     let fields = json!({
         "scenario": run.scenario,
         "variant": run.variant,
@@ -500,11 +482,7 @@ pub struct Sweep<'a> {
 }
 
 /// Formats a `sweep` record, with the violation rate among decided runs and its 95% Wilson interval.
-pub fn sweep(sweep: &Sweep<'_>) -> String {
-    sweep_with_fields(sweep, Json::Null)
-}
-
-/// Like [`sweep`], but adds the fields of `extra`, replacing any with the same name.
+/// It adds the fields of `extra`, replacing any with the same name.
 pub fn sweep_with_fields(sweep: &Sweep<'_>, extra: Json) -> String {
     let rate = wilson(sweep.violations, sweep.judged - sweep.undecided);
     let fields = json!({

@@ -1,5 +1,7 @@
 //! Renders histories, traces and verdicts as text, JSON Lines, JUnit XML and SVG.
 //!
+//! This crate is internal to Anachron, and may change in any release. Programs should depend on `anachron`.
+//!
 //! [`ReportInput`] holds a history with its verdict and trace. [`timeline()`] draws it, and [`verdict`] formats the result.
 //!
 //! - The same data and [`Style`] produce the same bytes on every platform.
@@ -39,12 +41,10 @@ pub mod levels;
 mod listing;
 pub mod matrix;
 mod message_log;
-#[doc(hidden)]
 pub mod notice;
 pub mod number;
 mod phrases;
 pub mod plot;
-#[doc(hidden)]
 pub mod script;
 mod style;
 pub mod text;
@@ -63,5 +63,4 @@ pub use failure::{Failure, FailureTrace};
 pub use input::ReportInput;
 pub use style::Style;
 pub use timeline::{Marks, NodeName, TimelineInput, Window, cropped_timeline, detailed_timeline, timeline};
-#[doc(hidden)]
 pub use trace_index::Terms;

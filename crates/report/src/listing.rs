@@ -30,7 +30,6 @@ pub(crate) struct Listing {
 
 impl ReportInput<'_> {
     /// Formats the first violation with the given explanation and cause. Returns `None` if there is none.
-    #[doc(hidden)]
     pub fn violation_text(&self, sentences: &[String], cause: &[CauseLine], style: Style) -> Option<String> {
         let (subhistory, counterexample) = self.violation()?;
         let operations: Vec<OperationId> = match self.marks().numbered {

@@ -25,7 +25,6 @@ const BACK_TO_BACK: VirtualDuration = VirtualDuration::micros(1);
 
 impl ReportInput<'_> {
     /// Renders the messages that were sent in an interval, and the logs at its end. An overview omits heartbeats, and is cut short.
-    #[doc(hidden)]
     pub fn messages_and_logs(
         &self,
         interval: &RangeInclusive<VirtualTime>,

@@ -46,7 +46,7 @@ pub enum Failure {
 
 impl Failure {
     /// Returns whether something was found to be wrong, as opposed to there being no result.
-    pub fn is_conclusive(self) -> bool {
+    pub(crate) fn is_conclusive(self) -> bool {
         matches!(self, Self::Run | Self::Violation | Self::Diverged)
     }
 }

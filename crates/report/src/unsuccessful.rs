@@ -10,7 +10,6 @@ use crate::{ReportInput, Style};
 
 impl ReportInput<'_> {
     /// Returns a clause about each of these operations, such as `Bob's acquire at 1000 ms got no result (n1 was down)`.
-    #[doc(hidden)]
     pub fn describe_unsuccessful(&self, operations: &[OperationId], style: Style) -> Vec<String> {
         let trace = TraceIndex::new(self.history, self.events, self.nodes, Vec::new(), VirtualTime::MAX);
         let phrases = Phrases::new(&trace, style);
@@ -28,7 +27,6 @@ impl ReportInput<'_> {
     }
 
     /// Returns a clause about each promotion that started an election which its node did not win.
-    #[doc(hidden)]
     pub fn describe_lost_elections(&self, style: Style) -> Vec<String> {
         let trace = TraceIndex::new(self.history, self.events, self.nodes, Vec::new(), VirtualTime::MAX);
         let phrases = Phrases::new(&trace, style);

@@ -26,7 +26,6 @@ use crate::style::{Ink, Style};
 use crate::text::{escape, pad, sanitize, truncate, width, wrap};
 
 /// The badge of a violation.
-#[doc(hidden)]
 pub const NOT_LINEARIZABLE: &str = "NOT LINEARIZABLE";
 
 /// The maximum length of a linearization that is printed in full.
@@ -84,7 +83,7 @@ pub fn split(text: &str) -> (&str, &str) {
 
 /// Puts backticks around the name that opens a headline's summary if it could be mistaken for a word, so that
 /// [`violation`] does not capitalize it. A `client` before such a name is dropped.
-pub fn quote_leading_name(headline: &str, history: &History) -> String {
+pub(crate) fn quote_leading_name(headline: &str, history: &History) -> String {
     let Headline { title, summary } = Headline::new(headline);
     let title = title.map(|title| format!("{title}: ")).unwrap_or_default();
     let quote = |sentence: &str| {
@@ -272,22 +271,11 @@ pub struct ObjectLinearization<'a> {
 /// Formats the verdict for a linearizable history, followed by a linearization. A long linearization is
 /// abbreviated.
 pub fn linearizable(history: &History, linearizations: &[ObjectLinearization<'_>], style: Style) -> String {
-    linearizable_since(Timestamp(0), history, linearizations, style)
-}
-
-/// Like [`linearizable`], but shows times relative to `origin`.
-pub fn linearizable_since(
-    origin: Timestamp,
-    history: &History,
-    linearizations: &[ObjectLinearization<'_>],
-    style: Style,
-) -> String {
-    with_pass_badge(&format_linearizations(origin, history, linearizations, style), style)
+    with_pass_badge(&format_linearizations(Timestamp(0), history, linearizations, style), style)
 }
 
 impl ReportInput<'_> {
-    /// Like [`linearizable_since`], in the words of the run's script if it has one.
-    #[doc(hidden)]
+    /// Like [`linearizable`], with times relative to the history's origin and in the words of the run's script if it has one.
     pub fn linearization_text(&self, style: Style) -> String {
         let table =
             format_linearizations(self.origin(), &self.worded_history(), &self.linearizations(), style);

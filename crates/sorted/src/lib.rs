@@ -1,5 +1,7 @@
 //! Small maps and sets backed by sorted vectors, and stable sorts ([`by_key`], [`by_cached_key`]) that generate little code.
 //!
+//! This crate is internal to Anachron, and may change in any release. Programs should depend on `anachron`.
+//!
 //! ```
 //! use anachron_sorted::SortedMap;
 //!

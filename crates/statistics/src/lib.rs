@@ -1,5 +1,7 @@
 //! Estimates and confidence intervals from sums that can be merged across runs, threads and machines.
 //!
+//! This crate is internal to Anachron, and may change in any release. Programs should depend on `anachron`.
+//!
 //! ```
 //! use anachron_statistics::{Ratio, Sample, wilson};
 //!

@@ -52,7 +52,6 @@ impl Pair {
     }
 
     /// Like [`difference`](Self::difference), for ratios whose cross products were not recorded.
-    #[doc(hidden)]
     pub fn unpaired_difference(
         first: &Ratio,
         second: &Ratio,

@@ -126,7 +126,7 @@ impl Ratio {
     }
 
     /// Returns whether there are several runs, all with the same ratio.
-    #[doc(hidden)]
+    #[doc(hidden)] // internal, but `anachron` re-exports the type
     pub fn is_constant(&self) -> bool {
         self.variance().is_some_and(|variance| variance <= 0.0)
     }

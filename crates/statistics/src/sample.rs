@@ -154,7 +154,6 @@ impl Sample {
     /// Returns whether the tail beyond the `q`-quantile consists of too few bursts to trust that quantile's interval.
     ///
     /// Such a sample usually lacks the rare long bursts, so it underestimates both the quantile and its variance.
-    #[doc(hidden)]
     pub fn has_few_tail_bursts(&self, q: f64) -> bool {
         const MIN_BURSTS: f64 = 30.0;
         const MAX_DESIGN_EFFECT: f64 = 1.5;
@@ -162,22 +161,6 @@ impl Sample {
         let effective_size = self.effective_sample_size(self.sums_up_to(index));
         let bursts = ((1.0 - q) * effective_size).min(to_f64(self.mean.runs.into()));
         q >= 0.9 && bursts < MIN_BURSTS && to_f64(self.mean.of) > MAX_DESIGN_EFFECT * effective_size
-    }
-
-    /// Estimates the proportion of values that are at least `threshold`. This is exact for thresholds below
-    /// 256, and accurate to one bucket otherwise.
-    pub fn proportion_at_least(&self, threshold: u64) -> Option<Estimate> {
-        let first = self.precision.index(threshold);
-        let below = first.checked_sub(1).map(|last| self.sums_up_to(last)).unwrap_or_default();
-        let of_of = self.mean.of_of;
-        // In each run, the count at or above the threshold is the total minus the count below it.
-        let at_least = Ratio {
-            total: self.mean.of - u128::from(below.count),
-            total_total: of_of + below.square - 2 * below.product,
-            total_of: of_of - below.product,
-            ..self.mean
-        };
-        at_least.proportion()
     }
 
     /// Returns the index of the bucket that contains the `q`-quantile, and an estimate of that quantile.
@@ -276,12 +259,6 @@ mod tests {
                 "{q}: {estimate:?}"
             );
         }
-        let threshold = 500_000;
-        let exact = to_f64(values.iter().filter(|&&value| value >= threshold).count() as u128) / 10_000.0;
-        let estimate = sample.proportion_at_least(threshold).expect("values").value;
-        assert!((estimate - exact).abs() < 0.01, "{estimate} {exact}");
-        let all = sample.proportion_at_least(0).expect("values").value;
-        assert!((all - 1.0).abs() < f64::EPSILON, "{all}");
     }
 
     #[test]

@@ -19,13 +19,11 @@ pub struct Activity {
     /// The methods of `Replica` that gave their safety checks nothing to look at, if those checks ran.
     pub idle_hooks: Option<Vec<&'static str>>,
     /// The steps of a script that have not gone as it says.
-    #[doc(hidden)]
     pub steps: Vec<StepFinding>,
 }
 
 /// A problem with one line of a script.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
-#[doc(hidden)]
 pub struct StepFinding {
     /// The number of the step, from 1. For an `expect` line, the number of steps before it.
     pub step: usize,
@@ -37,7 +35,6 @@ pub struct StepFinding {
 
 /// The content of a [`StepFinding`].
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
-#[doc(hidden)]
 pub enum StepProblem {
     /// What the line states does not hold.
     Differs {

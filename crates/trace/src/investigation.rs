@@ -4,7 +4,6 @@ use anachron_node::{Call, Property};
 use anachron_vocabulary::{NodeId, VirtualTime};
 
 /// The evidence for a failure, and the replicas' calls.
-#[doc(hidden)]
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct Investigation {
     /// What conflicts in the violation of an invariant. The first clue is the step that completes the violation.
@@ -31,7 +30,6 @@ impl Investigation {
 }
 
 /// A call, with the step that made it.
-#[doc(hidden)]
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct TracedCall {
     /// The number of the simulation step.
@@ -43,7 +41,6 @@ pub struct TracedCall {
 }
 
 /// One side of a conflict, as it was when the conflict arose.
-#[doc(hidden)]
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Clue {
     /// What a node did in the simulation step with this number, such as making a promise.

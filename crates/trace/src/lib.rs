@@ -1,5 +1,7 @@
 //! Trace events, their observers, and the run fingerprint.
 //!
+//! This crate is internal to Anachron, and may change in any release. Programs should depend on `anachron`.
+//!
 //! A history contains only what clients observe. Explaining a response also requires the messages, crashes
 //! and role changes that led to it, which the trace records. The checker never sees a trace.
 //!
@@ -19,17 +21,14 @@ mod observer;
 mod recorder;
 mod rule;
 
-#[doc(hidden)]
 pub use activity::{Activity, Idle, Limitation, StepFinding, StepProblem};
 pub use anachron_node::Summary;
 pub use anachron_vocabulary::Endpoint;
 pub use event::{Event, EventKind, Loss, MessageId};
 pub use fingerprint::{Fingerprint, FingerprintError, FingerprintHasher};
-#[doc(hidden)]
 pub use investigation::{Clue, Investigation, TracedCall};
 pub use observer::{Audit, NoopObserver, Observer, TraceLevel};
 pub use recorder::{BoundedRecorder, MAX_EVENTS, Recorder, Trace, TraceLimits};
-#[doc(hidden)]
 pub use rule::Rule;
 
 /// The name of the invariant that a replica violates by panicking.

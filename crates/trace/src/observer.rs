@@ -50,7 +50,6 @@ pub trait Observer {
 
     /// Called when an operation is ended by another node than the one that its last request was sent to. That is a late
     /// response to an earlier request, or the response to one that was forwarded. Called at [`TraceLevel::Invariants`] and above.
-    #[doc(hidden)]
     fn on_other_responder(&mut self, time: VirtualTime, operation: OperationId, node: NodeId) {
         let _ = (time, operation, node);
     }
@@ -79,14 +78,12 @@ pub trait Observer {
     }
 
     /// Like [`weigh`](Self::weigh), but with the sender and the receiver. The size is computed only on demand.
-    #[doc(hidden)]
     fn on_traffic(&mut self, time: VirtualTime, link: (NodeId, NodeId), bytes: &dyn Fn() -> u64) {
         let _ = link;
         self.weigh(time, bytes());
     }
 
     /// Called when an operation ends, if [`weighs`](Self::weighs) returns `true`.
-    #[doc(hidden)]
     fn on_return(&mut self, time: VirtualTime) {
         let _ = time;
     }
@@ -99,50 +96,42 @@ pub trait Observer {
     }
 
     /// Called for each fault with which an ambush reacts to a cue, as opposed to those that prepare for one.
-    #[doc(hidden)]
     fn on_cued_fault(&mut self, begins: VirtualTime) {
         let _ = begins;
     }
 
     /// Returns whether the observer wants [`on_version_fact`](Self::on_version_fact). Called once, at the start of the run.
-    #[doc(hidden)]
     fn wants_version_facts(&self) -> bool {
         false
     }
 
     /// Handles what a node has done with versions.
-    #[doc(hidden)]
     fn on_version_fact(&mut self, time: VirtualTime, node: NodeId, fact: &anachron_node::VersionFact) {
         let _ = (time, node, fact);
     }
 
     /// Receives the record of which faults and commands have acted. Called once, at the end of the run.
-    #[doc(hidden)]
     fn on_activity(&mut self, activity: Activity) {
         let _ = activity;
     }
 
     /// Returns whether the observer wants [`on_call`](Self::on_call). The answer must not change during a run.
-    #[doc(hidden)]
     fn wants_calls(&self) -> bool {
         false
     }
 
     /// Handles a call that a node has made in the current step. Called at [`TraceLevel::Everything`].
-    #[doc(hidden)]
     fn on_call(&mut self, node: NodeId, call: Call) {
         let _ = (node, call);
     }
 
     /// Follows the report that a node has broken a promise. It made the promise in the step numbered `made`, and has not upheld it
     /// since the step numbered `broken`, which is exact only if the observer [wants calls](Self::wants_calls).
-    #[doc(hidden)]
     fn on_broken_promise(&mut self, node: NodeId, made: u64, broken: u64) {
         let _ = (node, made, broken);
     }
 
     /// Called when the replicas' values are compared, after the faults have healed.
-    #[doc(hidden)]
     fn on_convergence_check(&mut self, time: VirtualTime) {
         let _ = time;
     }

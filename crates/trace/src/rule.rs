@@ -1,7 +1,6 @@
 //! A property that a run can violate, with the explanation that `anachron explain` prints.
 
 /// A named property and its explanation.
-#[doc(hidden)]
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Rule {
     /// The stable name, which scenario files and JSON output use.

@@ -90,7 +90,6 @@ pub trait Codec: Sized {
 }
 
 /// Implements [`Codec`] for a struct as the sequence of its fields, and adds `to_bytes` and `from_bytes`.
-#[doc(hidden)]
 #[macro_export]
 macro_rules! struct_codec {
     ($name:ident { $($field:tt),* }) => {
@@ -109,7 +108,6 @@ macro_rules! struct_codec {
 }
 
 /// Adds `to_bytes` and `from_bytes` as inherent methods, so that callers need not import a trait.
-#[doc(hidden)]
 #[macro_export]
 macro_rules! byte_methods {
     ($($name:ident),*) => {$(

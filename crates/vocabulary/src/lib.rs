@@ -1,5 +1,7 @@
 //! Types shared by all of Anachron: IDs, virtual time, operations, replies and outcomes.
 //!
+//! This crate is internal to Anachron, and may change in any release. Programs should depend on `anachron`.
+//!
 //! Strategies, the simulator and the checker use these types to refer to the same operations without
 //! depending on each other. The semantics of operations are deliberately not defined here. The replicas
 //! (`replication`) and the checker (`checker`) implement them separately, so a bug in one cannot hide a bug
@@ -12,10 +14,8 @@
 //!
 //! Text formats are in the `history` crate.
 
-#[doc(hidden)]
 pub mod bytes;
 mod caption;
-#[doc(hidden)]
 pub mod command;
 mod ids;
 mod initial;

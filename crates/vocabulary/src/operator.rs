@@ -54,7 +54,7 @@ impl OperatorCommand {
     }
 
     /// Describes the command, given the names of its [nodes](Self::nodes).
-    #[doc(hidden)]
+    #[doc(hidden)] // internal, but `anachron` re-exports the type
     pub fn describe(&self, nodes: &str) -> String {
         match self {
             Self::TransferLeadership { .. } => format!("transfer leadership to {nodes}"),

@@ -89,7 +89,7 @@ impl fmt::Display for InvariantViolation {
 
 impl InvariantViolation {
     /// Describes the violation with a phrase for its time, such as `in step 3`.
-    #[doc(hidden)]
+    #[doc(hidden)] // internal, but `anachron` re-exports the type
     pub fn describe(&self, when: &str) -> String {
         let Self { invariant, text, times, .. } = self;
         let count = if *times > 1 { format!(", {times} violations") } else { String::new() };
@@ -98,7 +98,6 @@ impl InvariantViolation {
 }
 
 /// Says what has happened when the invariant called `name` is violated: `Election Safety violated`, or `a node exited`.
-#[doc(hidden)]
 pub fn violation_label(name: &str) -> String {
     match SENTENCE_RULES.iter().find(|(candidate, _)| *candidate == name) {
         Some((_, label)) => (*label).to_owned(),

@@ -14,7 +14,6 @@ const MAX_CITED_CLAIMS: usize = 4;
 const MAX_SUBJECT_LENGTH: usize = 400;
 
 /// An observer that produces an [`Investigation`].
-#[doc(hidden)]
 #[derive(Default)]
 pub struct Investigator {
     /// The invariant whose first violation is sought, until it has been found.

@@ -1,5 +1,7 @@
 //! The invariant monitor, which checks protocol invariants after every step of a run.
 //!
+//! This crate is internal to Anachron, and may change in any release. Programs should depend on `anachron`.
+//!
 //! A history reveals a protocol bug only if a client happens to observe it. [`InvariantMonitor`] detects the
 //! faulty step itself, such as a second vote in one term, a committed entry that is not durable on a
 //! majority, or a fencing token with two holders. The `run`, `sweep` and `campaign` commands all use it.
@@ -37,7 +39,6 @@ use anachron_trace::{Audit, Clue, Event, EventKind, Observer, TraceLevel};
 use anachron_vocabulary::{NodeId, VirtualTime};
 
 pub use invariant::{INVARIANTS, Invariant, InvariantViolation, invariant_title, violation_label};
-#[doc(hidden)]
 pub use investigator::Investigator;
 pub use promises::is_promise;
 pub use run_observer::RunObserver;
@@ -77,7 +78,6 @@ impl InvariantMonitor {
     }
 
     /// Like [`into_violations`](Self::into_violations), with the obligations that assume that no disk loses synced data.
-    #[doc(hidden)]
     pub fn into_violations_and_broken_promises(self, monotonic_commits: bool) -> Vec<InvariantViolation> {
         let applies =
             |violation: &InvariantViolation| monotonic_commits || violation.invariant != COMMIT_MONOTONICITY;

@@ -8,12 +8,10 @@ mod traffic;
 use anachron_sorted::SortedMap;
 use anachron_trace::{Event, EventKind};
 use anachron_vocabulary::{NodeId, OperationId, VirtualDuration, VirtualTime};
-#[doc(hidden)]
 pub use attempts::Attempt;
 use attempts::AttemptLog;
 use reachability::Reachability;
 use traffic::Traffic;
-#[doc(hidden)]
 pub use traffic::{IDLE_PERIOD, Sent};
 
 /// The metrics collected from a run's trace.
@@ -37,7 +35,6 @@ pub struct TraceMetrics {
 }
 
 /// The details of a trace that only some metrics need. Unlike [`TraceMetrics`], they are not kept with the result of a run.
-#[doc(hidden)]
 #[derive(Clone, Debug, Default)]
 #[non_exhaustive]
 pub struct TraceDetails {
@@ -58,7 +55,6 @@ pub struct TraceDetails {
 }
 
 /// What a [`MetricsCollector`] needs to know about a scenario.
-#[doc(hidden)]
 #[derive(Clone, Debug, Default)]
 #[non_exhaustive]
 pub struct CollectorOptions {
@@ -117,7 +113,6 @@ impl MetricsCollector {
     }
 
     /// Like [`new`](Self::new), with other options than the defaults.
-    #[doc(hidden)]
     pub fn with_options(nodes: u16, end: VirtualTime, options: CollectorOptions) -> Self {
         let nodes = usize::from(nodes);
         let mut reachability = Reachability::new(nodes, options.servers.unwrap_or(nodes));
@@ -255,7 +250,6 @@ impl MetricsCollector {
     }
 
     /// Returns the metrics of a workload that lasted until its last response, or until the end of the run.
-    #[doc(hidden)]
     pub fn finish_workload(self, workload_end: VirtualTime) -> (TraceMetrics, TraceDetails) {
         let Self { mut metrics, mut reigns, traffic, options, faults, attempts, has_led, .. } = self;
         let mut details = TraceDetails {

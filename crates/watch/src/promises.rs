@@ -28,7 +28,6 @@ pub(super) const INVARIANTS: [Invariant; 2] = [
 ];
 
 /// Returns whether an invariant counts only in a scenario that asks for the obligations of its replicas.
-#[doc(hidden)]
 pub fn is_promise(invariant: &str) -> bool {
     INVARIANTS.iter().any(|promise| promise.name == invariant)
 }

@@ -38,7 +38,6 @@ impl ClusterRun {
         // A counterexample to linearizability does not explain a verdict on another property.
         let explanation = view.telling.explanation.filter(|_| view.ruling.is_none());
         let view = View { telling: ReportInput { events: &events, explanation, ..view.telling }, ..view };
-        Page { title: view.title.clone(), views: vec![view], open: 0, source: None }
-            .write_with(&[coverage], out)
+        Page { title: view.title.clone(), views: vec![view], open: 0, source: None }.write(&[coverage], out)
     }
 }

@@ -79,7 +79,7 @@ impl TestRun<'_> {
             let mut coverage = self.coverage(&view.telling);
             (coverage.text, coverage.account) = (text, account.clone());
             let title = self.scenario().title.clone();
-            Page { title, views: vec![view], open: 0, source: None }.write_with(&[coverage], out)
+            Page { title, views: vec![view], open: 0, source: None }.write(&[coverage], out)
         });
         written.map_err(io::Error::other)?
     }

@@ -164,7 +164,7 @@ impl TestRun<'_> {
             // The run's own explanation may show an anomaly that the required model allows.
             let explanation = violated.and_then(|violated| violated.explanation.as_deref());
             let input = ReportInput { explanation: explanation.or(input.explanation), ..input };
-            let text = Evidence { input, content: &input.content(style) }.text(wording);
+            let text = Evidence { input, content: &input.content(None, style) }.text(wording);
             let (verdict, evidence) = verdict::split(&text);
             let verdict = verdict.replacen(verdict::NOT_LINEARIZABLE, &self.violation_badge(), 1);
             let model = violated

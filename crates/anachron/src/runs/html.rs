@@ -87,7 +87,7 @@ impl Html<'_> {
     /// # Errors
     /// Fails if writing fails.
     pub fn write(&self, out: &mut impl Write) -> io::Result<()> {
-        self.with_page(true, |page, coverage| page.write_with(coverage, out))
+        self.with_page(true, |page, coverage| page.write(coverage, out))
     }
 
     /// Writes a fragment for a page of the site, which provides the scripts and styles.
@@ -95,7 +95,7 @@ impl Html<'_> {
     /// # Errors
     /// Fails if writing fails.
     pub fn write_figure(&self, out: &mut impl Write) -> io::Result<()> {
-        self.with_page(false, |page, coverage| page.write_figure_with(coverage, out))
+        self.with_page(false, |page, coverage| page.write_figure(coverage, out))
     }
 
     /// Draws a slide for the start of a script, for each step and for the verdict. Empty for a timed scenario.

@@ -14,16 +14,16 @@ impl Report<'_> {
     pub fn json_details(&self) -> impl Iterator<Item = String> {
         let (history, input) = (self.run.history(), self.report_input());
         let cause = self.tested_cause(Style::default());
-        let content = &input.content_with(cause.as_ref(), Style::default());
+        let content = &input.content(cause.as_ref(), Style::default());
         let steps = (1..).zip(&content.moments.all);
         let mut trailing: Vec<String> =
             steps.map(|(n, step)| jsonl::walkthrough_step(n, step, &content.moments.orders)).collect();
-        trailing.extend(Evidence { input, content }.json_lines_with(cause.as_ref()));
+        trailing.extend(Evidence { input, content }.json_lines(cause.as_ref()));
         if let Some(failure) = self.explained_failure(false) {
             let trace = FailureTrace::new(&input, &self.with_evidence(failure, false), Style::default());
             trailing.push(trace.json_line(&input));
         }
-        history.iter().map(|(id, _)| jsonl::operation(history, id)).chain(trailing)
+        history.iter().map(|(id, _)| jsonl::operation(history, id, None)).chain(trailing)
     }
 
     /// Returns the `run` record, which has the verdict, the failures and the replay command.
@@ -59,6 +59,6 @@ impl Report<'_> {
             extra_fields["cause"] = self.assessment.cause().map(Finding::label).into();
             extra_fields["excused"] = self.assessment.excused().into();
         }
-        jsonl::run_with_fields(&summary, extra_fields)
+        jsonl::run(&summary, extra_fields)
     }
 }

@@ -72,7 +72,7 @@ impl Report<'_> {
 
     fn result_sections(&self, mut cause: Option<Cause>, layout: Layout, wording: Wording) -> String {
         let style = wording.style;
-        let content = &self.report_input().content_with(cause.as_ref(), style);
+        let content = &self.report_input().content(cause.as_ref(), style);
         if let Some(script) = self.experiment().simulation_settings().script.as_ref() {
             return self.script_text(script, cause.as_ref(), content, layout, wording);
         }
@@ -219,7 +219,7 @@ impl Report<'_> {
     /// Renders only the verdict, the timeline, the evidence and the cause, to illustrate a scenario's description.
     pub fn summary(&self, style: Style) -> String {
         let cause = self.tested_cause(style);
-        let content = &self.report_input().content_with(cause.as_ref(), style);
+        let content = &self.report_input().content(cause.as_ref(), style);
         let (mut verdict, evidence) =
             self.verdict_and_evidence(content, false, Wording { style, ..Wording::default() });
         if self.run.is_linearizable() {

@@ -135,7 +135,7 @@ fn history_figure(file: &str, model: &str, initial: Option<&str>) -> Option<Stri
     };
     let source = Some(anachron_page::Source::History { history, options });
     let page = Page { title: name.to_owned(), views: vec![view], open: 0, source };
-    Some(format!("<div class=\"told\">{}</div>\n", capture(|out| page.write_figure(out))))
+    Some(format!("<div class=\"told\">{}</div>\n", capture(|out| page.write_figure(&[], out))))
 }
 
 /// Returns the command that reproduces a history figure's verdict.

@@ -156,7 +156,7 @@ impl Campaign {
         }
         let page = Page { title: scenario.title.clone(), views: vec![view], open: 0, source: None };
         let files = [
-            save_report(|file| page.write_with(&[coverage], file)),
+            save_report(|file| page.write(&[coverage], file)),
             save_scenario(&self.saved_case(scenario, seed, &assessment)),
             format!("Replay: {replay}"),
         ];

@@ -92,7 +92,7 @@ pub enum Detail {
 }
 
 /// How much work may follow the verdict.
-#[doc(hidden)]
+#[doc(hidden)] // internal, but `anachron` re-exports the module
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub enum Pace {
@@ -347,7 +347,7 @@ impl Checker {
     }
 
     /// Sets how much work may follow the verdict.
-    #[doc(hidden)]
+    #[doc(hidden)] // internal, but `anachron` re-exports the type
     pub fn pace(self, pace: Pace) -> Self {
         Self { pace, ..self }
     }

@@ -40,7 +40,7 @@ impl Checker {
     }
 
     /// Returns whether the initial value is a map of this history's keys, rather than the value of every object.
-    #[doc(hidden)]
+    #[doc(hidden)] // internal, but `anachron` re-exports the type
     pub fn has_initial_per_key(&self, input: &Input) -> bool {
         self.values_by_key(input.history()).is_some()
     }

@@ -98,7 +98,7 @@ impl Input {
 
     /// Reads a large file for as long as the process stays within `limit` and half of the free memory, which needs no
     /// estimate. Returns `None` if it does not, or if the file is small, has an error or cannot be read in blocks.
-    #[doc(hidden)]
+    #[doc(hidden)] // internal, but `anachron` re-exports the type
     pub fn read_within(path: &Path, options: &ReadOptions, limit: Option<usize>) -> Option<Self> {
         if !is_large_file(path) {
             return None;
@@ -150,7 +150,7 @@ impl Input {
     ///
     /// # Errors
     /// The same as [`parse`](Self::parse), with the index of the file.
-    #[doc(hidden)]
+    #[doc(hidden)] // internal, but `anachron` re-exports the type
     #[allow(clippy::result_large_err)] // returned once per history
     pub fn merge(files: &[&[u8]], options: &ReadOptions) -> Result<Self, (usize, Error)> {
         // A mapping may give watches another name.
@@ -165,13 +165,13 @@ impl Input {
     }
 
     /// Returns whether the history is a bank's, of which only the total is checked.
-    #[doc(hidden)]
+    #[doc(hidden)] // internal, but `anachron` re-exports the type
     pub fn is_bank(&self) -> bool {
         self.0.parsed.notes.contains(&Note::Bank)
     }
 
     /// Returns whether the history is so small that no built-in model needs noticeable time for it.
-    #[doc(hidden)]
+    #[doc(hidden)] // internal, but `anachron` re-exports the type
     pub fn is_trivial(&self) -> bool {
         is_trivial(self.history())
     }

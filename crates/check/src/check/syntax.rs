@@ -31,7 +31,7 @@ pub enum Setting {
 
 impl Setting {
     /// Returns the option of `anachron check`.
-    #[doc(hidden)]
+    #[doc(hidden)] // internal, but `anachron` re-exports the type
     pub fn flag(self) -> &'static str {
         match self {
             Self::Model => "--model",

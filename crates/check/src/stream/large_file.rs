@@ -5,7 +5,7 @@ use std::io::Read as _;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
-use anachron_check_runner::large_file::{HistorySize, LargeFileVerdict, check_with_note};
+use anachron_check_runner::large_file::{HistorySize, LargeFileVerdict, check_large_file};
 use anachron_history::format::Note;
 use anachron_history::parse_with;
 
@@ -77,7 +77,7 @@ impl Checker {
         let options = infer_options(self, &prefix).ok()?;
         let (model, memory) = (options.model, Shares::of(self.limits.memory).total);
         let (verdict, note) =
-            check_with_note(|| File::open(path), &options, memory, self.interrupt).ok()??;
+            check_large_file(|| File::open(path), &options, memory, self.interrupt).ok()??;
         let (counts, violation) = match verdict {
             LargeFileVerdict::Linearizable(counts) => (counts, None),
             LargeFileVerdict::Shown(counts, _)

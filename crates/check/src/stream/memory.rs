@@ -412,7 +412,7 @@ impl Source<'_> {
 
 /// Whether a file fits in memory.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-#[doc(hidden)]
+#[doc(hidden)] // internal, but `anachron` re-exports the module
 pub enum Fit {
     Fits,
     /// It is too large to load, but it may be possible to check it as a stream.
@@ -433,7 +433,7 @@ fn starts_with_line_records(path: &Path) -> io::Result<bool> {
 }
 
 /// Like [`can_parse_file`], for a file that is read for a custom model if `is_raw` is set.
-#[doc(hidden)]
+#[doc(hidden)] // internal, but `anachron` re-exports the module
 pub fn estimate_fit(path: &Path, is_raw: bool, limit: Option<usize>) -> Fit {
     let estimate = || -> io::Result<Fit> {
         // Opening or reading a pipe would take input away from the parser.
@@ -569,7 +569,7 @@ pub fn can_check_history(history: &History, limit: Option<usize>) -> bool {
 }
 
 /// Like [`can_check_history`], but also returns whether a stream might fit.
-#[doc(hidden)]
+#[doc(hidden)] // internal, but `anachron` re-exports the module
 pub fn estimate_check_fit(history: &History, limit: Option<usize>) -> Fit {
     match RawModel::of(history) {
         _ if can_check_history(history, limit) => Fit::Fits,
@@ -579,7 +579,7 @@ pub fn estimate_check_fit(history: &History, limit: Option<usize>) -> Fit {
 }
 
 /// Returns whether a file starts with a JSON object, as a stream must, or cannot be examined.
-#[doc(hidden)]
+#[doc(hidden)] // internal, but `anachron` re-exports the module
 pub fn may_be_json_lines(path: &Path) -> bool {
     // Opening or reading a pipe would take input away from the parser.
     if !path.is_file() {

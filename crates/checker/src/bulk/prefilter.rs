@@ -280,7 +280,6 @@ impl Prefilter {
     }
 
     /// Returns which kinds of operation have succeeded.
-    #[doc(hidden)]
     pub fn successes(&self) -> Successes {
         let mut successes = self.reader.successes();
         successes.merge(&self.successes);
@@ -288,7 +287,6 @@ impl Prefilter {
     }
 
     /// Returns the name of an object that appears to have a violation, if the last check found one.
-    #[doc(hidden)]
     pub fn suspect(&self) -> Option<&str> {
         self.suspect.as_deref()
     }

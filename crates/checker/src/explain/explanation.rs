@@ -58,7 +58,7 @@ impl Explanation {
     }
 
     /// Returns the title and the summary of a headline, which released types hold in one string.
-    #[doc(hidden)]
+    #[doc(hidden)] // internal, but `anachron` re-exports the type
     pub fn split_headline(headline: &str) -> (Option<&str>, &str) {
         headline.split_once(": ").map_or((None, headline), |(title, summary)| (Some(title), summary))
     }

@@ -101,7 +101,7 @@ impl<'a> Subject<'a> {
 
     /// Sets the instant that printed times are relative to.
     #[must_use]
-    pub fn with_origin(self, origin: Timestamp) -> Self {
+    pub(crate) fn with_origin(self, origin: Timestamp) -> Self {
         Self { origin, ..self }
     }
 

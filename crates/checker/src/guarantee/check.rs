@@ -32,7 +32,6 @@ pub struct GuaranteeResult {
     /// The explanation of a violated isolation level.
     pub explanation: Option<Explanation>,
     /// The evidence for or against a consistency level, unless it follows from linearizability.
-    #[doc(hidden)]
     pub level_evidence: Option<Evidence>,
 }
 

@@ -145,7 +145,7 @@ pub fn classify_with_verdict(
 }
 
 /// Returns whether a verdict on linearizability shows that `level` holds.
-#[doc(hidden)]
+#[doc(hidden)] // internal, but `anachron` re-exports the module
 pub fn follows_from(level: Level, history: &History, verdict: &HistoryVerdict) -> bool {
     use Level::{DeltaAtomicity, KAtomicity, Linearizable, Regular, Safe};
     verdict.kind() == VerdictKind::Linearizable
@@ -154,7 +154,7 @@ pub fn follows_from(level: Level, history: &History, verdict: &HistoryVerdict) -
 }
 
 /// Decides whether some objects have a linearization that keeps each client's order even where its timestamps are equal.
-#[doc(hidden)]
+#[doc(hidden)] // internal, but `anachron` re-exports the module
 pub fn keeps_process_order(history: &History, objects: &[Subhistory<'_>], budget: &mut Budget<'_>) -> State {
     match sequential::check_with_real_time(history, objects, budget) {
         LevelResult::Holds(_) => State::Holds,

@@ -65,8 +65,8 @@ pub(crate) struct LengthMachine {
 /// Returns the suffix of an unconditional append, whether or not it returns the length.
 fn suffix_of(operation: &Operation) -> Option<Arc<str>> {
     match (operation, operation.as_command()) {
-        (Operation::Append(Value::Text(suffix)), _) => Some(Arc::clone(suffix)),
-        (
+        (Operation::Append(Value::Text(suffix)), _)
+        | (
             _,
             Some(Command {
                 base: Operation::Append(Value::Text(suffix)),

@@ -58,6 +58,7 @@ enum Objection {
 }
 
 impl<'h> Etcd<'h> {
+    /// Creates the specification for a history and its decoded requests.
     pub fn new(history: &'h History, decoded: &'h EtcdHistory) -> Self {
         let (evidence, mut unknown) = (Evidence::new(decoded), Interner::default());
         let operations = decoded.operations.iter().zip(0..).map(|((request, response), index)| {

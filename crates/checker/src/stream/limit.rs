@@ -35,13 +35,11 @@ impl OnlineChecker {
     }
 
     /// Returns a recent result of [`bytes`](Self::bytes) in constant time.
-    #[doc(hidden)]
     pub fn measured_bytes(&self) -> usize {
         self.measured
     }
 
     /// Returns whether more keys would soon displace the ones that are being checked.
-    #[doc(hidden)]
     pub fn is_nearly_full(&self) -> bool {
         self.measured > self.memory_limit / 8 * 5
     }

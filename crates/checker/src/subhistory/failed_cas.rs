@@ -18,7 +18,6 @@ const REJECTED: Reply = Reply::Answer(false);
 impl Subhistory<'_> {
     /// Returns the verdict if the failed operations for which `is_observed` holds had returned `false`. `known` is the verdict
     /// without them.
-    #[doc(hidden)]
     pub fn check_with_rejections(
         &self,
         known: &SubhistoryVerdict,

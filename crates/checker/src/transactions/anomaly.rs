@@ -31,26 +31,6 @@ pub struct Anomaly {
     pub claims: Claims,
 }
 
-impl AnomalyKind {
-    /// Returns the name of the anomaly in the literature (Berenson et al. 1995; Adya 1999; Kingsbury and
-    /// Alvaro 2020), if it has one.
-    pub fn literature_name(self) -> Option<&'static str> {
-        Some(match self {
-            Self::DirtyWrite => "G0",
-            Self::AbortedRead => "G1a",
-            Self::IntermediateRead => "G1b",
-            Self::CircularReads => "G1c",
-            Self::FracturedRead | Self::ReadSkew => "G-single",
-            Self::LostUpdate => "P4, G-single",
-            Self::LongFork => "G-nonadjacent",
-            Self::WriteSkew => "G2-item",
-            Self::OwnWriteMissed => "internal",
-            Self::NonRepeatableRead => "P2",
-            _ => return None,
-        })
-    }
-}
-
 impl IsolationCounterexample {
     pub(super) fn anomaly(&self, history: &History) -> Anomaly {
         let claims = match &self.evidence {

@@ -48,7 +48,6 @@ impl Interpretation {
 
 /// How the other interpretation of an [`Ambiguity`] compares with the assumed one.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-#[doc(hidden)]
 pub enum Effect {
     /// It adds constraints, so it can only turn a pass into a violation.
     Stricter,
@@ -60,7 +59,6 @@ pub enum Effect {
 
 /// A field for which the file rules out neither of two interpretations.
 #[derive(Clone, Debug)]
-#[doc(hidden)]
 pub struct Ambiguity {
     /// The path of the field.
     pub field: String,

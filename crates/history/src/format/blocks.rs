@@ -16,7 +16,6 @@ use super::{
 };
 
 /// Whole lines of a file. The block after the last line is empty.
-#[doc(hidden)]
 #[derive(Default)]
 pub struct Block {
     text: String,
@@ -31,7 +30,6 @@ impl Block {
 }
 
 /// Decodes a file and divides it into blocks.
-#[doc(hidden)]
 pub struct Blocks<R> {
     input: BufReader<R>,
     decoder: Decoder,
@@ -42,6 +40,7 @@ pub struct Blocks<R> {
 }
 
 impl<R: Read> Blocks<R> {
+    /// Creates a reader of blocks of about `block_bytes` each.
     pub fn new(input: R, block_bytes: usize) -> Self {
         Self {
             input: BufReader::new(input),
@@ -90,7 +89,6 @@ fn has_line_records(source: Source<'_>, options: &ReadOptions) -> bool {
 ///
 /// Returns `None` if the input must be given to [`read`](super::read) instead: it has an error or another layout,
 /// or the options have a mapping. Otherwise, the result is the same.
-#[doc(hidden)]
 pub fn read_in_blocks(
     refill: &mut dyn FnMut(Block) -> Option<Block>,
     trie: &SharedTrie,

@@ -121,7 +121,6 @@ impl Decoder {
     }
 
     /// Returns whether [`finish`](Self::finish) has found a gzip stream to be truncated.
-    #[doc(hidden)]
     pub fn is_truncated(&self) -> bool {
         self.is_truncated
     }

@@ -182,6 +182,7 @@ impl Reader<'_> {
 
 /// The typed contents of an etcd history.
 #[derive(Debug, Default)]
+#[allow(missing_docs)] // the names document the fields
 pub struct EtcdHistory {
     /// The request of each record, and its response if there was one.
     pub operations: Vec<(Request, Option<Response>)>,

@@ -46,7 +46,6 @@ mod encoding;
 mod error;
 mod error_texts;
 mod error_words;
-#[doc(hidden)]
 pub mod etcd;
 mod event_times;
 mod events;
@@ -75,7 +74,6 @@ mod pairer;
 mod pairing;
 mod plume;
 mod porcupine_events;
-#[doc(hidden)]
 pub mod raw;
 mod reading;
 mod registers;
@@ -96,7 +94,6 @@ mod unmodelled;
 mod updates;
 mod verb;
 mod versions;
-#[doc(hidden)]
 pub mod watch;
 mod zeros;
 
@@ -106,15 +103,11 @@ use std::str::FromStr;
 
 use anachron_vocabulary::Value;
 
-#[doc(hidden)]
 pub use ambiguity::{Ambiguities, Ambiguity, Effect, Interpretation};
-#[doc(hidden)]
 pub use blocks::{Block, Blocks, read_in_blocks};
 pub use encoding::Decoder;
 pub use error::ParseError;
-#[doc(hidden)]
 pub use event_times::EventTimes;
-#[doc(hidden)]
 pub use ignored::strict_hint;
 pub use json_write::{write_json_lines, write_operations};
 pub use keys::{Keys, UnknownKeys};
@@ -127,7 +120,6 @@ pub use pairing::FailedCas;
 pub use reading::Reading;
 pub use stream::{LineReader, ParsedLine};
 pub use successes::Successes;
-#[doc(hidden)]
 pub use template::SharedTrie;
 
 use crate::{History, Servers, TimeUnit};
@@ -228,7 +220,7 @@ pub struct ReadOptions {
     /// The file's format.
     pub format: Option<Format>,
     /// Whether to keep operations as they were recorded, for a custom model.
-    #[doc(hidden)]
+    #[doc(hidden)] // internal, but `anachron` re-exports the type
     pub raw: bool,
     /// Whether event values are `[key value]` tuples.
     pub keys: Keys,
@@ -247,16 +239,16 @@ pub struct ReadOptions {
     /// Whether a result or a status of zero is taken as it stands.
     keeps_zeros: bool,
     /// Whether the model requires the numbers that acquires return to be fencing tokens.
-    #[doc(hidden)]
+    #[doc(hidden)] // internal, but `anachron` re-exports the type
     pub has_tokens: bool,
     /// Whether the model requires appends to extend a string.
-    #[doc(hidden)]
+    #[doc(hidden)] // internal, but `anachron` re-exports the type
     pub has_strings: bool,
     /// Whether a second thread may read a large file.
-    #[doc(hidden)]
+    #[doc(hidden)] // internal, but `anachron` re-exports the type
     pub reads_ahead: bool,
     /// Whether the text has been decompressed from a truncated file.
-    #[doc(hidden)]
+    #[doc(hidden)] // internal, but `anachron` re-exports the type
     pub is_truncated: bool,
 }
 
@@ -298,7 +290,6 @@ pub fn read(bytes: &[u8], options: &ReadOptions) -> Result<Reading, ParseError> 
 ///
 /// # Errors
 /// Returns the first error, with the index of its file.
-#[doc(hidden)]
 #[allow(clippy::result_large_err)] // returned once per history
 pub fn read_merged(files: &[&[u8]], options: &ReadOptions) -> Result<Reading, (usize, ParseError)> {
     let decode = |(index, bytes)| encoding::decode_file(bytes).map_err(|error| (index, error));
@@ -396,7 +387,6 @@ fn conclude(mut reading: Reading, text: &str, options: ReadOptions) -> ParseResu
 }
 
 /// Returns the names and values of a JSON object or an EDN map, or `None` for any other value.
-#[doc(hidden)]
 pub fn members(map: &Value) -> Option<Vec<(String, Value)>> {
     Some(edn::map_entries(map)?.into_iter().map(|(name, value)| (keys::key_name(&name), value)).collect())
 }

@@ -305,8 +305,7 @@ impl Naming {
     }
 
     /// Returns whether only a translation can apply the rules.
-    #[doc(hidden)]
-    pub fn needs_translation(&self) -> bool {
+    pub(crate) fn needs_translation(&self) -> bool {
         self.rules.iter().any(|rule| rule.renames().is_none() && rule.target != "operations")
     }
 

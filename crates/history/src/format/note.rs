@@ -158,13 +158,11 @@ impl Note {
     }
 
     /// Returns whether the note says that the end of the file is missing.
-    #[doc(hidden)]
     pub fn is_truncation(&self) -> bool {
         matches!(self, Self::LastLineCut { .. } | Self::Unclosed | Self::PackedFileCut)
     }
 
     /// Returns the note that keeps a strict check from passing, if any of `notes` is about truncation or an untested reading.
-    #[doc(hidden)]
     pub fn unchecked_end(notes: &[Self]) -> Option<Self> {
         if let Some(reading) = notes.iter().find(|note| matches!(note, Self::UntestedReading(_))) {
             return Some(Self::Unchecked(format!(

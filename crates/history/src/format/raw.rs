@@ -46,6 +46,7 @@ impl RawModel {
 
 /// An operation as it was recorded.
 #[derive(Clone, Copy, Debug)]
+#[allow(missing_docs)] // the names document the fields
 pub struct RawOperation<'a> {
     pub model: RawModel,
     pub f: &'a str,
@@ -61,6 +62,7 @@ pub struct RawOperation<'a> {
 /// An operation that its model cannot interpret.
 #[derive(Clone, Debug, thiserror::Error)]
 #[error("operation {}: {message}", .id.0)]
+#[allow(missing_docs)] // the names document the fields
 pub struct InvalidRaw {
     pub id: OperationId,
     pub message: String,

@@ -22,13 +22,10 @@ use crate::{History, Record, Servers, Timestamp};
 #[derive(Clone, Debug)]
 pub struct Reading {
     /// The history and its metadata, for Anachron's other crates.
-    #[doc(hidden)]
     pub parsed: Parsed,
     /// The times of the events, for reports.
-    #[doc(hidden)]
     pub event_times: super::EventTimes,
     /// The fields whose meaning depends on the entire file.
-    #[doc(hidden)]
     pub ambiguities: super::Ambiguities,
     pub(super) declared: Naming,
     pub(super) inferred: Inferred,
@@ -45,7 +42,6 @@ pub struct Reading {
 
 impl Reading {
     /// Wraps a history that needs no interpretation.
-    #[doc(hidden)]
     pub fn new(history: History, notes: Vec<Note>, initial_hint: Option<Value>) -> Self {
         Parsed {
             history,
@@ -96,13 +92,11 @@ impl Reading {
     }
 
     /// Returns whether a certificate may be about numbered events or about counters.
-    #[doc(hidden)]
     pub fn has_other_views(&self) -> bool {
         !self.event_indices.is_empty() || !self.version_counters.is_empty()
     }
 
     /// Replaces the rank of each event with its `:index`, by which the user can find it in the file. The order is the same.
-    #[doc(hidden)]
     pub fn number_events(&mut self) {
         let indices = std::mem::take(&mut self.event_indices);
         let Some(last) = indices.len().checked_sub(1) else { return };
@@ -121,7 +115,6 @@ impl Reading {
     }
 
     /// Returns the history as counters of its registers' versions, if the versions look wrong.
-    #[doc(hidden)]
     pub fn version_counters(&self) -> Option<Parsed> {
         self.version_counters.first()?;
         let mut counters = self.parsed.clone();

@@ -198,7 +198,6 @@ impl LineReader {
     }
 
     /// Accounts for the operations of lines that were parsed elsewhere.
-    #[doc(hidden)]
     pub fn add_successes(&mut self, successes: &Successes) {
         self.successes.merge(successes);
     }

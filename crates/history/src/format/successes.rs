@@ -8,11 +8,11 @@ use super::raw::RawOperation;
 use crate::{History, Record};
 
 /// For each kind of operation: its name, whether it observes the state, and whether one has succeeded.
-#[doc(hidden)]
 #[derive(Clone, Default, Debug)]
 pub struct Successes(Vec<(String, bool, bool)>);
 
 impl Successes {
+    /// Finds the kinds of operation in a history, and whether each has succeeded.
     pub fn of(history: &History) -> Self {
         Self::of_examples(&history.examples())
     }

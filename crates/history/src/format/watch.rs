@@ -36,6 +36,7 @@ use crate::History;
 
 /// A change to one key.
 #[derive(Clone, PartialEq, Eq, Debug)]
+#[allow(missing_docs)] // the names document the fields
 pub struct Change {
     pub key: String,
     /// The new value, or `null` if the key was deleted.
@@ -57,6 +58,7 @@ impl fmt::Display for Change {
 
 /// The events of one response to a watch.
 #[derive(Clone, Debug)]
+#[allow(missing_docs)] // the names document the fields
 pub struct Batch {
     /// The operation that returned the events.
     pub id: OperationId,
@@ -67,6 +69,7 @@ pub struct Batch {
 
 /// A subscription to changes, and what it delivered.
 #[derive(Clone, Debug)]
+#[allow(missing_docs)] // the names document the fields
 pub struct Watch {
     pub key: String,
     pub is_prefix: bool,
@@ -84,6 +87,7 @@ impl Watch {
 
 /// An operation on one key.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
+#[allow(missing_docs)] // the names document the fields
 pub struct Access {
     /// A value, and whether the key had it (`true`) or had any other (`false`).
     pub observed: Option<(Value, bool)>,
@@ -96,6 +100,7 @@ pub struct Access {
 
 /// The operations of a key-value history with watches, except those that certainly had no effect.
 #[derive(Debug, Default)]
+#[allow(missing_docs)] // the names document the fields
 pub struct WatchHistory {
     pub accesses: Vec<(OperationId, Access)>,
     pub watches: Vec<Watch>,

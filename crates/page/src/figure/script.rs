@@ -33,7 +33,6 @@ const SLIDE_RATIO: f64 = 16.0 / 9.0;
 
 /// The figure of a script's run.
 #[derive(Clone, Debug)]
-#[doc(hidden)]
 pub struct ScriptFigure {
     pub(crate) title: String,
     /// The strategy, with its options and injected bugs.

@@ -13,7 +13,6 @@ const MAX_DIFFERENCES: usize = 3;
 
 impl ScenarioRun<'_> {
     /// Compares this run of a script with the `original`, which has the script's own strategy.
-    #[doc(hidden)]
     pub fn comparison_text(
         &self,
         experiment: &Experiment,

@@ -23,7 +23,6 @@ impl ScenarioRun<'_> {
     }
 
     /// Describes each step of the script that this run of `experiment` has followed.
-    #[doc(hidden)]
     pub fn step_accounts(&self, experiment: &Experiment, script: &Script, style: Style) -> Vec<StepAccount> {
         let traits = self
             .rules(experiment)
@@ -33,7 +32,6 @@ impl ScenarioRun<'_> {
     }
 
     /// Renders the cause of a violation in a script, after an empty line. Empty if there is none.
-    #[doc(hidden)]
     pub fn cause_text(&self, script: &Script, cause: Option<&Cause>, style: Style) -> String {
         let Some(cause) = cause.filter(|cause| !cause.lines.is_empty()) else { return String::new() };
         let replays = cause.replays.iter().map(|sentence| paragraph("  ", sentence, style));
@@ -41,7 +39,6 @@ impl ScenarioRun<'_> {
     }
 
     /// Returns the figure of this run of a script, whose steps have the given accounts.
-    #[doc(hidden)]
     pub fn script_figure(&self, script: &Script, accounts: &[StepAccount]) -> ScriptFigure {
         let (lines, _) = self.scenario.script_lines();
         let is_own = source::is_own_strategy(&lines, &self.variant.strategy);
@@ -63,7 +60,6 @@ impl ScenarioRun<'_> {
 }
 
 /// Describes a strategy as a script's `strategy` line would give it, followed by any injected bugs.
-#[doc(hidden)]
 pub fn strategy_line(strategy: &Strategy) -> String {
     let options = strategy
         .options

@@ -174,7 +174,7 @@ pub(crate) fn run(ScriptParams { text, strategy, width }: &ScriptParams) -> Resu
 
     let mut figure = Vec::new();
     let page = Page { title: scenario.title.clone(), views: vec![view], open: 0, source: None };
-    page.write_figure_with(&[coverage], &mut figure).map_err(|error| error.to_string())?;
+    page.write_figure(&[coverage], &mut figure).map_err(|error| error.to_string())?;
     Ok(json!({
         "verdict": verdict,
         "text": sections.join("\n"),

@@ -26,7 +26,7 @@ fn view_data(run: &ScenarioRun<'_>, text: &str) -> Json {
     let page =
         Page { title: String::new(), views: vec![run.view(&nodes, String::new())], open: 0, source: None };
     let mut html = Vec::new();
-    page.write_figure_with(&[run.coverage(text)], &mut html).expect("writing to a Vec cannot fail");
+    page.write_figure(&[run.coverage(text)], &mut html).expect("writing to a Vec cannot fail");
     let html = String::from_utf8(html).expect("HTML is UTF-8");
     // Base64 encodes the gzip header as `H4sI`.
     let encoded =
@@ -127,7 +127,8 @@ fn automatic_walkthrough_shows_reads_that_go_back_in_time() {
     let (_, scenario) = load("lamport-1-5-1");
     let variant = &scenario.variants[0];
     with_run(&scenario, variant, variant.seed, |run| {
-        let steps = run.report_input(&node_names(&scenario.cluster)).content(Style::default()).moments.all;
+        let steps =
+            run.report_input(&node_names(&scenario.cluster)).content(None, Style::default()).moments.all;
         let reversal = steps.iter().find(|step| step.kind == "reversal").expect("a step shows the reversal");
         assert!(plain_text(&reversal.sentence).ends_with("1, then 5, then 1 again."), "{reversal:?}");
     });
@@ -140,7 +141,8 @@ fn snapshots_show_the_entries_that_a_crash_loses() {
     with_run(&scenario, variant, variant.seed, |run| {
         let nodes = node_names(&scenario.cluster);
         let input = run.report_input(&nodes);
-        let snapshots = node_snapshots(&input, &input.content(Style::default()).moments, Style::default());
+        let snapshots =
+            node_snapshots(&input, &input.content(None, Style::default()).moments, Style::default());
         let at_crash = |node: usize| {
             let snapshot =
                 snapshots[node].iter().find(|snapshot| snapshot.state.down).expect("the node crashes");

@@ -74,7 +74,7 @@ fn for_each_input(seeds: u64, mut visit: impl FnMut(&str, &ReportInput<'_>)) {
 }
 
 fn for_each_run(seeds: u64, mut visit: impl FnMut(&str, &ReportInput<'_>, &Walkthrough)) {
-    for_each_input(seeds, |name, input| visit(name, input, &input.content(Style::default()).moments));
+    for_each_input(seeds, |name, input| visit(name, input, &input.content(None, Style::default()).moments));
 }
 
 #[test]

@@ -198,7 +198,7 @@ fn figure_has_every_step_and_names_every_message() {
                 source: None,
             };
             let mut report = Vec::new();
-            page.write_with(&[coverage], &mut report).expect("a vector grows");
+            page.write(&[coverage], &mut report).expect("a vector grows");
             let svg = timeline_svg(&report).expect("the report of a run");
 
             let texts = svg.lines().filter_map(|line| Some(line.strip_suffix("</text>")?.split_once('>')?.1));

@@ -20,7 +20,7 @@ impl DiskId {
     ///
     /// A disk without an ID is the original if the journal position shows that no record is missing.
     /// Otherwise the ID may have been among the lost records, so a new one is generated.
-    pub fn at_boot<R: Replica>(
+    pub(crate) fn at_boot<R: Replica>(
         stored_id: Option<Nonce>,
         record_count: usize,
         cx: &mut Context<'_, R>,
@@ -40,7 +40,7 @@ impl DiskId {
 
     /// Returns the ID if it has not been persisted yet, and marks it as persisted. The caller must append it
     /// to the journal before any other record.
-    pub fn take_unwritten(&mut self) -> Option<Nonce> {
+    pub(crate) fn take_unwritten(&mut self) -> Option<Nonce> {
         let was_persisted = std::mem::replace(&mut self.is_persisted, true);
         self.id.filter(|_| !was_persisted)
     }

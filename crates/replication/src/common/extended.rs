@@ -9,7 +9,6 @@ use anachron_vocabulary::{Key, NodeId, Value, VirtualTime};
 use super::delegate;
 
 /// A replica that has further settings when it runs as an [`Extended`].
-#[doc(hidden)]
 pub trait Extensible: Replica {
     /// The further settings.
     type Extension: Copy;
@@ -27,7 +26,6 @@ pub trait Extensible: Replica {
 }
 
 /// A replica together with its [extension](Extensible::Extension).
-#[doc(hidden)]
 #[derive(Debug)]
 pub struct Extended<R> {
     inner: R,
@@ -36,7 +34,6 @@ pub struct Extended<R> {
 }
 
 /// The timers of an [`Extended`] replica.
-#[doc(hidden)]
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 pub enum ExtendedTimer<T> {
     /// One of the replica's own timers.

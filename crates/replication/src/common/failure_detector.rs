@@ -48,12 +48,12 @@ impl FailureDetector {
     }
 
     /// Records a heartbeat, in which `from` lists the nodes that it hears from.
-    pub fn record_heartbeat(&mut self, from: NodeId, hears: &Arc<[NodeId]>, now: VirtualTime) {
+    pub(crate) fn record_heartbeat(&mut self, from: NodeId, hears: &Arc<[NodeId]>, now: VirtualTime) {
         self.peers.insert(from, Peer { last_heard: now, hears: Some(Arc::clone(hears)) });
     }
 
     /// Returns the peers that this node has recently heard from, to be included in its heartbeats.
-    pub fn live_peers(&self, now: VirtualTime) -> Arc<[NodeId]> {
+    pub(crate) fn live_peers(&self, now: VirtualTime) -> Arc<[NodeId]> {
         self.peers.keys().copied().filter(|&peer| self.is_live(peer, now)).collect()
     }
 

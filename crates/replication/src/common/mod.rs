@@ -36,7 +36,6 @@ pub use disk_id::DiskId;
 pub use dotted::Dotted;
 pub use encoding::Encoder;
 pub use execution::execute;
-#[doc(hidden)]
 pub use extended::{Extended, ExtendedTimer, Extensible};
 pub use failure_detector::FailureDetector;
 pub use hybrid_clock::{HybridClock, HybridTimestamp};

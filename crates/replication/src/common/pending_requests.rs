@@ -99,7 +99,7 @@ impl<W> PendingRequests<W> {
     }
 
     /// Removes and returns the request if it has reached its quorum.
-    pub fn take_if_reached(&mut self, id: RequestId) -> Option<PendingRequest<W>> {
+    pub(crate) fn take_if_reached(&mut self, id: RequestId) -> Option<PendingRequest<W>> {
         self.get_mut(id).filter(|request| request.quorum.is_reached())?;
         self.pending.remove(&id.client)
     }
@@ -124,7 +124,7 @@ impl<W> PendingRequests<W> {
     ///
     /// `local_position` returns the journal position after a request's local copy, or `None` if that copy
     /// does not count.
-    pub fn count_local_copies(
+    pub(crate) fn count_local_copies(
         &mut self,
         me: NodeId,
         local_position: impl Fn(&W) -> Option<Position>,
@@ -148,13 +148,13 @@ impl<W> PendingRequests<W> {
     }
 
     /// Records that the retransmission timer has fired.
-    pub fn on_timer_fired(&mut self) {
+    pub(crate) fn on_timer_fired(&mut self) {
         self.resend_timer_set = false;
     }
 
     /// Finishes a step: syncs any new journal records, and keeps the retransmission timer set while
     /// `needs_resend` is true for any request.
-    pub fn end_step<R: Replica>(
+    pub(crate) fn end_step<R: Replica>(
         &mut self,
         needs_resend: impl Fn(&PendingRequest<W>) -> bool,
         (timer, interval): (R::Timer, VirtualDuration),

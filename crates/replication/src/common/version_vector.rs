@@ -121,7 +121,7 @@ impl VersionVector {
     }
 
     /// Returns whether the vector includes every write that `other` includes.
-    pub fn covers_all(&self, other: &Self) -> bool {
+    pub(crate) fn covers_all(&self, other: &Self) -> bool {
         other.entries.iter().all(|(&actor, &counter)| counter <= self.get(actor))
     }
 

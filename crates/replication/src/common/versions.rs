@@ -56,13 +56,11 @@ pub trait Versions: Clone + Eq + Hash + Debug {
     fn claims(&self, key: Option<Key>, claim: &mut dyn FnMut(Claim));
 
     /// Calls `visit` with each version that a write has created.
-    #[doc(hidden)]
     fn audit(&self, visit: &mut dyn FnMut(AuditedVersion)) {
         let _ = visit;
     }
 
     /// Adds the values of `held` that `context` does not cover, under the clock of the only version.
-    #[doc(hidden)]
     fn keep_unseen_values(&mut self, held: &Self, context: &VersionVector) {
         let _ = (held, context);
     }

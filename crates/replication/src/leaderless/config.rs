@@ -56,7 +56,6 @@ pub struct Config {
 }
 
 /// The settings that [`Config`] cannot gain.
-#[doc(hidden)]
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub struct Extension {
     /// Whether, with [`Replaces::WhatTheClientRead`], a client carries the context of its last read to any node (Dynamo §4.4).

@@ -7,7 +7,6 @@
 use anachron_vocabulary::{Key, NodeId};
 
 /// Returns the first preferred replica of a key, in a cluster of `nodes` nodes.
-#[doc(hidden)]
 pub fn first_replica(key: Key, nodes: usize) -> NodeId {
     Ring::new(nodes, None).preference_list(key).next().expect("a cluster has a node")
 }

@@ -27,7 +27,7 @@ impl Ballot {
 
     /// Returns the ballot of `node` in the next round.
     #[must_use]
-    pub fn next_for(self, node: NodeId) -> Self {
+    pub(crate) fn next_for(self, node: NodeId) -> Self {
         Self { round: self.round + 1, node }
     }
 

@@ -36,12 +36,12 @@ impl Log {
     }
 
     /// Returns the last slot of the prefix that is known to be chosen.
-    pub fn chosen_up_to(&self) -> Slot {
+    pub(crate) fn chosen_up_to(&self) -> Slot {
         self.prefix_end
     }
 
     /// Returns the first slot that is not known to be chosen.
-    pub fn first_unchosen(&self) -> Slot {
+    pub(crate) fn first_unchosen(&self) -> Slot {
         self.prefix_end.next()
     }
 

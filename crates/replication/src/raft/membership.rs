@@ -78,7 +78,7 @@ impl Configuration {
     }
 
     /// Returns whether this is a joint configuration, which requires majorities of two voter sets.
-    pub fn is_joint(&self) -> bool {
+    pub(crate) fn is_joint(&self) -> bool {
         !self.outgoing.is_empty()
     }
 

@@ -46,7 +46,6 @@ pub trait Broadcast: Sized {
     type Timer: Copy + Eq + Hash + fmt::Debug;
 
     /// Whether all nodes deliver the messages in one order. Only the protocols that show why this matters do not.
-    #[doc(hidden)]
     const IS_TOTAL: bool = true;
 
     /// Boots from the journal, which is empty on the first boot. The records count as durable only once
@@ -218,7 +217,7 @@ impl<'a, B: Broadcast> Output<'a, B> {
     }
 
     /// Returns the collected effects.
-    pub fn into_effects(self) -> Vec<Effect<B>> {
+    pub(crate) fn into_effects(self) -> Vec<Effect<B>> {
         self.effects
     }
 

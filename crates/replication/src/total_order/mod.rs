@@ -31,7 +31,6 @@ mod config;
 pub mod consensus;
 mod injected_bugs;
 pub mod lamport;
-#[doc(hidden)]
 pub mod reliable;
 pub mod sequencer;
 mod service;

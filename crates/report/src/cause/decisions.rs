@@ -17,7 +17,6 @@ use crate::timeline::TimelineInput;
 use crate::trace_index::{Fate, Step, TraceIndex, versions, virtual_time};
 
 /// Returns a sentence for each decisive step of a run, whatever its verdict. None depends on what happens later.
-#[doc(hidden)]
 pub fn decisions(input: &TimelineInput<'_>) -> Vec<CauseLine> {
     let operations = input.history.iter().map(|(id, _)| id).collect();
     let trace = TraceIndex::new(input.history, input.events, input.nodes, operations, VirtualTime::MAX);

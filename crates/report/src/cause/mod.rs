@@ -64,7 +64,6 @@ pub struct CauseLine {
 type Rerun<'a> = &'a mut dyn FnMut(&dyn Fn(&mut Environment)) -> Option<(History, HistoryVerdict)>;
 
 /// An injected bug, and what a replay without it showed.
-#[doc(hidden)]
 pub struct BugReplay {
     /// The bug's name.
     pub name: &'static str,
@@ -85,7 +84,7 @@ pub struct Cause {
     /// The labels of the cited faults, in order of time.
     pub faults: Vec<String>,
     /// The indices of those faults in the run's schedule.
-    #[doc(hidden)]
+    #[doc(hidden)] // internal, but `anachron` re-exports the type
     pub fault_numbers: Vec<usize>,
     /// Sentences that report what happened when the run was repeated without some faults, settings or injected bugs.
     pub replays: Vec<String>,
@@ -99,7 +98,7 @@ pub struct Cause {
 impl Cause {
     /// Derives the cause of a run's violation, and tests it with `rerun`. `environment` has the faults as they were applied.
     /// Only a built-in strategy is known to list in its summaries all that its messages carry.
-    #[doc(hidden)]
+    #[doc(hidden)] // internal, but `anachron` re-exports the type
     pub fn tested(
         input: &ReportInput<'_>,
         environment: &Environment,
@@ -117,7 +116,7 @@ impl Cause {
     }
 
     /// Removes the replays that confirm the cited faults, and the events after `end` that cite nothing.
-    #[doc(hidden)]
+    #[doc(hidden)] // internal, but `anachron` re-exports the type
     pub fn shorten(&mut self, end: VirtualTime) {
         if !self.faults.is_empty() {
             self.retain_replays(|topic| topic != Topic::Fault);
@@ -126,13 +125,13 @@ impl Cause {
     }
 
     /// Removes all replays but those without an injected bug.
-    #[doc(hidden)]
+    #[doc(hidden)] // internal, but `anachron` re-exports the type
     pub fn retain_bug_replays(&mut self) {
         self.retain_replays(|topic| topic == Topic::Bug);
     }
 
     /// Removes the claim that the run had no fault.
-    #[doc(hidden)]
+    #[doc(hidden)] // internal, but `anachron` re-exports the type
     pub fn omit_absence_of_faults(&mut self) {
         self.retain_replays(|topic| topic != Topic::Faultless);
     }
@@ -144,19 +143,19 @@ impl Cause {
     }
 
     /// Summarizes the cause, as in `an expired lease, due to a pause`. Empty if nothing is known.
-    #[doc(hidden)]
+    #[doc(hidden)] // internal, but `anachron` re-exports the type
     pub fn mechanism(&self) -> String {
         self.mechanism.to_string()
     }
 
     /// Returns whether this cause of a smaller run shows the same thing as the original's.
-    #[doc(hidden)]
+    #[doc(hidden)] // internal, but `anachron` re-exports the type
     pub fn keeps_mechanism_of(&self, original: &Self) -> bool {
         self.mechanism.is_part_of(&original.mechanism)
     }
 
     /// Returns whether replays can still show that this untested cause keeps the original's mechanism.
-    #[doc(hidden)]
+    #[doc(hidden)] // internal, but `anachron` re-exports the type
     pub fn may_keep_mechanism_of(&self, original: &Self) -> bool {
         self.mechanism.has_effects_of(&original.mechanism)
     }

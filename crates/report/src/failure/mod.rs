@@ -84,13 +84,13 @@ impl Failure {
     }
 
     /// Creates the liveness failure of some nodes, or of the cluster, which is evident at `until`.
-    #[doc(hidden)]
+    #[doc(hidden)] // internal, but `anachron` re-exports the type
     pub fn missed_deadline(nodes: Vec<NodeId>, until: VirtualTime, text: &str) -> Self {
         Self::new(Kind::Liveness { request: None, nodes, until: Some(until) }, text)
     }
 
     /// Creates the violation of a consistency guarantee, which `operations` show.
-    #[doc(hidden)]
+    #[doc(hidden)] // internal, but `anachron` re-exports the type
     pub fn guarantee(name: &str, operations: Vec<OperationId>, text: &str) -> Self {
         Self { property: name.to_owned(), ..Self::new(Kind::Guarantee(operations), text) }
     }
@@ -106,7 +106,7 @@ impl Failure {
     }
 
     /// Like [`lost_write`](Self::lost_write), with the values that are lost.
-    #[doc(hidden)]
+    #[doc(hidden)] // internal, but `anachron` re-exports the type
     pub fn lost_values(values: Vec<Value>, text: &str) -> Self {
         Self::new(Kind::LostWrite(values), text)
     }
@@ -134,21 +134,21 @@ impl Failure {
     }
 
     /// Adds what a repetition of the run has found, and sets whether the explanation cites the source code.
-    #[doc(hidden)]
+    #[doc(hidden)] // internal, but `anachron` re-exports the type
     #[must_use]
     pub fn with_investigation(self, investigation: Arc<Investigation>, cites_sources: bool) -> Self {
         Self { investigation, cites_sources, ..self }
     }
 
     /// Sets whether the nodes are processes of a program, whose failure is explained only by what it read and wrote.
-    #[doc(hidden)]
+    #[doc(hidden)] // internal, but `anachron` re-exports the type
     #[must_use]
     pub fn of_program(self, is_of_program: bool) -> Self {
         Self { is_of_program, ..self }
     }
 
     /// Makes the sentence name the step of a script instead of a time.
-    #[doc(hidden)]
+    #[doc(hidden)] // internal, but `anachron` re-exports the type
     #[must_use]
     pub fn in_script(self, script: &Script) -> Self {
         Self {
@@ -168,7 +168,7 @@ impl Failure {
     }
 
     /// Returns the operations that show the failure.
-    #[doc(hidden)]
+    #[doc(hidden)] // internal, but `anachron` re-exports the type
     pub fn operations(&self) -> &[OperationId] {
         match &self.kind {
             Kind::Guarantee(operations) => operations,

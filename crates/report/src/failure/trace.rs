@@ -168,7 +168,6 @@ impl FailureTrace {
     }
 
     /// Returns [`cause`](Self::cause), with a further line for each call if the failure cites the source code.
-    #[doc(hidden)]
     pub fn cited_cause(&self) -> Vec<CauseLine> {
         let mut cause = Vec::new();
         for line in &self.lines {
@@ -194,7 +193,6 @@ impl FailureTrace {
     }
 
     /// Returns the JSON record of kind `failure`.
-    #[doc(hidden)]
     pub fn json_line(&self, input: &ReportInput<'_>) -> String {
         let event = |line: &Line| {
             let calls = line.calls.iter().map(|call| {

@@ -93,7 +93,6 @@ pub enum Chart {
 
 impl Chart {
     /// Returns the values that the chart's value axis or colour scale covers.
-    #[doc(hidden)]
     pub fn values(&self) -> Vec<Measured> {
         match self {
             Self::Dots(dots) => dots.iter().map(|dot| Some((dot.value, dot.interval))).collect(),
@@ -175,7 +174,6 @@ pub struct Axes {
 }
 
 /// The horizontal positions of a [`Chart::Curves`] that has no ticks.
-#[doc(hidden)]
 #[derive(Clone, Debug, Default)]
 pub struct Positions {
     /// For each curve, the position of each point.
@@ -185,7 +183,6 @@ pub struct Positions {
 }
 
 /// The settings of one panel.
-#[doc(hidden)]
 #[derive(Clone, Debug, Default)]
 pub struct PanelSettings {
     /// The ranges and scales of the axes.
@@ -199,7 +196,6 @@ pub struct PanelSettings {
 }
 
 /// The settings for [`render`].
-#[doc(hidden)]
 #[derive(Clone, Debug, Default)]
 pub struct Settings {
     /// The settings of the first panels.
@@ -212,7 +208,6 @@ pub struct Settings {
 }
 
 /// An image, and the ways in which it falls short of its plot.
-#[doc(hidden)]
 #[derive(Clone, Debug)]
 pub struct Rendered {
     /// The SVG document.
@@ -226,7 +221,6 @@ pub struct Rendered {
 }
 
 /// The values that lie beyond one axis.
-#[doc(hidden)]
 #[derive(Clone, PartialEq, Debug)]
 pub struct Outside {
     /// The name of the axis.
@@ -246,17 +240,10 @@ impl Outside {
 
 /// Renders a plot as SVG.
 pub fn svg(plot: &Plot) -> String {
-    svg_with_axes(plot, &[])
-}
-
-/// Renders a plot with axis settings for each panel. An empty title takes no space.
-pub fn svg_with_axes(plot: &Plot, axes: &[Axes]) -> String {
-    let panels = axes.iter().map(|&axes| PanelSettings { axes, ..PanelSettings::default() }).collect();
-    render(plot, &Settings { panels, ..Settings::default() }).svg
+    render(plot, &Settings::default()).svg
 }
 
 /// Renders a plot, and reports what it could not show as requested.
-#[doc(hidden)]
 pub fn render(plot: &Plot, settings: &Settings) -> Rendered {
     let mut legend = Legend::new(&plot.panels, &settings.name_parts);
     let mut layout = Layout::new(plot, &legend, settings);

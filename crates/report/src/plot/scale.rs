@@ -121,7 +121,6 @@ impl Scale {
 }
 
 /// Formats a tick. It has as many digits as its value needs, so that 99.95 is not labelled as 100.
-#[doc(hidden)]
 pub fn tick_label(tick: f64) -> String {
     let short = significant_digits(tick);
     let is_exact = |text: &String| {

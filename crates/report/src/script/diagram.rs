@@ -34,7 +34,6 @@ const MAX_INDICES: usize = 40;
 
 /// What a run of a script did, in a form that can be drawn.
 #[derive(Clone, Debug)]
-#[doc(hidden)]
 pub struct Diagram {
     /// The names of the clients, followed by those of the nodes. Each has a lane.
     pub lanes: Vec<String>,
@@ -50,7 +49,6 @@ pub struct Diagram {
 
 /// One step, and the state after it.
 #[derive(Clone, Debug, Default)]
-#[doc(hidden)]
 pub struct Frame {
     /// The step's line.
     pub line: String,
@@ -78,7 +76,6 @@ pub struct Frame {
 
 /// What a lane's line shows.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-#[doc(hidden)]
 pub enum Condition {
     /// A client, or a node that runs and does not lead.
     Running,
@@ -90,7 +87,6 @@ pub enum Condition {
 
 /// Messages with the same label and fate, which have one sender or one receiver.
 #[derive(Clone, PartialEq, Eq, Debug)]
-#[doc(hidden)]
 pub struct Arrow {
     /// The lanes of the senders.
     pub senders: Vec<usize>,
@@ -104,7 +100,6 @@ pub struct Arrow {
 
 /// What has become of a message.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-#[doc(hidden)]
 pub enum Fate {
     /// It has arrived.
     Delivered,
@@ -135,7 +130,6 @@ impl Arrow {
 
 impl ReportInput<'_> {
     /// Returns the contents of the figure of the script that this run has followed.
-    #[doc(hidden)]
     pub fn diagram(&self, script: &Script, accounts: &[StepAccount]) -> Diagram {
         let trace = &self.whole_trace();
         let phrases = Phrases::new(trace, Style::default());

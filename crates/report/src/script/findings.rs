@@ -16,7 +16,6 @@ use crate::text::sanitize;
 const MAX_NAMED_STEPS: usize = 3;
 
 /// Adds a run's findings to its accounts. `traced` is the interval in which the trace is complete, if it was truncated.
-#[doc(hidden)]
 pub fn add_findings(
     accounts: &mut [StepAccount],
     script: &Script,
@@ -55,7 +54,6 @@ pub fn add_findings(
 }
 
 /// Returns the end of a verdict that these steps make doubtful, such as `see steps 3 and 4`.
-#[doc(hidden)]
 pub fn qualification(steps: &[usize]) -> Option<String> {
     let mut names: Vec<String> =
         steps.iter().take(MAX_NAMED_STEPS).map(|&step| step.max(1).to_string()).collect();

@@ -8,7 +8,6 @@
 //! Everything is read from the trace. The events of a step are those in its interval of virtual time. A node's reason for waiting or for
 //! a refusal is given only if the node has stated it as a [`StepFact`](anachron_node::StepFact).
 
-#[doc(hidden)]
 pub mod diagram;
 mod effects;
 mod explanation;
@@ -57,7 +56,6 @@ pub struct StepAccount {
 
 /// What a strategy declares, and the trace does not show.
 #[derive(Clone, Copy, Debug, Default)]
-#[doc(hidden)]
 pub struct StrategyTraits {
     /// Whether only an operator replaces the leader, although an option would let the nodes elect one.
     pub has_manual_failover: bool,
@@ -187,7 +185,6 @@ impl ReportInput<'_> {
     }
 
     /// Describes each step of the script that this run has followed.
-    #[doc(hidden)]
     pub fn step_accounts(&self, script: &Script, traits: StrategyTraits, style: Style) -> Vec<StepAccount> {
         let trace = &self.whole_trace();
         let phrases = Phrases::new(trace, style);
@@ -196,7 +193,6 @@ impl ReportInput<'_> {
     }
 
     /// Renders the state in which the nodes end.
-    #[doc(hidden)]
     pub fn final_states_text(&self, style: Style) -> String {
         let trace = &self.whole_trace();
         let rows = states::table(&Phrases::new(trace, style), VirtualTime::MAX);
@@ -204,7 +200,6 @@ impl ReportInput<'_> {
     }
 
     /// Lists the timestamp or version vector of each update. Empty if the strategy has none.
-    #[doc(hidden)]
     pub fn versions_text(&self, style: Style) -> String {
         let trace = &self.whole_trace();
         let phrases = Phrases::new(trace, style);

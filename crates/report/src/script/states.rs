@@ -30,7 +30,6 @@ pub(super) fn version(phrases: &Phrases<'_>, clock: &Clock) -> String {
 }
 
 /// Returns a clock as lectures show it: a dot that directly follows its context is part of that vector.
-#[doc(hidden)]
 pub fn without_dot(clock: &Clock) -> Clock {
     match clock {
         Clock::Dotted { dot: dot @ (writer, count), past }
@@ -160,7 +159,6 @@ pub(super) fn role(phrases: &Phrases<'_>, node: NodeId, at: VirtualTime) -> Stri
 
 /// The nodes' roles, and their logs or values.
 #[derive(Clone, Debug, Default)]
-#[doc(hidden)]
 pub struct StateTable {
     /// The log indices at which any node has an entry, in order.
     pub indices: Vec<u64>,
@@ -170,7 +168,6 @@ pub struct StateTable {
 
 /// A row of a [`StateTable`].
 #[derive(Clone, Debug)]
-#[doc(hidden)]
 pub struct NodeState {
     /// The node's name.
     pub name: String,
@@ -184,7 +181,6 @@ pub struct NodeState {
 
 /// A log entry in a [`StateTable`].
 #[derive(Clone, Debug)]
-#[doc(hidden)]
 pub struct Cell {
     /// The entry's term, followed by any operation.
     pub text: String,

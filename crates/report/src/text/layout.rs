@@ -34,7 +34,6 @@ pub fn table<const COLUMNS: usize>(rows: &[[String; COLUMNS]], style: Style) -> 
 ///
 /// Every part repeats the first `keys` columns, and omits the rows for which it has only empty cells. `groups` lists
 /// the other columns, and a group is divided only if it does not fit on its own.
-#[doc(hidden)]
 pub fn split_table(rows: &[Vec<String>], keys: usize, groups: &[Range<usize>], style: Style) -> String {
     let Some((header, body)) = rows.split_first() else { return String::new() };
     let widths: Vec<usize> = (0..header.len()).map(|column| min_width(header, body, column) + 2).collect();

@@ -122,7 +122,6 @@ pub fn detailed_timeline(input: &TimelineInput<'_>) -> String {
 }
 
 /// Draws a window that leaves out nothing of interest. The timeline does not mention it, unless it has other notes.
-#[doc(hidden)]
 pub fn cropped_timeline(input: &TimelineInput<'_>, is_detailed: bool) -> String {
     draw(input, Drawing { is_detailed, is_window_implied: true, failure: None })
 }

@@ -33,7 +33,7 @@ pub enum MissingReason {
 
 impl MissingReason {
     /// Returns the verb phrase in the past tense: `had not yet received`.
-    pub fn past_tense(self) -> &'static str {
+    pub(crate) fn past_tense(self) -> &'static str {
         match self {
             Self::NotYet => "had not yet received",
             Self::Never => "never received",

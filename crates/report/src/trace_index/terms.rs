@@ -10,7 +10,6 @@ pub(crate) fn step_fact(event: &Event) -> Option<StepFact> {
 }
 
 /// How a protocol names its terms.
-#[doc(hidden)]
 #[derive(Clone, Debug)]
 pub struct Terms(Option<StepFact>);
 

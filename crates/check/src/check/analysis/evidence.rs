@@ -92,13 +92,8 @@ impl Evidence<'_> {
     }
 
     /// Returns a JSON record for each object that did not pass, then the explanation of the first violation and the
-    /// number of anomalous results.
-    pub fn json_lines(&self) -> Vec<String> {
-        self.json_lines_with(None)
-    }
-
-    /// Like [`json_lines`](Self::json_lines), for a run whose cause has been tested.
-    pub fn json_lines_with(&self, cause: Option<&Cause>) -> Vec<String> {
+    /// number of anomalous results. `cause` is that of a run, if replays have tested it.
+    pub fn json_lines(&self, cause: Option<&Cause>) -> Vec<String> {
         let ReportInput { history, judgement: verdict, explanation, .. } = self.input;
         let object = |subhistory: &SubhistoryVerdict| {
             jsonl::object_verdict(&jsonl::ObjectVerdict {
@@ -115,7 +110,7 @@ impl Evidence<'_> {
         let Some((subhistory, counterexample)) = self.input.violation() else { return records };
         let operations: Vec<OperationId> =
             counterexample.operations.iter().map(|operation| operation.id).collect();
-        records.push(jsonl::explanation_with(
+        records.push(jsonl::explanation(
             &jsonl::ExplanationRecord {
                 key: history.key_name(subhistory.key),
                 anomaly: explanation.map_or("no-order", |explanation| explanation.kind.name()),

@@ -24,7 +24,7 @@ impl Report {
     ///
     /// # Errors
     /// If the report [has a constant total](Self::has_constant_total).
-    #[doc(hidden)]
+    #[doc(hidden)] // internal, but `anachron` re-exports the type
     pub fn require_more_than_total(&self) -> Result<(), Error> {
         if self.has_constant_total() {
             return Err(Error::Guarantee(format!(

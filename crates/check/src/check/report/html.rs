@@ -77,14 +77,14 @@ impl Report {
         editable: bool,
         mut out: impl Write,
     ) -> io::Result<()> {
-        self.write_page(source, command, editable, &mut |page, coverage| page.write_with(coverage, &mut out))
+        self.write_page(source, command, editable, &mut |page, coverage| page.write(coverage, &mut out))
     }
 
     /// Writes the report as a fragment for a page of the site.
-    #[doc(hidden)]
+    #[doc(hidden)] // internal, but `anachron` re-exports the type
     pub fn write_figure(&self, mut out: impl Write) -> io::Result<()> {
         self.write_page(Path::new(&self.name), "", false, &mut |page, coverage| {
-            page.write_figure_with(coverage, &mut out)
+            page.write_figure(coverage, &mut out)
         })
     }
 

@@ -43,10 +43,10 @@ impl Report {
                     break;
                 }
                 let node = self.task.parsed.servers.name_of(operation.id);
-                emit(jsonl::operation_with_node(history, operation.id, node))?;
+                emit(jsonl::operation(history, operation.id, node))?;
             }
             records = self.with_report_input(verdict, numbered_operations, |input| {
-                Evidence { input, content: &input.content(wording.style) }.json_lines()
+                Evidence { input, content: &input.content(None, wording.style) }.json_lines(None)
             });
         }
         records.extend(self.hints().iter().map(|hint| message("hint", hint)));

@@ -87,7 +87,7 @@ impl Report {
 
     /// Checks the levels that [`Pace::VerdictFirst`](crate::check::Pace::VerdictFirst) has deferred, if any, and returns
     /// what they add to the [`text`](Self::text).
-    #[doc(hidden)]
+    #[doc(hidden)] // internal, but `anachron` re-exports the type
     pub fn finish_levels(&mut self, style: Style) -> String {
         let is_deferred = std::mem::take(&mut self.findings.are_levels_deferred);
         let Some(verdict) = self.findings.verdict.as_ref().filter(|_| is_deferred) else {
@@ -226,7 +226,7 @@ impl Report {
         style: Style,
     ) -> String {
         self.with_report_input(verdict, numbered_operations, |input| {
-            let mut content = input.content(style);
+            let mut content = input.content(None, style);
             if !cause.is_empty() {
                 content.causes = cause.to_vec();
             }

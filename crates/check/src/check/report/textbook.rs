@@ -43,13 +43,13 @@ impl Report {
     }
 
     /// Returns whether only program order was checked. The times in [`history`](Self::history) then serve only for drawing it.
-    #[doc(hidden)]
+    #[doc(hidden)] // internal, but `anachron` re-exports the type
     pub fn lacks_times(&self) -> bool {
         !self.is_empty && self.task.parsed.notes.contains(&Note::ProgramOrder)
     }
 
     /// Returns whether the history is sequentially consistent, so that its missing times would decide its linearizability.
-    #[doc(hidden)]
+    #[doc(hidden)] // internal, but `anachron` re-exports the type
     pub fn is_only_sequential(&self) -> bool {
         self.lacks_times() && self.consistency_level(Level::Sequential) == Verdict::Pass
     }
@@ -66,7 +66,7 @@ impl Report {
     ///
     /// # Errors
     /// If the history [lacks times](Self::lacks_times).
-    #[doc(hidden)]
+    #[doc(hidden)] // internal, but `anachron` re-exports the type
     pub fn require_certifiable(&self) -> Result<(), Error> {
         if self.lacks_times() { Err(missing_times("a certificate")) } else { Ok(()) }
     }

@@ -178,8 +178,8 @@ pub fn corrupt(events: &mut Vec<Event>, corruption: Corruption, seed: u64) -> bo
 
 /// Generates up to `max_events` random operations, which need not be linearizable. Each value is inserted
 /// once and removed at most once.
-#[inline]
-pub fn random_events(rng: &mut TestRng, max_events: usize) -> Vec<Event> {
+#[cfg(test)]
+pub(crate) fn random_events(rng: &mut TestRng, max_events: usize) -> Vec<Event> {
     let span = rng.choose(&[4, 8, 16, 40]);
     let max_duration = rng.choose(&[2, 4, 8, 20]);
     let unknown_permille = rng.choose(&[0, 0, 150, 400]);

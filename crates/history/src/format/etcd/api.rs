@@ -1,5 +1,7 @@
 //! etcd's requests and responses, and their descriptions in reports.
 
+#![allow(missing_docs)] // the undocumented names are those of etcd's API
+
 use std::fmt;
 
 use anachron_vocabulary::Value;

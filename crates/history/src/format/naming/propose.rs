@@ -173,7 +173,6 @@ fn other_readings(bytes: &[u8], options: &ReadOptions, reading: &Reading) -> Vec
 ///
 /// # Errors
 /// If the file cannot be read with `options`.
-#[doc(hidden)]
 pub fn propose_mapping(bytes: &[u8], options: &ReadOptions, unread: &[String]) -> Result<String, ParseError> {
     let options = ReadOptions { strict: false, ..options.clone() };
     let reading = read(bytes, &ReadOptions { rejects_unmatched_rules: true, ..options.clone() })?;

@@ -114,8 +114,8 @@ pub(in crate::format) fn suggest_process(
 }
 
 /// A rule that gives a field another meaning, and may thereby explain a violation.
-#[doc(hidden)]
 #[derive(Clone, Debug)]
+#[allow(missing_docs)] // the names document the fields
 pub struct Alternative {
     pub field: String,
     pub rule: String,
@@ -123,8 +123,8 @@ pub struct Alternative {
 }
 
 /// The meaning that an [`Alternative`] gives to its field.
-#[doc(hidden)]
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[allow(missing_docs)] // the names document the variants
 pub enum AlternativeKind {
     Key,
     /// Like `Key`, but the name is typical of metadata, so the field may identify a client's replica instead.
@@ -139,7 +139,6 @@ pub enum AlternativeKind {
 ///
 /// A field that names a server or a request is never the key, because one register per replica would hide any stale read.
 /// Likewise, a setting such as `"durable":false` is never the outcome.
-#[doc(hidden)]
 pub fn alternatives(bytes: &[u8], options: &ReadOptions, parsed: &Parsed) -> Vec<Alternative> {
     let Ok(decoded) = encoding::decode_file(bytes) else { return Vec::new() };
     let fields = parsed.notes.iter().flat_map(Note::unread_fields);

@@ -367,13 +367,11 @@ pub(in crate::format) fn quote_path(path: &str) -> String {
 }
 
 /// Formats rules as an option in backticks, which is safe to paste into a shell.
-#[doc(hidden)]
 pub fn names_option(rules: &str) -> String {
     format!("`--names {}`", crate::shell::quote(rules.as_ref(), false))
 }
 
 /// Formats the option that maps `target` to the field at `path`.
-#[doc(hidden)]
 pub fn option(target: &str, path: &str) -> String {
     names_option(&format!("{target}={}", quote_path(path)))
 }

@@ -141,7 +141,6 @@ impl Trie {
 }
 
 /// The templates that a reader has learned, for the thread that reads ahead of it.
-#[doc(hidden)]
 #[derive(Default)]
 pub struct SharedTrie(Mutex<Arc<Trie>>);
 

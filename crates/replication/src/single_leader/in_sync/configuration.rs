@@ -36,7 +36,7 @@ impl Configuration {
     }
 
     /// Returns whether `node` is in the in-sync set.
-    pub fn is_in_sync(&self, node: NodeId) -> bool {
+    pub(crate) fn is_in_sync(&self, node: NodeId) -> bool {
         self.in_sync.contains(&node)
     }
 }

@@ -106,9 +106,6 @@ impl Trace {
                         "{node}: the count is unchanged"
                     );
                 }
-                EventKind::StepFact { node, .. } => {
-                    assert_eq!(up.get(node), Some(&true), "{node} is down at {time}: {what:?}");
-                }
                 EventKind::Facts { node, changed } => {
                     assert_eq!(up.get(node), Some(&true), "{node} is down at {time}: {what:?}");
                     assert!(!changed.is_empty(), "{node}: no fact has changed");
@@ -140,6 +137,7 @@ impl Trace {
                 EventKind::Timer { node, .. }
                 | EventKind::Appended { node, .. }
                 | EventKind::Synced { node, .. }
+                | EventKind::StepFact { node, .. }
                 | EventKind::Note { node, .. }
                 | EventKind::Broken { node, .. }
                 | EventKind::Operator { node, .. } => {
