@@ -9,7 +9,6 @@ use std::sync::{LazyLock, Mutex};
 use std::thread;
 use std::time::Duration;
 
-use anachron_checker::transactions::{IsolationResults, check_and_classify};
 use anachron_checker::{
     Algorithm, Budget, CheckOptions, HistoryVerdict, InvalidOperation, Limit, Progress, Subhistory,
     SubhistoryVerdict, Verdict, VerdictKind, combine, partition,
@@ -20,7 +19,6 @@ use anachron_vocabulary::Key;
 
 use crate::clock::Instant;
 use crate::memory::free_memory;
-pub use crate::renamed::check::*;
 
 /// Resource limits for checking one history.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -99,7 +97,6 @@ pub fn check_history(
 }
 
 /// The counterexamples that a check minimizes.
-#[doc(hidden)]
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub enum Minimize {
@@ -114,7 +111,9 @@ pub enum Minimize {
 }
 
 /// Like [`check_history`], with a choice of counterexamples. The verdict on the history does not depend on it.
-#[doc(hidden)]
+///
+/// # Errors
+/// Returns the first operation that the model does not support.
 pub fn check_objects(
     history: &History,
     options: &CheckOptions,
@@ -282,26 +281,6 @@ fn check_until_spent(
         .take_while(|_| !failures.exceed(allowance))
         .inspect(|verdict| failures.add(verdict))
         .collect()
-}
-
-/// Checks transactions and classifies their isolation. Returns `None` if their dependencies do not settle the
-/// verdict, or if there is too little free memory.
-#[doc(hidden)]
-#[deprecated = "use `anachron::check::Checker`"]
-pub fn judge_transactions(
-    history: &History,
-    options: &CheckOptions,
-    limits: Limits,
-    interrupted: &AtomicBool,
-) -> Result<Option<(HistoryVerdict, IsolationResults)>, InvalidOperation> {
-    if lacks_memory(history) {
-        return Ok(None);
-    }
-    let deadline = limits.time.and_then(|time| Instant::now().checked_add(time));
-    let mut stop =
-        || interrupted.load(Ordering::Relaxed) || deadline.is_some_and(|deadline| Instant::now() >= deadline);
-    let result = check_and_classify(history, options, &mut Budget::with_stop(&mut stop))?;
-    Ok(result.map(|(verdict, levels)| (combine(vec![verdict]), levels)))
 }
 
 /// Returns whether checking the history would exhaust the free memory.

@@ -40,7 +40,6 @@ use crate::stream::END;
 use queues::Queues;
 use registers::Registers;
 
-pub use crate::renamed::bulk::*;
 pub use prefilter::{Checkpoint, Lines, Prefilter, Progress};
 
 /// A checker for a history that is too large to hold in memory.
@@ -90,7 +89,6 @@ impl BulkChecker {
     }
 
     /// Counts `bytes` that the caller has allocated against the memory limit.
-    #[doc(hidden)]
     pub fn charge(&mut self, bytes: usize) {
         self.summary.take_if(|summary| match summary {
             Summary::Registers(registers) => !registers.clusters.memory.charge(bytes),

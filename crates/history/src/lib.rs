@@ -1,5 +1,7 @@
 //! Histories of client operations: their calls, returns and real-time order.
 //!
+//! This crate is internal to Anachron, and may change in any release. Programs should depend on `anachron`.
+//!
 //! A history is the checker's only input. Histories from the simulator and from real systems have the same
 //! representation.
 //!
@@ -25,16 +27,13 @@
 //! | Operations that are passed to the checker uninterpreted | `format/raw.rs` |
 
 mod compact;
-#[doc(hidden)]
 pub mod elements;
 pub mod format;
 mod kinds;
 mod names;
 mod record;
-mod renamed;
 mod responses;
 mod servers;
-#[doc(hidden)]
 pub mod shell;
 pub mod staleness;
 
@@ -44,10 +43,8 @@ pub use format::{
     ParsedLine, ReadOptions, Reading, fault_bands, parse, parse_with, read, write_json_lines,
     write_operations,
 };
-#[doc(hidden)]
 pub use kinds::Kinds;
 pub use names::Names;
 pub use record::{History, Malformed, Record, TimeUnit, Timestamp};
-pub use renamed::root::*;
 pub use responses::{ResponseStats, describe_unanswered, unanswered_clients};
 pub use servers::Servers;

@@ -209,7 +209,7 @@ impl<'a> ViewData<'a> {
         let input = &view.telling;
         let timebase = Timebase::new(input, origin);
         let (contradiction, mut content) =
-            (input.contradiction(), input.content_with(coverage.cause.as_ref(), Style::default()));
+            (input.contradiction(), input.content(coverage.cause.as_ref(), Style::default()));
         let failure =
             coverage.failure.as_ref().map(|failure| FailureTrace::new(input, failure, Style::default()));
         if let Some(property) = &view.ruling {
@@ -314,7 +314,7 @@ impl<'a> ViewData<'a> {
             ("status", status(view).into()),
             ("anomalies", anomalies.json(operations)),
             ("threads", count_threads(input.history).into()),
-            ("decimals", input.history.time_scale().ilog10().into()),
+            ("decimals", input.history.time_decimals.into()),
             ("clock", operations.clock(&coverage.event_times, self.timebase)),
         ]);
         // A sample of a file has no legal order, and another property has no verdict per object.

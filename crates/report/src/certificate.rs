@@ -23,7 +23,6 @@ use serde_json::{Value as Json, json};
 
 use crate::digest::digest;
 use crate::jsonl;
-pub use crate::renamed::certificate::*;
 
 /// The version of the format.
 const VERSION: u64 = 1;
@@ -99,7 +98,7 @@ impl Certificate {
     }
 
     /// Returns whether the certificate was made for this history.
-    #[doc(hidden)]
+    #[doc(hidden)] // internal, but `anachron` re-exports the type
     pub fn is_for(&self, history: &History) -> bool {
         self.history_hash == digest(history)
     }

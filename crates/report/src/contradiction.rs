@@ -10,7 +10,6 @@ use anachron_history::History;
 use anachron_vocabulary::{Operation, OperationId, Outcome, Reply, Value};
 
 use crate::ReportInput;
-pub use crate::renamed::contradiction::*;
 
 /// The highlight of a value or an operation in a violation.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
@@ -89,7 +88,7 @@ impl<'a> Contradiction<'a> {
 
     /// Returns the highlight of the expected value. If two values contradict each other, both are highlighted
     /// as anomalous.
-    pub fn expected_tone(&self) -> Tone {
+    pub(crate) fn expected_tone(&self) -> Tone {
         if self.parted.is_some() { Tone::Got } else { Tone::Want }
     }
 }

@@ -1,5 +1,7 @@
 //! Estimates and confidence intervals from sums that can be merged across runs, threads and machines.
 //!
+//! This crate is internal to Anachron, and may change in any release. Programs should depend on `anachron`.
+//!
 //! ```
 //! use anachron_statistics::{Ratio, Sample, wilson};
 //!
@@ -23,7 +25,6 @@
 mod bucket;
 mod pair;
 mod ratio;
-mod renamed;
 mod sample;
 
 pub use pair::Pair;

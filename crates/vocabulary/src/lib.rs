@@ -1,5 +1,7 @@
 //! Types shared by all of Anachron: IDs, virtual time, operations, replies and outcomes.
 //!
+//! This crate is internal to Anachron, and may change in any release. Programs should depend on `anachron`.
+//!
 //! Strategies, the simulator and the checker use these types to refer to the same operations without
 //! depending on each other. The semantics of operations are deliberately not defined here. The replicas
 //! (`replication`) and the checker (`checker`) implement them separately, so a bug in one cannot hide a bug
@@ -12,17 +14,14 @@
 //!
 //! Text formats are in the `history` crate.
 
-#[doc(hidden)]
 pub mod bytes;
 mod caption;
-#[doc(hidden)]
 pub mod command;
 mod ids;
 mod initial;
 mod operation;
 mod operator;
 mod ratio;
-mod renamed;
 mod time;
 mod transaction;
 mod unicode;
@@ -34,7 +33,6 @@ pub use initial::Initial;
 pub use operation::{End, Operation, Outcome, Reply, Value};
 pub use operator::OperatorCommand;
 pub use ratio::{Ratio, RatioError};
-pub use renamed::root::*;
 pub use time::{VirtualDuration, VirtualTime};
 pub use transaction::{Clause, Comparison, Interactive, Step};
 pub use unicode::extends_previous;

@@ -73,6 +73,8 @@ pub struct InvariantViolation {
     pub at: VirtualTime,
     /// A description of the first violation.
     pub text: String,
+    /// The source position as `file:line:column`, if the first violation is a panic.
+    pub location: Option<String>,
     /// The total number of violations.
     pub times: u64,
 }
@@ -87,7 +89,7 @@ impl fmt::Display for InvariantViolation {
 
 impl InvariantViolation {
     /// Describes the violation with a phrase for its time, such as `in step 3`.
-    #[doc(hidden)]
+    #[doc(hidden)] // internal, but `anachron` re-exports the type
     pub fn describe(&self, when: &str) -> String {
         let Self { invariant, text, times, .. } = self;
         let count = if *times > 1 { format!(", {times} violations") } else { String::new() };
@@ -96,7 +98,6 @@ impl InvariantViolation {
 }
 
 /// Says what has happened when the invariant called `name` is violated: `Election Safety violated`, or `a node exited`.
-#[doc(hidden)]
 pub fn violation_label(name: &str) -> String {
     match SENTENCE_RULES.iter().find(|(candidate, _)| *candidate == name) {
         Some((_, label)) => (*label).to_owned(),
@@ -178,8 +179,13 @@ mod tests {
     #[test]
     fn violation_displays_time_cause_title_and_count() {
         let text = "n1 votes twice".to_owned();
-        let once =
-            InvariantViolation { invariant: "One vote a term", at: VirtualTime(30_000_000), text, times: 1 };
+        let once = InvariantViolation {
+            invariant: "One vote a term",
+            at: VirtualTime(30_000_000),
+            text,
+            location: None,
+            times: 1,
+        };
         assert_eq!(once.to_string(), "Invariant violated at 30 ms: n1 votes twice (One Vote per Term)");
         assert_eq!(
             InvariantViolation { times: 3, ..once }.to_string(),

@@ -1,5 +1,7 @@
 //! The invariant monitor, which checks protocol invariants after every step of a run.
 //!
+//! This crate is internal to Anachron, and may change in any release. Programs should depend on `anachron`.
+//!
 //! A history reveals a protocol bug only if a client happens to observe it. [`InvariantMonitor`] detects the
 //! faulty step itself, such as a second vote in one term, a committed entry that is not durable on a
 //! majority, or a fencing token with two holders. The `run`, `sweep` and `campaign` commands all use it.
@@ -37,12 +39,10 @@ use anachron_trace::{Audit, Clue, Event, EventKind, Observer, TraceLevel};
 use anachron_vocabulary::{NodeId, VirtualTime};
 
 pub use invariant::{INVARIANTS, Invariant, InvariantViolation, invariant_title, violation_label};
-#[doc(hidden)]
 pub use investigator::Investigator;
 pub use promises::is_promise;
 pub use run_observer::RunObserver;
 
-pub use renamed::root::*;
 use shadow_log::LoggedEntry;
 use state::{ClusterState, Observation};
 use state_machine::COMMIT_MONOTONICITY;
@@ -78,7 +78,6 @@ impl InvariantMonitor {
     }
 
     /// Like [`into_violations`](Self::into_violations), with the obligations that assume that no disk loses synced data.
-    #[doc(hidden)]
     pub fn into_violations_and_broken_promises(self, monotonic_commits: bool) -> Vec<InvariantViolation> {
         let applies =
             |violation: &InvariantViolation| monotonic_commits || violation.invariant != COMMIT_MONOTONICITY;
@@ -105,6 +104,7 @@ impl InvariantMonitor {
         invariant: &'static str,
         at: VirtualTime,
         text: String,
+        location: Option<String>,
         observation: Option<&Observation<'_>>,
     ) {
         if let Some(existing) = self.violations.iter_mut().find(|existing| existing.invariant == invariant) {
@@ -113,7 +113,7 @@ impl InvariantMonitor {
         }
         let clues = observation.map(|observation| investigator::clues(&self.cluster, observation));
         self.clues.push((invariant, clues.unwrap_or_default()));
-        let violation = InvariantViolation { invariant, at, text, times: 1 };
+        let violation = InvariantViolation { invariant, at, text, location, times: 1 };
         let messages = if invariant == COMMIT_MONOTONICITY { &mut self.went_back } else { &mut self.broken };
         if !promises::is_promise(invariant) {
             messages.push(violation.to_string());
@@ -127,7 +127,7 @@ impl InvariantMonitor {
     fn check(&mut self, time: VirtualTime, observation: Observation<'_>) {
         for invariant in invariant::applicable_to(&self.cluster, &observation) {
             if let Some(text) = (invariant.check)(&self.cluster, &observation) {
-                self.record_violation(invariant.name, time, text, Some(&observation));
+                self.record_violation(invariant.name, time, text, None, Some(&observation));
             }
         }
         self.cluster.record(time, observation);
@@ -156,9 +156,9 @@ impl InvariantMonitor {
             &EventKind::Applied { node, changes, digest } => {
                 self.check(time, Observation::Applied { node, update_count: changes, digest });
             }
-            EventKind::Broken { node, invariant, text } => {
+            EventKind::Broken { node, invariant, text, location } => {
                 let text = format!("{} {text}", self.cluster.name(*node));
-                self.record_violation(invariant, time, text, None);
+                self.record_violation(invariant, time, text, location.clone(), None);
             }
             _ => {}
         }
@@ -287,6 +287,5 @@ impl Observer for InvariantMonitor {
     }
 }
 
-mod renamed;
 #[cfg(test)]
 mod tests;

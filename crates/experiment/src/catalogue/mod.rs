@@ -38,7 +38,6 @@ use crate::strategy::{StrategyEntry, built_in_strategies};
 use crate::{Coverage, Experiment};
 
 pub use crate::released::catalogue::Warning;
-pub use crate::renamed::catalogue::*;
 pub use declare::{Declarations, declare_failure, declare_idle_parts, declare_outcomes};
 #[doc(hidden)]
 pub use expectation::check_expectations;

@@ -30,14 +30,12 @@ pub(crate) mod votes;
 pub(crate) mod waits;
 mod wall_clock;
 
-pub use crate::renamed::common::*;
 pub use consensus_log::{ConsensusLog, MessageId, Submission};
 pub use content::Content;
 pub use disk_id::DiskId;
 pub use dotted::Dotted;
 pub use encoding::Encoder;
 pub use execution::execute;
-#[doc(hidden)]
 pub use extended::{Extended, ExtendedTimer, Extensible};
 pub use failure_detector::FailureDetector;
 pub use hybrid_clock::{HybridClock, HybridTimestamp};

@@ -31,7 +31,6 @@ mod config;
 pub mod consensus;
 mod injected_bugs;
 pub mod lamport;
-#[doc(hidden)]
 pub mod reliable;
 pub mod sequencer;
 mod service;
@@ -51,7 +50,6 @@ pub use service::Delivery;
 
 pub use crate::common::MessageId;
 
-pub use crate::renamed::total_order::*;
 use service::{Action, Service};
 
 /// One node: a total order broadcast protocol and the service that consumes its deliveries.

@@ -17,7 +17,6 @@ const MAX_NAMED_STEPS: usize = 3;
 
 /// Adds a run's findings to its accounts. A difference is marked as a failure only if its line is among the `false_statements`.
 /// `traced` is the interval in which the trace is complete, if it was truncated.
-#[doc(hidden)]
 pub fn add_findings(
     accounts: &mut [StepAccount],
     script: &Script,
@@ -57,7 +56,6 @@ pub fn add_findings(
 }
 
 /// Returns the end of a verdict that these steps make doubtful, such as `see steps 3 and 4`.
-#[doc(hidden)]
 pub fn qualification(steps: &[usize]) -> Option<String> {
     let mut names: Vec<String> =
         steps.iter().take(MAX_NAMED_STEPS).map(|&step| step.max(1).to_string()).collect();

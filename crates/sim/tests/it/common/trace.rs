@@ -137,6 +137,7 @@ impl Trace {
                 EventKind::Timer { node, .. }
                 | EventKind::Appended { node, .. }
                 | EventKind::Synced { node, .. }
+                | EventKind::StepFact { node, .. }
                 | EventKind::Note { node, .. }
                 | EventKind::Broken { node, .. }
                 | EventKind::Operator { node, .. } => {
