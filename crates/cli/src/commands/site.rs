@@ -2,7 +2,7 @@
 
 use std::path::PathBuf;
 
-use anachron::scenarios::{check_extension, quote_path, scenario_files_with};
+use anachron::scenarios::{check_extension, quote_path, scenario_files};
 use anachron::site::{DIRECTORIES, Error, Site};
 use anachron_report::{Style, jsonl};
 use serde_json::json;
@@ -58,7 +58,7 @@ fn custom_scenarios(args: &SiteArgs, output: &Output) -> Result<Vec<PathBuf>, Cl
             CliError::usage(problem).with_hint("pass the directory that contains your scenario files")
         );
     }
-    let found = scenario_files_with(directory, true, |notice| output.notify(notice));
+    let found = scenario_files(directory, |notice| output.notify(notice));
     let mut files = found.map_err(|error| CliError::usage(error.to_string()))?;
     files.iter().try_for_each(|file| check_extension(file))?;
     if let Ok(copies) = args.dir.join("scenarios").canonicalize()

@@ -20,7 +20,7 @@ use std::sync::{MutexGuard, PoisonError};
 use anachron::studies::Render;
 use anachron::sweeps::Results;
 use anachron_report::jsonl;
-use anachron_report::notice::{Account, Level, Notice, Shown};
+use anachron_report::notice::{Account, Failure, Level, Notice, Shown};
 use anachron_report::number::count;
 
 use super::{Output, write_stderr};
@@ -153,7 +153,7 @@ impl Output {
             let published = ci::publish_to_github(&self.account());
             if let Err(error) = published {
                 let text = format!("cannot write the GitHub step summary: {error}");
-                self.notify(Notice::note("no-step-summary", text));
+                self.notify(Notice::failure(Failure::Internal, "not-written", text));
             }
             study::save(junit, || self.account().junit(&format!("anachron {command}")))?;
         }

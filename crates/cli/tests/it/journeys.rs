@@ -12,11 +12,13 @@
 //! 7. Whatever one output of a command says, each of its other outputs says too.
 //! 8. If a command exits with 0, no output of it reports a failure or an unmet statement, apart from an expected one, a shard's, and
 //!    the data of `compare` and `mutants`.
+//! 9. Every file that existed before a command is unchanged, or was that command's own earlier output.
 //!
 //! `ANACHRON_JOURNEYS=0..10000` selects the seeds.
 
 mod draw;
 mod examples;
+mod files;
 mod laws;
 mod options;
 mod outputs;
@@ -169,6 +171,11 @@ fn false_statement_and_manual_failover_fail_every_command_that_shows_them() {
     let steps = [Step::Merge, Step::Html, Step::PrintedCommands, Step::OpenRun, Step::Outputs];
     assert_lawful("sweep false-statement.steps --seeds 2", &steps);
     assert_lawful("sweep manual.json --seeds 2", &steps);
+}
+
+#[test]
+fn outputs_that_meet_files_of_the_user_leave_them_alone() {
+    assert_lawful("sweep --strategy abd --operations 2 --seeds 1", &[Step::Collide]);
 }
 
 #[test]

@@ -36,10 +36,12 @@ pub(super) enum Step {
     Move,
     /// Repeats the search and one of its runs with every output, and compares those.
     Outputs,
+    /// Aims outputs at the user's files, and at an edited output.
+    Collide,
 }
 
 /// The share of the journeys that take each step, in percent.
-const STEP_PERCENT: [(Step, u64); 13] = [
+const STEP_PERCENT: [(Step, u64); 14] = [
     (Step::PrintedCommands, 60),
     (Step::Merge, 50),
     (Step::Plot, 10),
@@ -53,6 +55,7 @@ const STEP_PERCENT: [(Step, u64); 13] = [
     (Step::Edit, 60),
     (Step::Move, 30),
     (Step::Outputs, 50),
+    (Step::Collide, 25),
 ];
 
 /// The share of the searches that print JSON, and of those that use `--chaos` besides drawing it as an option.

@@ -9,6 +9,7 @@ use anachron::sweeps::Results;
 use serde_json::{Value as Json, json};
 
 use super::draw::{CUSTOM, Journey, Random, Step, draw_presentation, with_options};
+use super::files::collide;
 use super::outputs::ensure_agreement;
 use super::shell::{Output, PIPE, Shell, custom_executable, records, standard_executable};
 use crate::harness::report_skip;
@@ -98,6 +99,7 @@ pub(super) fn travel(Journey { search, steps, random }: &Journey) -> Result<Endi
             Step::Edit => trip.edit(),
             Step::Move => trip.move_sweep_file(),
             Step::Outputs => trip.compare_outputs(),
+            Step::Collide => collide(&trip.shell, &mut trip.random),
         }?;
     }
     Ok(Ending::Completed)

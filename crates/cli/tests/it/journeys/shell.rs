@@ -1,5 +1,6 @@
 //! Runs the commands of a journey in a directory that has its input files.
 
+use std::cell::RefCell;
 use std::fs;
 use std::io::{self, Write};
 use std::path::{Path, PathBuf};
@@ -9,6 +10,7 @@ use std::time::{Duration, SystemTime};
 
 use serde_json::Value as Json;
 
+use super::files::{Written, snapshot};
 use super::laws::{Breach, ensure};
 use super::passes::reported_failures;
 use crate::harness::TestDir;
@@ -61,6 +63,7 @@ pub(super) struct Shell {
     origin: String,
     /// Whether the executable is an earlier release, which need not keep the laws that are newer.
     pub is_release: bool,
+    written: RefCell<Written>,
 }
 
 pub(super) struct Output {
@@ -108,7 +111,7 @@ impl Shell {
             let shipped = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../scenarios/steps");
             dir.write(script, fs::read(shipped.join(script)).unwrap());
         }
-        Self { dir, executable, origin: search.to_owned(), is_release: false }
+        Self { dir, executable, origin: search.to_owned(), is_release: false, written: RefCell::default() }
     }
 
     pub(super) fn remove_inputs(&self) {
@@ -181,6 +184,7 @@ impl Shell {
         if command.get_envs().all(|(name, _)| name != "GITHUB_ACTIONS") {
             command.env_remove("GITHUB_ACTIONS");
         }
+        let before = snapshot(self.dir.path());
         let result = command.current_dir(self.dir.path()).output().unwrap();
         let text = |bytes: &[u8]| String::from_utf8_lossy(bytes).into_owned();
         let output = Output {
@@ -193,6 +197,10 @@ impl Shell {
 
         COMMANDS_RUN.fetch_add(1, Ordering::Relaxed);
         if !self.is_release {
+            let destroyed =
+                self.written.borrow_mut().destroyed(&output.command, &before, &snapshot(self.dir.path()));
+            ensure(9, destroyed.is_empty(), format_args!("destroyed {destroyed:?}"), &output)?;
+
             let failures = reported_failures(&output, &self.origin, self.dir.path());
             ensure(8, failures.is_empty(), failures.join("\n"), &output)?;
         }
