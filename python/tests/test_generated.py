@@ -59,8 +59,11 @@ def test_commands_agree_and_safe_modes_pass(tmp_path, engine):
         assert (python.verdict, python.coverage) == (run["verdict"], run["coverage"]), file
 
         sweep_code, sweep = call("sweep", file, "--seeds", "1..2")
-        catalogue_code, catalogue = call("catalogue", file)
-        assert code == sweep_code == catalogue_code, file
+        catalogue_code, catalogue = call("catalogue", file, "--max-seeds", "1")
+        # Only `catalogue` rejects an idle part.
+        is_idle = catalogue["expectation"][0]["result"] == "not-exercised"
+        assert code == sweep_code, file
+        assert catalogue_code == (5 if is_idle else code), file
         searches = [sweep]
         if case.is_comparable:
             searches.append(call("compare", file, case.mode, "--seeds", "1..2")[1])
