@@ -58,16 +58,16 @@ fn commands_agree_on_every_injected_bug() {
     for (bug, scenario) in scenarios_with_bugs() {
         dir.write("s.json", scenario.to_string());
         let seed = scenario["variants"][0]["seed"].as_u64().unwrap_or(1);
-        let commands = [
-            "run",
-            &format!("sweep --seeds {seed}..={seed}"),
-            "catalogue --max-seeds 1",
-            "shrink --max-runs 3",
-        ];
-        let codes = commands.map(|command| dir.anachron(&format!("{command} s.json --threads 1")).run().code);
+        let sweep = format!("sweep --seeds {seed}..={seed}");
+        let commands = ["run", &sweep, "catalogue --max-seeds 1 --output jsonl", "shrink --max-runs 3"];
+        let outputs = commands.map(|command| dir.anachron(&format!("{command} s.json --threads 1")).run());
+        let is_idle = outputs[2].json_objects().iter().any(|object| object["result"] == "not-exercised");
+        let codes = outputs.map(|output| output.code);
         let [run, sweep, catalogue, shrink] = codes;
 
         let is_agreed = match run {
+            // Only `catalogue` fails for an idle part.
+            0 if is_idle => (sweep, catalogue, shrink) == (0, NOTHING_TO_CHECK, NOTHING_TO_CHECK),
             // `shrink` succeeds exactly if there is a failure to shrink.
             0 => (sweep, catalogue, shrink) == (0, 0, NOTHING_TO_CHECK),
             // If no operation succeeds, `run` has nothing to check, but a search may also report the stall.
