@@ -11,6 +11,26 @@ use crate::golden;
 
 const UNUSUAL_KEY: &str = "k\"\u{2028}\u{9b}\u{202e}\u{e0001}é";
 
+fn run_summary() -> jsonl::Run<'static> {
+    jsonl::Run {
+        scenario: "s",
+        variant: "v",
+        seed: u64::MAX,
+        verdict: "linearizable",
+        anomaly: None,
+        fingerprint: "00",
+        engine: 1,
+        operations: 5,
+        unknown: 1,
+        messages: 19,
+        lost: 2,
+        end: VirtualTime(1),
+        converged: Some(true),
+        progressed: None,
+        replay: "anachron run s --variant v --seed 1",
+    }
+}
+
 #[test]
 fn records_are_escaped_and_match_golden() {
     let mut run = Run::new();
@@ -70,26 +90,7 @@ fn records_are_escaped_and_match_golden() {
             },
             None,
         ),
-        jsonl::run(
-            &jsonl::Run {
-                scenario: "s",
-                variant: "v",
-                seed: u64::MAX,
-                verdict: "linearizable",
-                anomaly: None,
-                fingerprint: "00",
-                engine: 1,
-                operations: 5,
-                unknown: 1,
-                messages: 19,
-                lost: 2,
-                end: VirtualTime(1),
-                converged: Some(true),
-                progressed: None,
-                replay: "anachron run s --variant v --seed 1",
-            },
-            Json::Null,
-        ),
+        jsonl::run(&run_summary(), Json::Null),
         jsonl::sweep_with_fields(
             &jsonl::Sweep {
                 scenario: "s",
