@@ -74,9 +74,13 @@ fn every_variant_has_its_expected_verdict() {
 
 #[test]
 fn model_checking_agrees_with_the_expected_verdicts() {
+    // The command saves each counterexample in the working directory.
+    let dir = tempfile::tempdir().unwrap();
+    fs::write(dir.path().join("two-hosts.json"), include_str!("../two-hosts.json")).unwrap();
     for (variant, expected) in [("any-host", 1), ("answer-at-primary", 1), ("backup", 0)] {
-        let (code, output) = run(&format!("explore two-hosts.json --variant {variant}"));
-        assert_eq!(code, Some(expected), "{variant}: {output}");
+        let arguments = ["explore", "two-hosts.json", "--variant", variant];
+        let result = Command::new(EXECUTABLE).args(arguments).current_dir(&dir).output().unwrap();
+        assert_eq!(result.status.code(), Some(expected), "{variant}: {result:?}");
     }
 }
 
