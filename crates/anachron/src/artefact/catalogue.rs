@@ -64,8 +64,7 @@ mod tests {
             let content = if passes { "" } else { "<failure message=\"\"/>\n" };
             format!("<testcase name=\"v\" classname=\"{name}\" time=\"0\">\n{content}</testcase>\n")
         };
-        let formats: [&dyn Fn(&str, bool) -> String; 3] = [&text, &json, &junit];
-        for row in formats {
+        for row in [text, json, junit] {
             let recorded = row("b", true);
             assert!(has_recorded_results(&recorded, &(row("a", true) + &row("b", true))), "{recorded}");
             assert!(!has_recorded_results(&recorded, &(row("a", true) + &row("b", false))), "{recorded}");

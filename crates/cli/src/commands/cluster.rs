@@ -225,7 +225,7 @@ fn write_logs(run: &ClusterRun, directory: &Path, outputs: &mut Outputs) -> Resu
     let files = run.logs().map(|(host, lines)| {
         (format!("{host}.log"), lines.iter().flat_map(|line| line.bytes().chain([b'\n'])).collect())
     });
-    outputs.write_directory(directory, &Vec::from_iter(files))
+    outputs.write_directory(directory, &files.collect::<Vec<_>>())
 }
 
 /// Loads the cluster file or a `saved` run of it, and applies the variables and limits of the command line.
