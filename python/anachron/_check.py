@@ -219,11 +219,6 @@ class Verdict(Renderable):
         columns = OPERATION_COLUMNS + ["node"] * any("node" in record for record in self._operations)
         return _frames.build_frame(self._operations, columns, integer_columns=["call", "return"])
 
-    @property
-    def core(self) -> pd.DataFrame:
-        """Deprecated alias of `counterexample`."""
-        return self.counterexample
-
     def __bool__(self) -> bool:
         return self._exit_code == _executable.PASSED
 

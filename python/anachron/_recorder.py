@@ -29,7 +29,6 @@ from typing import Any, BinaryIO
 from weakref import WeakKeyDictionary
 
 from . import _files
-from ._compat import keyword_aliases
 from ._outcomes import Classifier, ExceptionTypes
 from ._values import Json, MixedTypeDetector, to_json
 
@@ -59,7 +58,6 @@ class Recorder:
     local processes can be concatenated if their client names differ.
     """
 
-    @keyword_aliases("failed")
     def __init__(
         self,
         *,

@@ -11,7 +11,6 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from . import _coverage, _executable, _frames, _parameters
-from ._compat import keyword_aliases
 from ._display import Renderable
 from ._notices import Notice, read_notices
 
@@ -22,7 +21,6 @@ if TYPE_CHECKING:
 OPERATION_COLUMNS = ["client", "key", "f", "arg", "ret", "call", "return", "outcome"]
 
 
-@keyword_aliases("scenario", "inject_bug")
 def run(
     scenario: str | os.PathLike[str] | Mapping[str, object] | None = None,
     *,
@@ -116,11 +114,6 @@ class Run(Renderable):
     def counterexample(self) -> list[int]:
         """The indices of the rows in `operations` that demonstrate the violations."""
         return sorted({row for explanation in self.explanations for row in explanation["core"]})
-
-    @property
-    def core(self) -> list[int]:
-        """Deprecated alias of `counterexample`."""
-        return self.counterexample
 
     @property
     def replay(self) -> str:

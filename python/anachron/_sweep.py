@@ -14,7 +14,6 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from . import _coverage, _executable, _files, _frames, _parameters, _shards
-from ._compat import keyword_aliases
 from ._display import Renderable
 from ._errors import InputError
 from ._notices import Notice, read_notices
@@ -35,7 +34,6 @@ MANIFEST = _files.Kind("the manifest of a sweep's directory", re.compile(rb'\["s
 """The file that holds the arguments of the sweep to which a directory belongs."""
 
 
-@keyword_aliases("scenario", "metric", "inject_bug", "directory")
 def sweep(
     scenario: str | os.PathLike[str] | Mapping[str, object] | None = None,
     *,

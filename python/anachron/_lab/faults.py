@@ -84,16 +84,6 @@ class Fault:
     inject: Callable[[Any], Callable[[], None]] = field(repr=False)
     """Injects the fault at a node and returns a function that ends the fault."""
 
-    @property
-    def lasts(self) -> float:
-        """Deprecated alias of `duration`."""
-        return self.duration
-
-    @property
-    def begin(self) -> Callable[[Any], Callable[[], None]]:
-        """Deprecated alias of `inject`."""
-        return self.inject
-
 
 @dataclass(frozen=True)
 class Injection:

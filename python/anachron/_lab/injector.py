@@ -5,7 +5,6 @@ from __future__ import annotations
 from collections.abc import Callable, Sequence
 from typing import TypeAlias
 
-from .._compat import keyword_aliases
 from .faults import Fault, FaultLog, PeriodicFaults, to_seconds
 from .network import CLIENTS
 from .servers import Node, SupervisorHandle
@@ -34,7 +33,6 @@ class Injector:
         """Injects `fault` once, at `time` after the start of a workload."""
         self._one_shot.append((to_seconds(time), fault))
 
-    @keyword_aliases("duration")
     def pause(self, nodes: Targets, duration: Duration = "1s") -> Fault:
         """Returns a fault that suspends one of `nodes`, like a long GC pause. Its connections stay open."""
 
@@ -57,7 +55,6 @@ class Injector:
 
         return Fault("kill", _as_tuple(nodes), to_seconds(restart), inject)
 
-    @keyword_aliases("duration", "peers")
     def partition(
         self,
         nodes: Targets,
@@ -74,7 +71,6 @@ class Injector:
         """
         return self._network_fault("cut", nodes, duration, peers, clients, one_way, partitioned=True)
 
-    @keyword_aliases("delay", "duration", "peers")
     def slow(
         self,
         nodes: Targets,
@@ -96,7 +92,6 @@ class Injector:
             "slow", nodes, duration, peers, clients, False, delay=to_seconds(delay), jitter=to_seconds(jitter)
         )
 
-    @keyword_aliases("probability", "duration", "peers")
     def drop_packets(
         self,
         nodes: Targets,
@@ -112,7 +107,6 @@ class Injector:
         """
         return self._network_fault("lose", nodes, duration, peers, clients, False, loss=probability)
 
-    @keyword_aliases("duration")
     def custom(
         self,
         name: str,
@@ -134,11 +128,6 @@ class Injector:
             return heal
 
         return Fault(name, (None,), to_seconds(duration), inject)
-
-    # Deprecated aliases.
-    cut = partition
-    does = custom
-    lose = drop_packets
 
     def _network_fault(
         self,

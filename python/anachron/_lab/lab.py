@@ -17,7 +17,6 @@ from typing import TYPE_CHECKING
 
 from .. import _executable, _frames
 from .._check import Verdict, check, initial_option
-from .._compat import keyword_aliases
 from .._errors import AnachronError
 from .._outcomes import Classifier, ExceptionTypes
 from .._recorder import Journal, Recorder
@@ -58,7 +57,6 @@ class Lab(Injector):
     rejected the history, an HTML report.
     """
 
-    @keyword_aliases("directory")
     def __init__(
         self, directory: str | os.PathLike[str] | None = None, *, seed: int = 0, namespaces: bool = False
     ) -> None:
@@ -109,7 +107,6 @@ class Lab(Injector):
         """Returns one node for each name."""
         return [self.node(name, user=user) for name in names]
 
-    @keyword_aliases("count", "factory")
     def clients(
         self,
         count: int,
@@ -254,15 +251,6 @@ class Lab(Injector):
         return _frames.build_frame(
             self._fault_log.intervals, ["fault", "node", "began", "ended"], integer_columns=["began", "ended"]
         )
-
-    @property
-    def folder(self) -> Path:
-        """Deprecated alias of `directory`."""
-        return self.directory
-
-    def end(self) -> None:
-        """Deprecated alias of `close`."""
-        self.close()
 
     def __repr__(self) -> str:
         return f"<Lab with {len(self._nodes)} servers in {self.directory}>"

@@ -276,16 +276,6 @@ class Node:
         """Whether any of the server's processes is alive, including paused ones."""
         return bool(self._supervisor.request("state", node=self.name)["running"])
 
-    @property
-    def runs(self) -> bool:
-        """Deprecated alias of `running`."""
-        return self.running
-
-    @property
-    def folder(self) -> Path:
-        """Deprecated alias of `directory`."""
-        return self.directory
-
     def __repr__(self) -> str:
         return f"<Node {self.name}>"
 
