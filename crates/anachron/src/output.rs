@@ -92,8 +92,8 @@ pub enum Rejection {
     /// The file exists, and is not an earlier output of this kind.
     #[error("it exists, and is not {} that Anachron has written", .0.noun())]
     OtherKind(Kind),
-    /// Anachron chose the file's name, and the file is not as Anachron wrote it.
-    #[error("it exists, and is not Anachron's or has been edited")]
+    /// Anachron chose the file's name, and has no record of writing the file as it is.
+    #[error("it exists, and nothing shows that it is an unedited file of Anachron's")]
     Edited,
     /// The file's extension promises another format than this kind's.
     #[error("{} cannot have this extension", .0.noun())]
@@ -186,14 +186,6 @@ impl Outputs {
         let file = OutputFile { path: path.to_owned(), destination, replaces };
         file.check_ownership().map(|()| file)
     }
-}
-
-/// Returns whether `path` is a regular file that Anachron has written, and that an output of this kind would replace.
-pub fn is_earlier_output(path: &Path, kind: Kind) -> bool {
-    let Ok(metadata) = fs::metadata(path) else { return false };
-    let id = FileId::from_metadata(path, &metadata);
-    let is_redirected = resolve::standard_outputs().any(|(_, stream)| Some(stream) == id);
-    metadata.is_file() && !is_redirected && !kind.contradicts_extension(path) && kind.recognizes(path)
 }
 
 /// Checks that files can be created in a directory or, if it does not exist, that it can be created.

@@ -32,7 +32,7 @@ const MAX_SUMMARY_BYTES: usize = 1 << 20;
 const SUMMARY_OMISSION: &str = "\nThe rest is in the log.\n\n";
 
 /// Returns whether this process is running in GitHub Actions.
-fn is_github() -> bool {
+pub(crate) fn is_github() -> bool {
     std::env::var_os("GITHUB_ACTIONS").is_some_and(|value| value == "true")
 }
 

@@ -115,7 +115,10 @@ pub fn main_with(custom: &[StrategyEntry]) -> ExitCode {
         exit
     });
     match exit {
-        Exit::Interrupted => interrupt::terminate(),
+        Exit::Interrupted => {
+            Requested::of_process().remove_stale_junit();
+            interrupt::terminate()
+        }
         Exit::Success => {}
         _ => Requested::of_process().remove_stale_results(),
     }

@@ -21,7 +21,7 @@ impl ReportTarget {
     pub(crate) fn kind(path: &Path) -> Kind {
         let extension = path.extension().unwrap_or_default();
         if IMAGE_EXTENSIONS.iter().any(|image| extension.eq_ignore_ascii_case(image)) {
-            Kind::Image
+            Kind::Timeline
         } else {
             Kind::Html
         }
@@ -30,8 +30,11 @@ impl ReportTarget {
     /// Opens the file, if one was requested.
     pub(crate) fn open(path: Option<&Path>, outputs: &mut Outputs) -> Result<Option<Self>, CliError> {
         let Some(path) = path else { return Ok(None) };
-        Ok(Some(if Self::kind(path) == Kind::Image {
-            Self::Figure(exit_on_signal(|| ImageFile::open(path, &mut outputs.0))?, path.to_owned())
+        Ok(Some(if Self::kind(path) == Kind::Timeline {
+            Self::Figure(
+                exit_on_signal(|| ImageFile::open(path, Kind::Timeline, &mut outputs.0))?,
+                path.to_owned(),
+            )
         } else {
             Self::Html(outputs.open(path, Kind::Html)?)
         }))

@@ -7,7 +7,7 @@ use serde_json::Value as Json;
 
 use super::marks;
 
-/// The extensions of images. Only those of [`Kind::Image`] can be written.
+/// The extensions of images. Only those of [`Kind::Plot`] can be written.
 pub const IMAGE_EXTENSIONS: [&str; 15] = [
     "svg", "pdf", "png", "avif", "bmp", "emf", "eps", "gif", "jpeg", "jpg", "ps", "svgz", "tif", "tiff",
     "webp",
@@ -23,6 +23,9 @@ const DOCUMENT_EXTENSIONS: [&str; 22] = [
 /// How much of a file is read to recognize it.
 const SAMPLE_BYTES: u64 = 1 << 20;
 
+/// The same for an HTML report, whose title comes early, and whose rest takes long to decode.
+const HTML_SAMPLE_BYTES: u64 = 1 << 14;
+
 /// What an output file holds.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 #[non_exhaustive]
@@ -35,12 +38,16 @@ pub enum Kind {
     Junit,
     /// The results for Gradescope.
     Gradescope,
-    /// A plot or a timeline.
-    Image,
+    /// The plot of a sweep or a comparison.
+    Plot,
+    /// The timeline of a run or a history, as an image.
+    Timeline,
     /// The data of a plot, as CSV or separated by tabs.
     PlotData,
     /// The history of a simulated run, which can be simulated again. A recording is of no kind, because it cannot.
     History,
+    /// The same from a cluster, whose client chooses the format.
+    ClusterHistory,
     /// The trace of a run.
     Trace,
     /// A certificate.
@@ -69,9 +76,10 @@ impl Kind {
             Self::Markdown => "a Markdown report",
             Self::Junit => "a JUnit file",
             Self::Gradescope => "a file of Gradescope results",
-            Self::Image => "an image",
+            Self::Plot => "a plot",
+            Self::Timeline => "a timeline",
             Self::PlotData => "a plot's data",
-            Self::History => "a simulated history",
+            Self::History | Self::ClusterHistory => "a simulated history",
             Self::Trace => "a trace",
             Self::Certificate => "a certificate",
             Self::Scenario => "a saved scenario",
@@ -91,11 +99,10 @@ impl Kind {
             Self::Markdown => &["md", "markdown", "txt"],
             Self::Junit => &["xml", "txt"],
             Self::Gradescope | Self::Certificate => &["json", "jsonl", "txt"],
-            Self::Image => &["svg", "pdf", "png"],
+            Self::Plot | Self::Timeline => &["svg", "pdf", "png"],
             Self::PlotData => &["csv", "dat"],
-            // The client of a cluster chooses the format of its history.
-            Self::History => &["jsonl", "json", "txt", "edn", "csv"],
-            Self::Trace | Self::Summaries => &["jsonl", "json", "txt"],
+            Self::ClusterHistory => &["jsonl", "json", "txt", "edn", "csv"],
+            Self::History | Self::Trace | Self::Summaries => &["jsonl", "json", "txt"],
             Self::Scenario => &["json", "jsonc", "txt"],
             Self::ClusterFile => &["toml", "txt"],
             Self::Log => &["log", "txt"],
@@ -114,7 +121,8 @@ impl Kind {
 
     /// Returns whether the file at `path` is one that Anachron has written as this kind. One that cannot be read is not.
     pub(super) fn recognizes(self, path: &Path) -> bool {
-        let Ok(start) = marks::read_start(path, SAMPLE_BYTES) else { return false };
+        let limit = if self == Self::Html { HTML_SAMPLE_BYTES } else { SAMPLE_BYTES };
+        let Ok(start) = marks::read_start(path, limit) else { return false };
         let text = String::from_utf8_lossy(&start);
         let first_line = text.lines().next().unwrap_or_default();
         match self {
@@ -125,9 +133,11 @@ impl Kind {
                 .nth(1)
                 .is_some_and(|root| root.starts_with("<testsuites name=") && root.ends_with(r#" time="0">"#)),
             Self::Gradescope => is_gradescope(path),
-            Self::Image => is_svg_root(first_line) || marks::data_checksums(path).is_some(),
+            Self::Plot | Self::Timeline => {
+                svg_kind(first_line) == Some(self) || marks::data_checksums(path, self).is_some()
+            }
             Self::PlotData => first_line.starts_with("measure,variant,") || first_line.contains("_low\t"),
-            Self::History => marks::is_simulated(first_line),
+            Self::History | Self::ClusterHistory => marks::is_simulated(first_line),
             Self::Trace => has_json_kind(first_line, "event"),
             Self::Certificate => has_json_kind(first_line, "certificate"),
             Self::Scenario => is_saved_scenario(path),
@@ -156,15 +166,18 @@ fn is_markdown_report(text: &str) -> bool {
 
 fn is_gradescope(path: &Path) -> bool {
     let Ok(text) = crate::text_file::read(path) else { return false };
-    serde_json::from_str::<Json>(&text)
-        .is_ok_and(|json| json["score"].is_number() && json["tests"].is_array())
+    serde_json::from_str::<Json>(&text).is_ok_and(|json| json["extra_data"]["grader"] == "anachron")
 }
 
 /// Recognizes the root element of a plot, and that of a timeline.
-fn is_svg_root(line: &str) -> bool {
-    line.starts_with(r#"<svg xmlns="http://www.w3.org/2000/svg" width=""#)
-        && (line.ends_with(r#" role="img" aria-labelledby="title">"#)
-            || line.contains(r#" role="img" font-family="Helvetica, Arial, 'Liberation Sans'"#))
+fn svg_kind(line: &str) -> Option<Kind> {
+    let attributes = line.strip_prefix(r#"<svg xmlns="http://www.w3.org/2000/svg" width=""#)?;
+    if attributes.ends_with(r#" role="img" aria-labelledby="title">"#) {
+        return Some(Kind::Plot);
+    }
+    attributes
+        .contains(r#" role="img" font-family="Helvetica, Arial, 'Liberation Sans'"#)
+        .then_some(Kind::Timeline)
 }
 
 /// Returns whether a scenario has exactly the fields, the order and the layout in which it would be saved.

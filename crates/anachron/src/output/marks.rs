@@ -10,14 +10,17 @@ use std::fs::File;
 use std::io::{self, Read as _, Seek as _, SeekFrom};
 use std::path::Path;
 
+use super::Kind;
 use super::ownership::Checksum;
 
 /// The first line of a cluster file that shrinking has saved.
 pub(crate) const SHRUNK_CLUSTER: &str =
     "# Saved by `anachron cluster --shrink`, which may replace this file.";
 
-/// The start and the end of the comment in an image.
-const IMAGE_COMMENT: (&str, char) = ("Drawn by Anachron from the data [", ']');
+/// Returns the start of the comment in an image, which the checksums and `]` follow.
+fn image_comment(kind: Kind) -> String {
+    format!("Anachron drew {} from the data [", kind.noun())
+}
 
 /// The distance from the end of an image within which its comment starts.
 const IMAGE_TAIL_BYTES: u64 = 1 << 10;
@@ -44,9 +47,9 @@ pub(crate) enum ImageFormat {
 
 impl ImageFormat {
     /// Adds the comment to a complete image.
-    pub(crate) fn mark(self, image: &mut Vec<u8>, data: &[Checksum]) {
+    pub(crate) fn mark(self, image: &mut Vec<u8>, kind: Kind, data: &[Checksum]) {
         let checksums: Vec<&str> = data.iter().map(Checksum::as_str).collect();
-        let comment = format!("{}{}{}", IMAGE_COMMENT.0, checksums.join(" "), IMAGE_COMMENT.1);
+        let comment = format!("{}{}]", image_comment(kind), checksums.join(" "));
         let (before, mark): (&[u8], Vec<u8>) = match self {
             // The root element already identifies the image.
             Self::Svg if data.is_empty() => return,
@@ -79,7 +82,7 @@ fn png_text_chunk(comment: &str) -> Vec<u8> {
 }
 
 /// Returns the checksums in the comment of an image, or `None` if the file has no such comment.
-pub(crate) fn data_checksums(image: &Path) -> Option<Vec<Checksum>> {
+pub(crate) fn data_checksums(image: &Path, kind: Kind) -> Option<Vec<Checksum>> {
     // Opening a pipe would block.
     if !image.is_file() {
         return None;
@@ -90,7 +93,7 @@ pub(crate) fn data_checksums(image: &Path) -> Option<Vec<Checksum>> {
     file.read_to_end(&mut tail).ok()?;
 
     let tail = String::from_utf8_lossy(&tail);
-    let (checksums, _) = tail.rsplit_once(IMAGE_COMMENT.0)?.1.split_once(IMAGE_COMMENT.1)?;
+    let (checksums, _) = tail.rsplit_once(&image_comment(kind))?.1.split_once(']')?;
     Some(checksums.split_whitespace().map(Checksum::from_hex).collect())
 }
 

@@ -66,9 +66,9 @@ fn open(grid: &Grid, run: &Run) -> Json {
     view
 }
 
-/// Checks that every cell opens a run with its result, and returns their statuses.
+/// Checks that every cell of a variant opens a run with its result, and returns their statuses. That of a claim has no run.
 fn open_all(grid: &Grid) -> Vec<Status> {
-    let cells = grid.rows.iter().flat_map(|row| &row.cells).map(|cell| {
+    let cells = grid.rows.iter().flat_map(|row| &row.cells).filter(|cell| cell.run.is_some()).map(|cell| {
         let view = open(grid, cell.run.as_ref().unwrap());
         let has_problem = matches!(cell.status, Status::Failed | Status::Expected);
         assert_eq!(view["verdict"] == "not-linearizable", has_problem, "{cell:?}: {}", view["headline"]);

@@ -50,7 +50,7 @@ impl Files {
     fn open(args: &ClusterArgs) -> Result<Self, CliError> {
         let (mut outputs, mut targets) = (Outputs::new(&[&args.file]), [const { None }; 5]);
         let requested = [
-            (&args.history, Kind::History),
+            (&args.history, Kind::ClusterHistory),
             (&args.log, Kind::Log),
             (&args.shrink, Kind::ClusterFile),
             (&args.strace, Kind::Log),

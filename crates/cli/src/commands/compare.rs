@@ -11,6 +11,7 @@ use crate::args::{ChaosArg, CompareArgs, DEFAULT_SEEDS};
 use crate::exit::{CliError, Exit};
 use crate::interrupt::exit_on_signal;
 use crate::output::Output;
+use crate::output_target::Kind;
 use crate::program::{self, Loaded, Placement, Request};
 
 pub(crate) fn compare(args: &CompareArgs, output: &mut Output) -> Result<Exit, CliError> {
@@ -27,7 +28,7 @@ pub(crate) fn compare(args: &CompareArgs, output: &mut Output) -> Result<Exit, C
     let (comparison, mut sweep) = planned?;
     // The path may be a named pipe, and opening one can block, so let a signal exit immediately.
     let plot = exit_on_signal(|| {
-        args.plot.as_deref().map(|path| ImageFile::open(path, sweep.outputs())).transpose()
+        args.plot.as_deref().map(|path| ImageFile::open(path, Kind::Plot, sweep.outputs())).transpose()
     })?;
     let results = sweep::run(&mut sweep, output)?;
     output.add(comparison.account(&results, args.strict));

@@ -279,7 +279,7 @@ fn a_merged_report_embeds_only_the_scenario_that_was_swept() {
         let merged = dir
             .anachron(&format!("merge s.jsonl --out all.jsonl --report r.html {options}"))
             .run()
-            .assert_code(1);
+            .assert_code(0);
         assert!(dir.read("r.html").contains("<script id=\"engine\""), "{}", merged.stderr);
         !merged.stderr.contains("the sweep's own copy")
     };

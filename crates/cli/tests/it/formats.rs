@@ -164,10 +164,10 @@ fn nil_error_is_no_error() {
 }
 
 #[test]
-fn reserved_literal_has_no_certificate() {
+fn empty_literal_is_an_ordinary_value() {
     let history = r#"{"client":0,"f":"write","arg":[{"literal":""},1],"call":0,"return":1}"#;
     check(history, "").assert_code(0);
-    check(history, "--certificate proof.json").assert_code(2).assert_stderr_has("reserved");
+    check(history, "--verify --certificate proof.json").assert_code(0).assert_stdout_has("Verify: ");
 }
 
 /// Builds JSON Lines from the operation, argument, result, call time and return time of each operation. Each

@@ -123,7 +123,7 @@ fn selected_modes_match_golden() {
             anachron("matrix raft-local --seeds 3 --ascii").run().assert_code(0),
             anachron("matrix raft-lokal").run().assert_code(2),
             anachron("matrix --seeds 0").run().assert_code(2),
-            anachron("matrix --report no-such-folder").run().assert_code(2),
+            anachron("matrix --report /dev/null/reports").run().assert_code(2),
         ],
     );
 }

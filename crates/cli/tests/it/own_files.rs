@@ -92,6 +92,7 @@ fn extension_of_another_format_is_refused() {
     let dir = TestDir::new();
     for command in [
         "run lecture-7-failover --report sheet.md",
+        "run lecture-7-failover --history sheet.csv",
         "mutants abd --report sheet.html",
         "catalogue --junit sheet.steps",
     ] {
@@ -258,6 +259,24 @@ fn running_sweep_is_not_replaced_and_notices_if_it_is() {
     merged.assert_code(2).assert_stderr_has("another process is writing to it");
     assert!(code == Some(70) && stderr.contains("removed or replaced"), "{code:?}: {stderr}");
     assert_eq!(dir.read("live.jsonl"), other);
+}
+
+#[test]
+fn interrupt_leaves_no_earlier_junit_file() {
+    let dir = TestDir::new();
+    dir.anachron("sweep --strategy abd --operations 2 --seed 0 --junit a.xml --report a.html")
+        .run()
+        .assert_code(0);
+    let command = format!("{SWEEP} --seeds 0..100_000_000 --out live.jsonl --junit a.xml --report a.html");
+    let child = spawn_piped(dir.anachron(&command).into_command());
+    while !dir.path().join("live.jsonl").exists() {
+        std::thread::sleep(Duration::from_millis(10));
+    }
+    // A signal during the planning would end the process at once.
+    std::thread::sleep(Duration::from_millis(500));
+    send_signal(&child, "TERM");
+    assert_eq!(wait_for_exit(child).0, Some(130));
+    assert!(!dir.path().join("a.xml").exists() && dir.path().join("a.html").exists());
 }
 
 #[test]

@@ -77,7 +77,7 @@ fn man_prints_one_page_or_writes_all() {
         .collect();
     pages.sort();
     let mut expected: Vec<String> = COMMANDS.iter().map(|command| format!("anachron-{command}.1")).collect();
-    expected.push("anachron.1".to_owned());
+    expected.extend(["anachron.1", anachron::output::LEDGER].map(str::to_owned));
     expected.sort();
     assert_eq!(pages, expected);
     dir.write("in-the-way", "");

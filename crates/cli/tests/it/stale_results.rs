@@ -43,6 +43,21 @@ fn error_leaves_other_files_alone() {
     dir.anachron("merge missing.jsonl --junit r.xml --report r.html").run().assert_code(2);
     assert_eq!((dir.read("r.xml"), dir.read("r.html")), ("<testsuites/>".into(), "<p>mine</p>".into()));
 
+    // Neither an input nor the output of another kind of command is an earlier result.
+    dir.anachron("check h.jsonl --junit own.xml --certificate own.json").run().assert_code(0);
+    dir.anachron("sweep --strategy abd --operations 2 --seed 0 --plot plot.svg").run().assert_code(0);
+    dir.write("marks.json", r#"{"score": 1, "tests": []}"#);
+    for (command, file) in [
+        ("check own.xml --junit own.xml", "own.xml"),
+        ("check ./own.json --certificate=own.json", "own.json"),
+        ("run missing.json --report plot.svg", "plot.svg"),
+        ("grade missing.json --gradescope marks.json --bin node", "marks.json"),
+    ] {
+        let before = dir.read(file);
+        dir.anachron(command).run().assert_code(2);
+        assert_eq!(dir.read(file), before, "{command}");
+    }
+
     // `verify` has no such option, so the file was meant as its input.
     dir.anachron("check h.jsonl --certificate c.json").run().assert_code(0);
     dir.anachron("verify --certificate c.json h.jsonl").run().assert_code(2);

@@ -180,7 +180,8 @@ fn figure_7_elects_a_c_or_d() {
         ("f", "it has 1 of 7 pre-votes", false),
     ] {
         let script = shipped("raft-figure-7").replace("timeout a", &format!("timeout {candidate}"));
-        let output = run(script, "").assert_code(0);
+        // The script states that `a` leads.
+        let output = run(script, "").assert_code((candidate != "a").into());
 
         assert_eq!(output.stdout.contains(&format!("{candidate} becomes leader in term 8")), is_elected);
         assert_has(&output, support);

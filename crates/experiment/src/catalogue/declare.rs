@@ -19,7 +19,7 @@ use anachron_vocabulary::{ClientId, VirtualTime};
 use serde_json::Value as Json;
 
 use super::parallel::verify_until_failure;
-use super::{Case, Plan, Verification, idle_parts, verify_default_seed};
+use super::{Case, Mismatch, Plan, Verification, idle_parts, verify_default_seed};
 use crate::assess::{Assessment, Assessor, LINEARIZABILITY, Severity};
 use crate::check::Limits;
 use crate::run::Prepare;
@@ -42,6 +42,8 @@ pub struct Declarations {
     pub single_seeds: Vec<String>,
     /// The idle parts that the scenario now accepts.
     pub idle_parts: Vec<CoverageWarning>,
+    /// The variants that fail whatever the scenario states, such as one in which no operation succeeds, each with what it misses.
+    pub failing: Vec<(String, Mismatch)>,
 }
 
 /// Runs a scenario as `catalogue` does, and makes it state whatever would fail. Its claims are not tested.
@@ -77,6 +79,9 @@ pub fn declare_outcomes(
             declarations.single_seeds.push(variant.name.clone());
             verify_default_seed(&declarer.case(scenario, index)?, limits)
         };
+        if let Some(mismatch) = verification.missed.first() {
+            declarations.failing.push((scenario.variants[index].name.clone(), mismatch.clone()));
+        }
         verifications.push(verification);
     }
 

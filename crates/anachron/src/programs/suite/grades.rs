@@ -232,8 +232,11 @@ impl<'s> Grades<'s> {
             }
             test
         };
-        let results =
-            json!({ "score": self.score(), "tests": self.grades.iter().map(test).collect::<Json>() });
+        // `extra_data` tells this file from one that an instructor has written.
+        let results = json!({
+            "score": self.score(), "tests": self.grades.iter().map(test).collect::<Json>(),
+            "extra_data": { "grader": "anachron" },
+        });
         format!("{results:#}\n")
     }
 }

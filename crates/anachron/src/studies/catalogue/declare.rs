@@ -1,6 +1,6 @@
 //! Completes the text of a new scenario, so that it passes `catalogue` as it is saved.
 
-use anachron_experiment::catalogue::declare_outcomes;
+use anachron_experiment::catalogue::{Mismatch, declare_outcomes};
 use anachron_report::notice::Notice;
 
 use crate::scenarios::{Error, Source};
@@ -16,6 +16,13 @@ impl Evaluator<'_> {
         let prepare = &|scenario: &_, variant: &_| source.prepare(scenario, variant);
         let declared = declare_outcomes(prepare, &mut source.scenario.clone(), self.limits, self.interrupted)
             .map_err(|error| Error::Flag(error.message()))?;
+
+        if let Some((name, Mismatch { expected, found, .. })) = declared.failing.first() {
+            return Err(Error::Flag(format!(
+                "the scenario was not saved, because `{name}` would not pass `catalogue`: expected {expected}, found {found}\n\
+                 hint: pass the same flags to `anachron run` to see what happens"
+            )));
+        }
 
         let mut notes = Vec::new();
         for name in &declared.single_seeds {

@@ -45,11 +45,11 @@ impl PlotFiles {
     /// # Errors
     /// See [`ImageFile::open`]. Also fails if a data file would replace anything but the unedited data of a plot.
     pub fn open(path: &Path, outputs: &mut Outputs) -> Result<Self, Error> {
-        let image = ImageFile::open(path, outputs)?;
-        let siblings = Kind::Image.extensions().iter().map(|extension| path.with_extension(extension));
+        let image = ImageFile::open(path, Kind::Plot, outputs)?;
+        let siblings = Kind::Plot.extensions().iter().map(|extension| path.with_extension(extension));
         let images = siblings.chain([path.to_owned()]);
         let recorded: Vec<Checksum> =
-            images.filter_map(|image| marks::data_checksums(&image)).flatten().collect();
+            images.filter_map(|image| marks::data_checksums(&image, Kind::Plot)).flatten().collect();
 
         // Without a record, a data file can only be replaced by the same data, which is not known yet.
         let replaces = if recorded.is_empty() {

@@ -15,14 +15,15 @@ const CONVERTER: &str = "rsvg-convert";
 pub struct ImageFile {
     file: OutputFile,
     format: ImageFormat,
+    kind: Kind,
 }
 
 impl ImageFile {
-    /// Checks that an image can be converted and written.
+    /// Checks that a plot or a timeline can be converted and written.
     ///
     /// # Errors
     /// Fails if the path or its extension is unusable, or if the format needs `rsvg-convert` and that is not installed.
-    pub fn open(path: &Path, outputs: &mut Outputs) -> Result<Self, Error> {
+    pub fn open(path: &Path, kind: Kind, outputs: &mut Outputs) -> Result<Self, Error> {
         let format = match path.extension().unwrap_or_default().to_ascii_lowercase().to_str() {
             Some("svg") => ImageFormat::Svg,
             Some("pdf") => ImageFormat::Pdf,
@@ -34,7 +35,7 @@ impl ImageFile {
         if format != ImageFormat::Svg && !is_installed() {
             return Err(Error::ConverterMissing(path.to_owned()));
         }
-        Ok(Self { file: outputs.open(path, Kind::Image)?, format })
+        Ok(Self { file: outputs.open(path, kind)?, format, kind })
     }
 
     /// Converts an SVG document to the file's format and writes it.
@@ -54,7 +55,7 @@ impl ImageFile {
             ImageFormat::Png => convert(svg, &["--format", "png", "--zoom", "3"]),
         };
         let mut image = converted.map_err(|error| Error::Converter(error.to_string()))?;
-        self.format.mark(&mut image, data);
+        self.format.mark(&mut image, self.kind, data);
         Ok(self.file.write(|file| file.write_all(&image))?)
     }
 }

@@ -59,7 +59,7 @@ impl EvidenceFiles {
         }
         let certificate_result = self.certificate.map(|target| {
             let certificate = exit_on_signal(|| report.certificate()).ok_or_else(|| {
-                CliError::usage(format!("cannot write a certificate for {name}: etcd histories, watches and custom specifications have none, and its first operation uses an encoding that is reserved for them"))
+                CliError::usage(format!("cannot write a certificate for {name}: etcd histories, watches, custom specifications and histories without times have none"))
             })?;
             target.write(|file| certificate.write(file))
         });

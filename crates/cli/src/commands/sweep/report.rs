@@ -145,7 +145,7 @@ impl<'a> Reports<'a> {
 /// Opens the file for the report of a sweep or a catalogue.
 pub(crate) fn open(path: Option<&Path>, outputs: &mut Outputs) -> Result<Option<OutputTarget>, CliError> {
     let Some(path) = path else { return Ok(None) };
-    if ReportTarget::kind(path) == Kind::Image {
+    if ReportTarget::kind(path) == Kind::Timeline {
         return Err(CliError::usage(format!(
             "cannot write `{}`: the report of many runs is HTML",
             display_path(path)

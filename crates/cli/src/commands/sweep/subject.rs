@@ -194,15 +194,11 @@ fn refuse_mixed_percentages(VariedParameter { path, changes }: &VariedParameter)
         return Ok(());
     }
 
-    let percentages: Vec<String> =
-        values.iter().map(|value| if is_bare(value) { format!("{value}%") } else { value.clone() }).collect();
-    let [path, percentages] = [path, &percentages.join(",")].map(|text| source::backticked(text.as_ref()));
+    let path = source::backticked(path.as_ref());
     Err(CliError::usage(format!(
         "the values of {path} mix percentages with bare numbers, and a bare 1 is 100%"
     ))
-    .with_hint(format!(
-        "write `%` after each percentage, as in {percentages}, or write every value as a fraction"
-    )))
+    .with_hint("write every value as a percentage, as in `0,1%,5%`, or as a fraction, as in `0,0.01,0.05`"))
 }
 
 /// Fails if two values of a field are the same number, such as `0.01` and `1/100`. Data files could not tell their rows apart.

@@ -193,3 +193,14 @@ fn page_leaves_a_passing_scenario_as_it_is() {
     let file: Json = serde_json::from_str(&canonical_json(CATALOGUE[0].text)).expect("JSON");
     assert_eq!(save(file.clone()), file);
 }
+
+#[test]
+fn scenario_in_which_nothing_succeeds_is_not_saved() {
+    let dir = TestDir::new();
+    let new =
+        |duration| dir.anachron(&format!("new a --strategy raft --operations 2 --duration {duration}")).run();
+    new("1ms").assert_code(2).assert_stderr_has("would not pass `catalogue`");
+    assert!(!dir.path().join("a.json").exists());
+    new("2s").assert_code(0);
+    dir.anachron("catalogue a.json --max-seeds 2").run().assert_code(0);
+}

@@ -442,6 +442,9 @@ impl Trip<'_> {
         let saved = self
             .shell
             .call(&options.fold("new saved".to_owned(), |command, option| format!("{command} --{option}")))?;
+        if saved.stderr.contains("would not pass `catalogue`") {
+            return ensure(3, !self.shell.has("saved.json"), "a failing scenario was saved", &saved);
+        }
         ensure(3, saved.code == 0, "the scenario cannot be saved", &saved)?;
 
         let variant = run["variant"].as_str().unwrap();

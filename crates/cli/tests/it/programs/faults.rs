@@ -45,6 +45,8 @@ impl Scenario {
             "model": if ["kafka", "unique-ids"].contains(&self.workload) { "queue" } else { "set" },
             "cluster": {"nodes": 2, "network": {"latency": "200us"}},
             "strategy": "program", "duration": "40s", "recovery": {"heal": false},
+            // The program does not sync the file by which it recognizes a restart.
+            "simulation": {"program_disk": false},
             "clients": clients.collect::<Vec<_>>(), "faults": self.faults,
         });
         let dir = TestDir::new();

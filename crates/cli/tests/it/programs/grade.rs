@@ -90,7 +90,7 @@ fn every_format_has_the_score_the_replay_and_the_report() {
 
     let mut results = gradescope_results(&dir);
     let explanation = results["tests"][1]["output"].take();
-    let expected = json!({ "score": 3, "tests": [
+    let expected = json!({ "score": 3, "extra_data": { "grader": "anachron" }, "tests": [
         { "name": "one-node", "score": 3, "max_score": 3, "status": "passed" },
         { "name": "two-nodes: Nodes share their data", "score": 0, "max_score": 7, "status": "failed", "output": null,
           "visibility": "after_due_date" },

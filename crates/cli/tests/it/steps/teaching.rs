@@ -9,6 +9,7 @@ fn file_names(directory: impl AsRef<std::path::Path>) -> Vec<String> {
     let entries = fs::read_dir(directory).expect("a directory");
     let mut names: Vec<String> =
         entries.map(|entry| entry.expect("an entry").file_name().to_string_lossy().into_owned()).collect();
+    names.retain(|name| name != anachron::output::LEDGER);
     names.sort();
     names
 }

@@ -51,7 +51,11 @@ const MEANINGS: &[&[&str]] = &[
 
 fn spell(meanings: &[usize], random: &mut Random) -> String {
     let steps: Vec<&str> = meanings.iter().map(|&index| *random.choose(MEANINGS[index])).collect();
-    format!("strategy abd\nA writes X=1\n{}\nB reads X\n", steps.join("\n"))
+    let script = format!("strategy abd\nA writes X=1\n{}\nB reads X", steps.join("\n"));
+    // A step that is drawn at random may have no effect.
+    let idle: serde_json::Map<_, _> =
+        (1..20).map(|step| (format!("step-{step}"), "It is random.".into())).collect();
+    serde_json::json!({ "steps": script.lines().collect::<Vec<_>>(), "allow_idle": idle }).to_string()
 }
 
 #[test]
@@ -63,14 +67,14 @@ fn only_another_meaning_of_a_step_is_a_difference() {
         let mut meanings: Vec<usize> = (0..MEANINGS.len()).collect();
         random.shuffle(&mut meanings);
         let original = spell(&meanings[..4], &mut random);
-        dir.write("s.steps", &original);
-        dir.anachron("catalogue s.steps --baseline b.txt --update-baseline").run().assert_code(0);
+        dir.write("s.json", &original);
+        dir.anachron("catalogue s.json --baseline b.txt --update-baseline").run().assert_code(0);
 
         // The table has similar meanings side by side.
         let same = spell(&meanings[..4], &mut random);
         meanings[0] = (meanings[0] + 1) % MEANINGS.len();
         for (script, code) in [(same, 0), (spell(&meanings[..4], &mut random), 1)] {
-            let output = dir.write("s.steps", &script).anachron("catalogue s.steps --baseline b.txt").run();
+            let output = dir.write("s.json", &script).anachron("catalogue s.json --baseline b.txt").run();
             if output.code != code {
                 wrong.push(format!("seed {seed}:\n{original}\n{script}\n{}{}", output.stdout, output.stderr));
             }
