@@ -21,6 +21,7 @@ use crate::watch::{InvariantMonitor, InvariantViolation};
 use crate::workload::workload_end;
 
 /// A variant of a scenario that is configured and ready to run with any seed.
+#[allow(clippy::struct_excessive_bools)] // the flags are independent
 pub struct Experiment {
     /// The configured strategy.
     pub strategy: Box<dyn Strategy>,

@@ -51,7 +51,11 @@ fn numbered(path: &Path, number: u64) -> PathBuf {
 
 fn create_parent(path: &Path) -> Result<(), Error> {
     let parent = path.parent().unwrap_or(path);
-    fs::create_dir_all(parent).map_err(|error| Error::from_open_error(path, error))
+    fs::create_dir_all(parent).map_err(|error| {
+        // What exists is a file in place of the directory.
+        let is_blocked = error.kind() == io::ErrorKind::AlreadyExists;
+        Error::from_open_error(path, if is_blocked { io::ErrorKind::NotADirectory.into() } else { error })
+    })
 }
 
 impl Outputs {

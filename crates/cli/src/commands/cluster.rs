@@ -383,7 +383,7 @@ fn save_runs(runs: &GuidedRuns, results: &Results, directory: &Path, output: &Ou
     let save = |directory: &Path| {
         runs.save(results, directory)
             .inspect_err(|error| {
-                output.notify(Notice::failure(Failure::Internal, "not-saved", error.to_string()))
+                output.notify(Notice::failure(Failure::Internal, "not-saved", error.to_string()));
             })
             .ok()
     };

@@ -84,5 +84,5 @@ fn man_prints_one_page_or_writes_all() {
     dir.anachron("man --folder in-the-way")
         .run()
         .assert_code(2)
-        .assert_stderr_has("cannot create directory `in-the-way`");
+        .assert_stderr_has("a component of the path is not a directory");
 }
