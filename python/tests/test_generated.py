@@ -62,7 +62,9 @@ def test_commands_agree_and_safe_modes_pass(tmp_path, engine):
         catalogue_code, catalogue = call("catalogue", file, "--max-seeds", "1")
         # Only `catalogue` rejects an idle part.
         is_idle = catalogue["expectation"][0]["result"] == "not-exercised"
-        assert code == sweep_code, file
+        # Only a sweep rejects a lost leader that is never replaced.
+        lacks_failover = any(notice["code"] == "no-failover" for notice in sweep["sweep"][0]["notices"])
+        assert sweep_code == (5 if lacks_failover and code == 0 else code), file
         assert catalogue_code == (5 if is_idle else code), file
         searches = [sweep]
         if case.is_comparable:

@@ -168,7 +168,8 @@ def test_array_jobs(tmp_path: Path) -> None:
         seq 8 | xargs -P 2 -I % "$ANACHRON_PROGRAM" sweep {SCENARIO} --seeds 0..40 --shard %/8 --threads 1 --resume part-%.jsonl
         "$ANACHRON_PROGRAM" merge part-*.jsonl --out all.jsonl
     """
-    subprocess.run(["sh", "-ec", script], cwd=tmp_path, check=True, capture_output=True)
+    merged = subprocess.run(["sh", "-ec", script], cwd=tmp_path, check=False, capture_output=True)
+    assert merged.returncode == 1, merged.stderr
     assert (tmp_path / "all.jsonl").read_bytes() == single.file.read_bytes()
 
 
