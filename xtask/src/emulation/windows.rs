@@ -90,15 +90,15 @@ fn run_tests(root: &Path, runner: &Runner, counts: &mut Counts) -> Result<(), St
         ("check missing-*.jsonl", 2, "no file matches"),
         (r"run .\small.json", 1, r"anachron run .\small.json"),
         ("check assignment", 2, "it is a directory"),
-        ("artefact paper figures.txt", 0, "no Containerfile"),
+        ("artefact paper figures.txt", 0, "omits the binary"),
     ] {
         comparison.expect(line, code, text);
     }
     let has_file = |name: &str| comparison.dir().join("paper").join(name).exists();
-    let is_complete = has_file("bin/anachron.exe") && !has_file("Containerfile");
+    let is_complete = !has_file("bin/anachron.exe") && has_file("Containerfile");
     comparison.record(
         "the artefact's files",
-        is_complete.then_some(()).ok_or("they are those of Linux".to_owned()),
+        is_complete.then_some(()).ok_or("it has a binary with local paths, or no Containerfile".to_owned()),
     );
     let mut python = Command::new(WINE[0]);
     python.args(&WINE[1..]).arg(&runner.python).args(["-c", PYTHON_SWEEP]).envs(runner.variables.clone());

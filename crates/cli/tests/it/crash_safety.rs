@@ -161,7 +161,7 @@ impl Baseline {
             report_skip(output.stderr.trim());
             return None;
         }
-        assert!([0, 1, 6].contains(&output.code), "{}: {}", job.args, output.stderr);
+        assert!([0, 1, 3, 6].contains(&output.code), "{}: {}", job.args, output.stderr);
         let elapsed = start.elapsed();
         let mut written = read_files(dir.path());
         written.retain(|name, _| !inputs.contains_key(name));

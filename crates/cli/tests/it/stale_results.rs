@@ -74,7 +74,7 @@ fn history_without_a_successful_operation_gets_a_report() {
 
     dir.write("h.jsonl", FAILED_WRITE);
     check().assert_code(5).assert_stderr_has("no certificate was written");
-    assert!(dir.read("r.html").contains("no successful operations"));
+    assert!(dir.read("r.html").contains("did not succeed, so there is nothing to check"));
     assert!(!dir.path().join("c.json").exists());
     dir.anachron("check h.jsonl --report r.svg").run().assert_code(5);
     assert!(dir.read("r.svg").starts_with("<svg"));

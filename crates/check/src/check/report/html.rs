@@ -44,7 +44,10 @@ impl Report {
         let mut coverage = Coverage::default();
         coverage.isolation_levels =
             settled.map(|(title, verdict)| (title.to_owned(), verdict == Verdict::Pass)).collect();
-        coverage.text = fold(&self.text(Style::default()), Style::default().width).into_owned();
+        // The page shows the first line by itself, and the text of an empty check is one sentence.
+        let style =
+            if self.is_empty { Style { width: usize::MAX, ..Style::default() } } else { Style::default() };
+        coverage.text = fold(&self.text(style), style.width).into_owned();
         coverage.account = self.account("");
         coverage.event_times = self.event_times.clone();
         coverage
