@@ -187,7 +187,7 @@ test("a run that differs, or that the module lacks, is replaced by its replay co
       assert.equal(await page.locator(".timeline").count(), 0);
       await page.goBack();
     }
-    await openCell(page, ".expectations a:last-child", LINEARIZABLE);
+    await openCell(page, ".expectations a:last-of-type", LINEARIZABLE);
   });
 });
 

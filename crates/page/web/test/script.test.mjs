@@ -61,7 +61,8 @@ test("every shipped script has a slide for each step, with no label under 14 poi
   for (const name of shippedScripts()) {
     const deck = join(directory, name);
     const report = writeReport(join(SCRIPTS, name), "deck.html", "--small", "--slides", deck);
-    const slides = readdirSync(deck).map((file) => readFileSync(join(deck, file), "utf8"));
+    const files = readdirSync(deck).filter((file) => file.endsWith(".svg"));
+    const slides = files.map((file) => readFileSync(join(deck, file), "utf8"));
     assert.equal(slides.length, initialView(report).script.source.steps.length + 2, name);
     assert.equal(new Set(slides.map((svg) => /viewBox="[^"]*"/.exec(svg)[0])).size, 1, name);
 
