@@ -16,15 +16,15 @@ pub use anachron_experiment::strategy::mode::Consistency;
 pub use anachron_experiment::{ENGINE, Experiment, ExperimentError, LATEST_ENGINE, RunResult};
 pub use anachron_scenario::{
     Available, Bounds, ClientPlan, Cluster, Completes, Expectation, ExpectedLevel, InPractice, LinkChange,
-    Model, Network, NodeChoice, Occurs, Quantity, Recovery, Regions, Scenario, ScheduledFault,
-    ScriptedOperation, SeedRange, SettingLists, Strategy, Variant,
+    Model, Network, NodeChoice, Occurs, Presets, Quantity, Recovery, Regions, Scenario, ScheduledFault,
+    ScriptedOperation, SeedRange, Strategy, Variant,
 };
 pub use anachron_vocabulary::{
     Endpoint, Key, NodeId, Operation, Ratio, RatioError, Value, VirtualDuration, VirtualTime,
 };
 pub use anachron_world::{
     AfterTimeout, ClockSettings, DiskSettings, Distribution, Fault, FaultKind, FaultPlan, Generated, Link,
-    OperationKind, OperatorAction, PlannedFault, Retry, SimulationSettings, UnsyncedTail, Values, Workload,
+    OperationKind, OperatorAction, Retry, SimulationSettings, UnsyncedTail, Values, Workload,
 };
 
 /// An error from running or shrinking a scenario.

@@ -235,7 +235,7 @@ fn a_seed_a_range_the_replay_and_the_shrunk_file_have_one_finding() {
         assert!(message.contains(&failure.to_string()), "{message}");
 
         let mut shrunk = Scenario::parse(&read_saved_file(&message, "Scenario: ")).unwrap();
-        assert!(shrunk.stated_checks().is_some() && !shrunk.known_failures().is_empty(), "{message}");
+        assert!(shrunk.checks.clone().is_some() && !shrunk.known_failures.is_empty(), "{message}");
         "my-regression".clone_into(&mut shrunk.id);
         assert!(shrink::Size::of(&shrunk).operations <= 4 && shrunk.operator.is_empty(), "{message}");
         let seed = shrunk.variants[0].seed;
@@ -304,7 +304,7 @@ fn a_campaign_outside_the_fault_model_has_tested_nothing() {
         let mut scenario = two_writes("none");
         let mut checks = anachron_scenario::Checks::new("abd", anachron::VirtualTime::ZERO, Vec::new());
         checks.outside_fault_model = excess.map(str::to_owned);
-        scenario.set_checks(Some(checks));
+        scenario.checks = Some(checks);
         campaign::<Central>(Bug::None).scenario(scenario).seeds(0..2)
     };
     with_excess(None).assert();

@@ -105,7 +105,7 @@ pub(crate) fn open_or_build(
     let mut source = flags.to_source(table)?;
     source.executable = executable(output.style);
     chaos.pin(&mut source)?;
-    let faults = source.scenario.random_faults();
+    let faults = &source.scenario.fault_plan;
     if faults.clock_drift_ppm().is_none() && flags.faults.iter().any(|name| name.contains("clock-drift")) {
         output.notify(
             Notice::note("slight-drift", "the fault `clock-drift` is brief and at most 1%").with_hint(

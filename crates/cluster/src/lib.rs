@@ -24,7 +24,6 @@
 //!
 //! This requires Linux on x86-64. Elsewhere, [`simulate`] returns an error.
 
-mod compat;
 pub mod description;
 pub mod guide;
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
@@ -42,8 +41,6 @@ pub use anachron_cell::{CrashPoint, Damage, LostChange, check_support, diagnosti
 use anachron_sim::{Environment, Fault};
 use anachron_trace::{Event, Fingerprint};
 use anachron_vocabulary::{NodeId, VirtualDuration, VirtualTime};
-#[doc(hidden)]
-pub use compat::HostCrash;
 pub use options::{Effect, Inspector, Options, ServerState};
 
 /// The default time limit for the client to print its first line.

@@ -27,7 +27,7 @@ pub(crate) struct Setup {
 impl Setup {
     pub(crate) fn new(declared: crate::strategy::Declared, scenario: &Scenario, variant: &Variant) -> Self {
         let mut collector = CollectorOptions::default();
-        collector.start = VirtualTime::ZERO + scenario.warm_up();
+        collector.start = VirtualTime::ZERO + scenario.measurement.warm_up.unwrap_or_default();
         collector.servers = declared.lock_servers(scenario, variant);
         for (ends, link) in &scenario.cluster.network.exceptions {
             if let (Endpoint::Node(from), Endpoint::Node(to)) = *ends
@@ -39,15 +39,11 @@ impl Setup {
         Self {
             collector,
             settings: scenario.simulation_settings(),
-            max_wait: scenario.max_wait(),
+            max_wait: scenario.measurement.max_wait,
             default_max_wait: OnceLock::new(),
             keeps_events: true,
             follows_requests: true,
         }
-    }
-
-    pub(crate) fn has_rate(&self) -> bool {
-        self.settings.clients.values().any(|client| client.rate.is_some())
     }
 }
 

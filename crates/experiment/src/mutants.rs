@@ -354,7 +354,7 @@ impl<'a> MutantSearch<'a> {
         let mut smallest = best?;
         smallest.scenario.id = mutant.id();
         // The scenario becomes an ordinary one of the catalogue, whose `expect` lists what the bug breaks.
-        smallest.scenario.set_checks(None);
+        smallest.scenario.checks = None;
         Some(smallest)
     }
 

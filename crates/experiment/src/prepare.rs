@@ -106,7 +106,6 @@ impl Experiment {
             strategy,
             world: environment,
             fault_plan: scenario.fault_plan.clone(),
-            plan_supplement: scenario.plan_supplement(),
             settings,
             options: check_options(scenario),
             weighs_messages: false,
@@ -120,8 +119,8 @@ impl Experiment {
             implies_convergence: entry
                 .is_some_and(|entry| convergence::is_implied(&entry, declared, scenario, variant)),
             expect: variant.expect.clone(),
-            known_failures: scenario.known_failures().remove(&variant.name).unwrap_or_default(),
-            is_case: scenario.stated_checks().is_some(),
+            known_failures: scenario.known_failures.get(&variant.name).cloned().unwrap_or_default(),
+            is_case: scenario.checks.clone().is_some(),
             checklist: Checklist::new(declared, scenario, variant),
             review: Review::new(declared, scenario, variant),
             measurement: Setup::new(declared, scenario, variant),
@@ -129,7 +128,7 @@ impl Experiment {
                 .then(|| scenario.final_probes(scenario.afterwards.settle.max(Recovery::default().settle))),
         };
 
-        if scenario.checks().is_some() {
+        if scenario.option_checks().is_some() {
             experiment.fit_to_search(scenario, variant);
         }
         experiment.prepare_for(variant.expect.measures.iter().map(|bounds| &*bounds.measure));

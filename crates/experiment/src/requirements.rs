@@ -59,7 +59,7 @@ impl Requirements {
         scenario: &Scenario,
         variant: &Variant,
     ) -> Option<Self> {
-        let name = scenario.stated_checks()?.mode;
+        let name = scenario.checks.clone()?.mode;
         let mode = entry.campaign_modes().iter().find(|mode| mode.name == name)?;
         Self::stated(mode, declared, scenario, variant)
     }
@@ -71,7 +71,7 @@ impl Requirements {
         scenario: &Scenario,
         variant: &Variant,
     ) -> Option<Self> {
-        let checks = scenario.stated_checks()?;
+        let checks = scenario.checks.clone()?;
         match checks.against() {
             Against::Options => Some(Self::of_checks(mode, declared, &checks, scenario, variant)),
             Against::Mode => Some(Self {

@@ -6,7 +6,7 @@ use std::sync::atomic::AtomicBool;
 use anachron_checker::explain::AnomalyKind;
 use anachron_checker::{CheckOptions, Model};
 use anachron_scenario::{Endpoint, Expectation, Scenario, Variant};
-use anachron_sim::plan::{FaultPlan, PlanSupplement, RandomSchedule, Topology};
+use anachron_sim::plan::{FaultPlan, RandomSchedule, Topology};
 use anachron_sim::{ClientPlan, Environment, FinalProbes, Run, SimulationSettings};
 use anachron_trace::{BoundedRecorder, NoopObserver};
 use anachron_vocabulary::{VirtualDuration, VirtualTime};
@@ -28,7 +28,7 @@ pub struct Experiment {
     /// The environment, including scripted faults. The seed and the random faults are set for each run.
     pub world: Environment,
     /// The plan from which random faults are generated.
-    pub fault_plan: Option<FaultPlan>,
+    pub fault_plan: FaultPlan,
     /// The options for checking histories.
     pub options: CheckOptions,
     /// Whether to count messages and measure their sizes, which slows runs down.
@@ -54,7 +54,6 @@ pub struct Experiment {
     pub(crate) is_case: bool,
     pub(crate) checklist: Checklist,
     pub(crate) review: Review,
-    pub(crate) plan_supplement: PlanSupplement,
     pub(crate) settings: SimulationSettings,
     pub(crate) measurement: Setup,
     /// The probes of a scenario without a recovery phase, unless its variant expects a stall.
@@ -122,7 +121,7 @@ fn unknown_kind_message(name: &str) -> String {
 
 /// Returns the options for checking a scenario's histories.
 pub(crate) fn check_options(scenario: &Scenario) -> CheckOptions {
-    let model = Model::from_name(scenario.model_name()).expect("the checker supports every scenario model");
+    let model = Model::from_name(scenario.model.name()).expect("the checker supports every scenario model");
     let options = CheckOptions::new(model).initial(scenario.initial.clone());
     CheckOptions { own_initial: scenario.own_initial.clone(), ..options }
 }
@@ -188,14 +187,16 @@ impl Experiment {
     pub(crate) fn environment_with_origins(&self, seed: u64) -> (Environment, RandomSchedule) {
         let mut environment = self.world.clone();
         environment.seed = seed;
-        let Some(plan) = &self.fault_plan else { return (environment, RandomSchedule::default()) };
+        if self.fault_plan.is_empty() {
+            return (environment, RandomSchedule::default());
+        }
         let topology = Topology {
             nodes: environment.nodes,
             clients: &ClientPlan::group_by_process(&environment.clients),
             regions: self.regions.values().map(Vec::as_slice).collect(),
             name: &|endpoint| self.endpoint_name(endpoint).to_owned(),
         };
-        let mut random = plan.view(&self.plan_supplement).generate(seed, &topology);
+        let mut random = self.fault_plan.generate(seed, &topology);
         environment.faults.append(&mut random.faults);
         (environment, random)
     }

@@ -38,7 +38,7 @@ pub(crate) fn fork(run: &PreparedRun) -> Result<Json, String> {
     let scenario = Scenario {
         id: "playground".to_owned(),
         engine: Some(run.scenario.engine_version()),
-        settings: run.scenario.settings.clone(),
+        presets: run.scenario.presets.clone(),
         title: "An attempt in the playground".to_owned(),
         story: String::new(),
         notice: String::new(),

@@ -314,10 +314,10 @@ fn has_stale_notice(copy: &Scenario, variant: &Variant, original: &Scenario) -> 
             scenario.clone();
         (
             (model, initial, own_initial, keys, cluster),
-            (clients, faults, scenario.random_faults(), operator),
+            (clients, faults, scenario.fault_plan.clone(), operator),
             scenario.duration,
             scenario.afterwards,
-            (scenario.simulation_settings(), scenario.model_name()),
+            (scenario.simulation_settings(), scenario.model.name()),
         )
     };
     !same_variant || setup(copy) != setup(original)
@@ -342,7 +342,7 @@ fn clock_drifts(scenario: &Scenario) -> Vec<Option<i32>> {
         })
     };
     let drift = |(index, clock): (usize, &ClockSettings)| {
-        (scenario.fault_plan.is_none() && clock.offset == 0 && !may_change(index)).then_some(clock.drift_ppm)
+        (scenario.fault_plan.is_empty() && clock.offset == 0 && !may_change(index)).then_some(clock.drift_ppm)
     };
     scenario.cluster.clocks.iter().enumerate().map(drift).collect()
 }

@@ -22,7 +22,7 @@ use std::path::PathBuf;
 use std::{fs, io};
 
 use anachron_scenario::{Model, Scenario};
-use anachron_sim::{DiskEvent, Environment, Fault, FaultView, UnsyncedTail};
+use anachron_sim::{DiskEvent, Environment, Fault, UnsyncedTail};
 use anachron_sorted::SortedMap;
 use anachron_trace::{Activity, Idle, Limitation};
 use anachron_vocabulary::NodeId;
@@ -145,9 +145,9 @@ impl Disks {
         if self.is_simulated {
             return;
         }
-        let is_other_than_rot = |view: FaultView<'_>| !matches!(view, FaultView::Plain(Fault::Rot { .. }));
+        let is_other_than_rot = |part: &Fault| !matches!(part, Fault::Rot { .. });
         for (idle, scheduled) in activity.faults.iter_mut().zip(&environment.faults) {
-            if *idle == Some(Idle::NoDiskAccess) || !scheduled.fault.any_view(&is_other_than_rot) {
+            if *idle == Some(Idle::NoDiskAccess) || !scheduled.fault.any_part(&is_other_than_rot) {
                 *idle = Some(Idle::UNSIMULATED_DISK);
             }
         }

@@ -4,28 +4,26 @@
 
 use std::collections::BTreeSet;
 
-use anachron_sim::{Environment, Fault, FaultView};
+use anachron_sim::{Environment, Fault};
 use anachron_trace::EventKind;
 use anachron_vocabulary::NodeId;
 
 /// Returns whether `fault` may keep a node from making progress. This includes every fault except clock steps,
 /// clock drift and duplicated messages.
-pub(crate) fn is_disruptive(fault: FaultView<'_>) -> bool {
+pub(crate) fn is_disruptive(fault: &Fault) -> bool {
     !matches!(
         fault,
-        FaultView::Plain(
-            Fault::ClockStep { .. }
-                | Fault::ClockDrift { .. }
-                | Fault::Duplicating { .. }
-                | Fault::DelayedDuplicates { .. }
-        )
+        Fault::ClockStep { .. }
+            | Fault::ClockDrift { .. }
+            | Fault::Duplicating { .. }
+            | Fault::DelayedDuplicates { .. }
     )
 }
 
 /// Returns the node that `fault` kills or pauses.
-pub(crate) fn stopped_node(fault: FaultView<'_>) -> Option<NodeId> {
+pub(crate) fn stopped_node(fault: &Fault) -> Option<NodeId> {
     match fault {
-        FaultView::Plain(Fault::Pause { node }) => Some(*node),
+        Fault::Pause { node } => Some(*node),
         _ => fault.downed_node(),
     }
 }
@@ -42,7 +40,7 @@ pub(crate) struct Disruptions {
 
 impl Disruptions {
     pub(crate) fn new(environment: &Environment) -> Self {
-        let schedule = environment.faults.iter().map(|fault| fault.fault.views().any(is_disruptive));
+        let schedule = environment.faults.iter().map(|fault| fault.fault.parts().iter().any(is_disruptive));
         Self { schedule: schedule.collect(), ..Self::default() }
     }
 

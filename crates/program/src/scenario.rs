@@ -190,8 +190,7 @@ pub fn final_reads_start(scenario: &Scenario, history: &History) -> Option<Virtu
         ClientWorkload::Generated(_) => &[],
     });
     let write_times = scripts.filter(|scripted| is_update(&scripted.operation)).map(|scripted| scripted.at);
-    let mut last =
-        write_times.chain(scenario.fault_plan.iter().map(|plan| plan.until)).max().unwrap_or_default();
+    let mut last = write_times.chain([scenario.fault_plan.until]).max().unwrap_or_default();
     for fault in &scenario.faults {
         let is_step = fault.fault.parts().iter().all(|part| matches!(part, Fault::ClockStep { .. }));
         last = last.max(if is_step { fault.at } else { fault.until? });

@@ -186,9 +186,9 @@ impl Test {
             fault.at += delay;
             fault.until = fault.until.map(|until| until + delay);
         }
-        if let Some(plan) = &mut later.fault_plan {
-            plan.from += delay;
-            plan.until += delay;
+        if !later.fault_plan.is_empty() {
+            later.fault_plan.from += delay;
+            later.fault_plan.until += delay;
         }
         later.duration = self.duration() + self.start_delay(scenario) + delay;
         Some(later)
@@ -257,7 +257,7 @@ impl Test {
         scenario.clients = clients.collect();
         faults::add_faults(self, seed, &mut scenario);
         // A nemesis kills processes, as in Maelstrom, and cuts no power.
-        scenario.remove_program_disk();
+        scenario.simulation.program_disk = Some(false);
         scenario.duration = self.duration();
         scenario.afterwards = Recovery { heal: false, settle: VirtualDuration::secs(2) };
         scenario.variants = vec![variant(seed)];
@@ -304,6 +304,8 @@ impl Test {
             retry: Retry {
                 attempts: 1,
                 backoff: Distribution::ZERO,
+                backoff_multiplier: None,
+                max_backoff: None,
                 after_timeout: AfterTimeout::GiveUp,
                 ask_again_for_lock: None,
                 deadline: None,

@@ -65,6 +65,8 @@ impl Cluster {
             retry: Retry {
                 attempts: DEFAULT_ATTEMPTS,
                 backoff: DEFAULT_BACKOFF,
+                backoff_multiplier: None,
+                max_backoff: None,
                 after_timeout: AfterTimeout::GiveUp,
                 ask_again_for_lock: None,
                 deadline: None,

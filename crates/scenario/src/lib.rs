@@ -25,7 +25,6 @@
 //! | Topic | Location |
 //! |---|---|
 //! | Parsing a script, and expanding it to an ordinary scenario | `steps/` |
-//! | The fields of a file that `Scenario` lacks | `extension.rs` |
 
 mod canonical;
 mod caption;
@@ -35,7 +34,6 @@ mod checks;
 mod claims;
 mod cluster;
 mod error;
-mod extension;
 mod json;
 mod model;
 mod path;
@@ -47,6 +45,7 @@ mod scenario;
 #[cfg(test)]
 mod schema_tests;
 mod serialize;
+mod simulation;
 mod steps;
 mod suggest;
 mod variant;
@@ -64,10 +63,11 @@ pub use json::strip_comments;
 pub use model::Model;
 pub use quantity::{Fraction, parse_duration};
 pub use regions::{PublishedTable, Regions};
-pub use scenario::{InPractice, Recovery, Scenario, SettingLists};
+pub use scenario::{InPractice, Presets, Recovery, Scenario};
 pub use serialize::WriteError;
 #[doc(hidden)]
 pub use serialize::layout::format_file;
+pub use simulation::{Measurement, SimulationOverrides};
 pub use suggest::nearest;
 pub use variant::{
     Available, Bounds, Completes, Expectation, ExpectedLevel, ExpectedVerdict, Occurs, Quantity, SeedRange,
@@ -79,6 +79,5 @@ pub use anachron_vocabulary::{CaptionSegment, Endpoint, OperationFact, Placehold
 pub use anachron_world::script::{Script, StepOutcome};
 pub use anachron_world::{
     AfterTimeout, ClientPlan, ClockSettings, DiskSettings, FaultPlan, LATEST_ENGINE, Link, NodeChoice,
-    OperationKind, OperatorAction, PlannedFault, Retry, ScheduledFault, ScriptedOperation,
-    SimulationSettings,
+    OperationKind, OperatorAction, Retry, ScheduledFault, ScriptedOperation, SimulationSettings,
 };

@@ -6,9 +6,6 @@ use anachron_vocabulary::{Operation, Value};
 use anachron_world::OperationKind;
 use serde::Deserialize;
 
-/// The name of the checker's model for a [`Model::Mutex`] with fencing tokens.
-pub(crate) const FENCING_LOCK: &str = "fencing-lock";
-
 /// The data type of a scenario's objects. The names match the checker's models.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Deserialize)]
 #[serde(rename_all = "kebab-case")]
@@ -34,6 +31,8 @@ pub enum Model {
     LeaderRegister,
     /// Several registers that a transaction reads and writes atomically.
     Transactions,
+    /// A lock whose grants have increasing tokens.
+    FencingLock,
 }
 
 impl Model {
@@ -50,7 +49,13 @@ impl Model {
             Self::Counter => "counter",
             Self::LeaderRegister => "leader-register",
             Self::Transactions => "transactions",
+            Self::FencingLock => "fencing-lock",
         }
+    }
+
+    /// Returns whether clients acquire and release the objects.
+    pub fn is_lock(self) -> bool {
+        matches!(self, Self::Mutex | Self::FencingLock)
     }
 
     /// Returns the operations that the model supports.
@@ -63,7 +68,7 @@ impl Model {
             Self::Register => &[Read, Write],
             Self::CasRegister => &[Read, Write, CompareAndSet],
             Self::KeyValue => &[Read, Write, Append, Delete],
-            Self::Mutex => &[Acquire, Release],
+            Self::Mutex | Self::FencingLock => &[Acquire, Release],
             Self::List => &[Read, Append],
             Self::Queue => &[Enqueue, Dequeue],
             Self::Set => &[Read, Add, Remove, Contains],
@@ -76,7 +81,7 @@ impl Model {
     /// Returns the key used by operations that do not specify one.
     pub fn default_key(self) -> &'static str {
         match self {
-            Self::Mutex => "lock",
+            Self::Mutex | Self::FencingLock => "lock",
             Self::Queue => "queue",
             Self::LeaderRegister => "leader",
             Self::Transactions => "database",
@@ -99,7 +104,7 @@ impl Model {
             Self::Register | Self::CasRegister | Self::KeyValue | Self::Transactions => {
                 Operation::Write(value)
             }
-            Self::Mutex => Operation::Acquire,
+            Self::Mutex | Self::FencingLock => Operation::Acquire,
             Self::List => Operation::Append(value),
             Self::Queue => Operation::Enqueue(value),
             Self::Set => Operation::Add(value),

@@ -10,7 +10,10 @@ use anachron_world::{
 use serde::{Deserialize, Serialize};
 
 use crate::caption::split_caption;
-use crate::{Cluster, Model, ScenarioError, ScenarioErrors, Strategy, Variant, WriteError};
+use crate::{
+    Checks, Cluster, Measurement, Model, ScenarioError, ScenarioErrors, SimulationOverrides, Strategy,
+    Variant, WriteError,
+};
 
 /// The maximum number of steps in a run. It is far more than any scenario needs, and takes minutes to reach.
 const STEP_LIMIT: u64 = 200_000_000;
@@ -71,10 +74,8 @@ pub struct Scenario {
     pub clients: Vec<ClientPlan>,
     /// The scheduled faults. Parsing sorts them by start time, unless the file has `keep_fault_order`.
     pub faults: Vec<ScheduledFault>,
-    /// The plan from which random faults are generated for each seed.
-    ///
-    /// It lacks those that a [`FaultPlan`] cannot represent, such as kills and independent failures. `None` removes them too.
-    pub fault_plan: Option<FaultPlan>,
+    /// The faults that each seed decides.
+    pub fault_plan: FaultPlan,
     /// The operator actions, sorted by time. A variant can override them.
     pub operator: Vec<OperatorAction>,
     /// The length of the workload. After it, clients call no new operations and no new faults start.
@@ -86,14 +87,23 @@ pub struct Scenario {
     /// Groups of named settings, indexed by group name and then by setting name. Each setting maps field
     /// paths to values. A [`Change`](crate::Change) whose path is a group name applies one of that group's
     /// settings.
-    ///
-    /// The map also holds the fields of the file that this struct lacks, so do not replace it. [`presets`](Self::presets) returns
-    /// only the groups.
-    pub settings: SettingLists,
+    pub presets: Presets,
+    /// The settings of the simulator that differ from those of the engine.
+    pub simulation: SimulationOverrides,
+    /// The settings of metrics.
+    pub measurement: Measurement,
+    /// The names of what may have no effect in a run, each with the reason.
+    pub allow_idle: BTreeMap<String, String>,
+    /// The names of variants, each with the checks that it must fail.
+    pub known_failures: BTreeMap<String, Vec<String>>,
+    /// What the runs must satisfy, if the scenario was generated or saved by a search.
+    pub checks: Option<Checks>,
+    /// The lines of the script, if the scenario is one. Its clients, faults and duration are derived from them.
+    pub steps: Option<Vec<String>>,
 }
 
-/// Groups of named settings. See [`Scenario::settings`].
-pub type SettingLists = serde_json::Map<String, serde_json::Value>;
+/// Groups of named settings, which a file has in its `settings` object. See [`Scenario::presets`].
+pub type Presets = serde_json::Map<String, serde_json::Value>;
 
 /// An occurrence of a scenario's anomaly in a real system.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
@@ -151,11 +161,17 @@ impl Scenario {
             cluster: Cluster::with_nodes(nodes),
             clients: Vec::new(),
             faults: Vec::new(),
-            fault_plan: None,
+            fault_plan: FaultPlan::default(),
             operator: Vec::new(),
             duration: VirtualDuration::secs(1),
             afterwards: Recovery::default(),
-            settings: SettingLists::new(),
+            presets: Presets::new(),
+            simulation: SimulationOverrides::default(),
+            measurement: Measurement::default(),
+            allow_idle: BTreeMap::new(),
+            known_failures: BTreeMap::new(),
+            checks: None,
+            steps: None,
             variants: vec![Variant::new(strategy, Strategy::named(strategy))],
         }
     }
@@ -187,7 +203,11 @@ impl Scenario {
             fault_plan: self.fault_plan.clone(),
             operator: self.operator.clone(),
             variants: vec![variant],
-            settings: self.settings.clone(),
+            presets: self.presets.clone(),
+            allow_idle: self.allow_idle.clone(),
+            known_failures: self.known_failures.clone(),
+            checks: self.checks.clone(),
+            steps: self.steps.clone(),
             ..*self
         }
     }

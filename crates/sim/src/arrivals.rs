@@ -8,7 +8,7 @@ use anachron_vocabulary::{ClientId, VirtualDuration, VirtualTime};
 use anachron_world::UNIQUE_VALUES_PER_CLIENT;
 
 use crate::streams::Streams;
-use crate::{ClientPlan, Distribution, SimulationSettings, Workload};
+use crate::{ClientPlan, Distribution, Workload};
 
 /// The arrival times of one client's operations, which form a Poisson process.
 pub struct Arrivals {
@@ -20,24 +20,19 @@ pub struct Arrivals {
 
 impl Arrivals {
     /// Returns the streams and the arrivals of each client that has a rate.
-    pub fn of_clients(
-        clients: &[ClientPlan],
-        settings: &SimulationSettings,
-        seed: u64,
-    ) -> Vec<(Vec<ClientId>, Self)> {
-        if settings.clients.is_empty() {
+    pub fn of_clients(clients: &[ClientPlan], seed: u64) -> Vec<(Vec<ClientId>, Self)> {
+        if clients.iter().all(|client| client.workload.rate().is_none()) {
             return Vec::new();
         }
         let with_arrivals = |(process, streams): (usize, Vec<ClientId>)| {
-            let plan = &clients[streams[0].index()];
-            let Workload::Generated(workload) = &plan.workload else { return None };
-            let settings = settings.clients.get(&plan.name)?;
+            let Workload::Generated(workload) = &clients[streams[0].index()].workload else { return None };
+            let rate = workload.rate?;
             #[allow(clippy::cast_possible_truncation, clippy::cast_sign_loss)] // a rate is positive
-            let mean = VirtualDuration((1e9 / settings.rate?).round() as u64);
+            let mean = VirtualDuration((1e9 / rate.per_second).round() as u64);
             let arrivals = Self {
                 gap: Distribution::Exponential { mean },
                 last: workload.start,
-                remaining: settings.arrivals.unwrap_or(UNIQUE_VALUES_PER_CLIENT - 1),
+                remaining: rate.arrivals.unwrap_or(UNIQUE_VALUES_PER_CLIENT - 1),
                 random: Streams::new(seed).arrivals(process),
             };
             Some((streams, arrivals))

@@ -8,7 +8,6 @@ use anachron_node::{Answer, Random, Refusal, RequestId};
 use anachron_vocabulary::{
     ClientId, Key, NodeId, Operation, OperationId, Outcome, VirtualDuration, VirtualTime,
 };
-use anachron_world::ClientSettings;
 
 use crate::network::Network;
 use crate::queue::EventHandle;
@@ -38,7 +37,6 @@ pub(crate) struct Client<'w> {
     pub(crate) session: ClientId,
     settings: &'w SimulationSettings,
     plan: &'w ClientPlan,
-    backoff_settings: Option<&'w ClientSettings>,
     source: OperationSource<'w>,
     selector: NodeSelector,
     /// If reads and updates are routed separately, the selector of the kind that the latest operation did not have.
@@ -143,8 +141,7 @@ impl<'w> Client<'w> {
         network: &Network,
         streams: Streams,
     ) -> Self {
-        let repeats_mix = settings.clients.get(&plan.name).is_some_and(|client| client.repeats_mix);
-        let source = OperationSource::new(id, &plan.workload, repeats_mix, keys, streams.workload(id));
+        let source = OperationSource::new(id, &plan.workload, keys, streams.workload(id));
         let mut random = streams.client(id);
         let selector = NodeSelector::new(&plan.choice, || network.nodes_by_latency(id), &mut random);
         let spare_selector =
@@ -154,7 +151,6 @@ impl<'w> Client<'w> {
             session: id,
             settings,
             plan,
-            backoff_settings: settings.clients.get(&plan.name),
             source,
             selector,
             spare_selector,
@@ -184,7 +180,7 @@ impl<'w> Client<'w> {
         streams: Streams,
     ) -> Self {
         let new = Self::new(self.id, plan, self.settings, KeyTable::new(keys), network, streams);
-        Self { session: self.session, serial: self.serial, backoff_settings: None, ..new }
+        Self { session: self.session, serial: self.serial, ..new }
     }
 
     /// Returns the call time of the first operation, if there is one.
@@ -462,14 +458,15 @@ impl<'w> Client<'w> {
     }
 
     fn back_off(&mut self, now: VirtualTime) -> Action {
-        let mut delay = self.plan.retry.backoff.sample([self.random.bits(), self.random.bits()]);
-        if let Some(settings) = self.backoff_settings {
+        let retry = &self.plan.retry;
+        let mut delay = retry.backoff.sample([self.random.bits(), self.random.bits()]);
+        if retry.backoff_multiplier.is_some() || retry.max_backoff.is_some() {
             let current = self.current.as_mut().expect("an operation is in progress");
             #[allow(clippy::cast_possible_truncation, clippy::cast_precision_loss, clippy::cast_sign_loss)]
             // saturates
             let stretched = VirtualDuration((delay.0 as f64 * current.backoff_factor) as u64);
-            delay = stretched.min(settings.max_backoff.unwrap_or(MAX_BACKOFF));
-            current.backoff_factor *= settings.backoff_multiplier.unwrap_or(1.0);
+            delay = stretched.min(retry.max_backoff.unwrap_or(MAX_BACKOFF));
+            current.backoff_factor *= retry.backoff_multiplier.unwrap_or(1.0);
         }
         self.retry_after(now, delay)
     }

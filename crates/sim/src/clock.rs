@@ -5,7 +5,7 @@ use std::cell::Cell;
 use anachron_node::Random;
 use anachron_vocabulary::{VirtualDuration, VirtualTime};
 
-use crate::{Environment, Fault, FaultView};
+use crate::{Environment, Fault};
 
 const MILLION: u32 = 1_000_000;
 
@@ -135,8 +135,8 @@ pub(crate) fn on_fastest_clock(duration: VirtualDuration, env: &Environment) -> 
     let fastest = Cell::new(env.clocks.iter().map(|clock| clock.drift_ppm).max().unwrap_or(0));
     for scheduled in &env.faults {
         // No part matches, so this visits them all, including those that depend on the leader.
-        scheduled.fault.any_view(&|view| {
-            if let FaultView::Plain(&Fault::ClockDrift { ppm, .. }) = view {
+        scheduled.fault.any_part(&|part| {
+            if let &Fault::ClockDrift { ppm, .. } = part {
                 fastest.set(fastest.get().max(ppm));
             }
             false

@@ -395,7 +395,9 @@ impl Network {
             | Fault::Crash { .. }
             | Fault::CrashWriting { .. }
             | Fault::CrashSyncing { .. }
+            | Fault::Kill { .. }
             | Fault::Pause { .. }
+            | Fault::PauseClient { .. }
             | Fault::Busy { .. }
             | Fault::ClientCrash { .. }
             | Fault::SessionExpiry { .. }

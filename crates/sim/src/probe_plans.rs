@@ -45,6 +45,8 @@ impl ProbePlans {
             retry: Retry {
                 attempts: u32::MAX,
                 backoff: Distribution::Constant(VirtualDuration::millis(1)),
+                backoff_multiplier: None,
+                max_backoff: None,
                 after_timeout: AfterTimeout::SameRequest,
                 ask_again_for_lock: Some(VirtualDuration::millis(1)),
                 deadline: Some(settings.within),

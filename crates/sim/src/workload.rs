@@ -63,20 +63,12 @@ pub(crate) struct OperationSource<'w> {
     issued: usize,
     /// The number of unique values generated so far.
     unique_value_count: i64,
-    /// See [`ClientSettings::repeats_mix`](anachron_world::ClientSettings::repeats_mix).
-    repeats_mix: bool,
     /// The key of the current round of a repeated mix.
     round_key: Key,
 }
 
 impl<'w> OperationSource<'w> {
-    pub(crate) fn new(
-        client: ClientId,
-        workload: &'w Workload,
-        repeats_mix: bool,
-        keys: KeyTable<'w>,
-        random: Random,
-    ) -> Self {
+    pub(crate) fn new(client: ClientId, workload: &'w Workload, keys: KeyTable<'w>, random: Random) -> Self {
         Self {
             client,
             workload,
@@ -85,7 +77,6 @@ impl<'w> OperationSource<'w> {
             bits: [0; 8],
             issued: 0,
             unique_value_count: 0,
-            repeats_mix,
             round_key: Key(0),
         }
     }
@@ -100,7 +91,8 @@ impl<'w> OperationSource<'w> {
                     return None;
                 }
                 self.draw();
-                if self.repeats_mix && !(self.issued as u64).is_multiple_of(total_weight(&generated.mix)) {
+                if generated.repeats_mix && !(self.issued as u64).is_multiple_of(total_weight(&generated.mix))
+                {
                     return Some(earliest);
                 }
                 let think_time = generated.think_time.sample([self.bits[0], self.bits[1]]);
@@ -137,7 +129,7 @@ impl<'w> OperationSource<'w> {
     /// Returns the kind and the key of the operation that has just been issued.
     fn choose_kind_and_key(&mut self, generated: &Generated) -> (OperationKind, Key) {
         let [_, _, kind_bits, key_bits, ..] = self.bits;
-        if !self.repeats_mix {
+        if !generated.repeats_mix {
             return (choose_weighted(&generated.mix, kind_bits), self.keys.choose(key_bits));
         }
 

@@ -53,6 +53,14 @@ pub enum Workload {
 }
 
 impl Workload {
+    /// Returns the process by which operations arrive, if they do not wait for each other.
+    pub fn rate(&self) -> Option<Rate> {
+        match self {
+            Self::Script(_) => None,
+            Self::Generated(generated) => generated.rate,
+        }
+    }
+
     /// Returns the number of operations, assuming that the run is long enough for all of them.
     pub fn operations(&self) -> usize {
         match self {
@@ -91,6 +99,20 @@ pub struct Generated {
     pub mix: Vec<(u32, OperationKind)>,
     /// The source of written values.
     pub values: Values,
+    /// The arrival process that replaces `think_time` and `operations`, if any.
+    pub rate: Option<Rate>,
+    /// Whether the workload repeats its `mix` in order, each kind as often as its weight, instead of drawing from it.
+    /// The operations of one round have the same key, and no think time between them.
+    pub repeats_mix: bool,
+}
+
+/// A Poisson process of operations, which the streams of a client share.
+#[derive(Clone, Copy, PartialEq, Debug)]
+pub struct Rate {
+    /// The mean number of arrivals per second.
+    pub per_second: f64,
+    /// The number of arrivals after which the process ends.
+    pub arrivals: Option<u32>,
 }
 
 /// Returns the weights of `keys` keys, of which the k-th is proportional to `1 / k^exponent`. Their sum fits in a `u32`.
@@ -237,6 +259,10 @@ pub struct Retry {
     pub attempts: u32,
     /// The delay before the next attempt. It is skipped after a redirect to the leader.
     pub backoff: Distribution,
+    /// The factor by which each backoff of an operation exceeds the previous one.
+    pub backoff_multiplier: Option<f64>,
+    /// The longest backoff.
+    pub max_backoff: Option<VirtualDuration>,
     /// The action to take after an attempt times out or its response leaves the outcome unknown.
     pub after_timeout: AfterTimeout,
     /// The interval at which to retry an acquire while another client holds the lock. Each retry uses a new

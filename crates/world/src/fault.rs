@@ -15,7 +15,7 @@ use std::borrow::Cow;
 use anachron_vocabulary::{ClientId, Endpoint, NodeId, Ratio, VirtualDuration};
 
 use crate::targets::{Targets, TargetsMut};
-use crate::{Distribution, FaultView, Field, UnsyncedTail};
+use crate::{Distribution, Field, UnsyncedTail};
 
 /// A fault and its targets.
 ///
@@ -232,6 +232,17 @@ pub enum Fault {
         /// gap in the journal, it also loses all later records. No protocol tolerates this.
         unnoticed: bool,
     },
+    /// Kills a node's process and restarts it when the fault ends. Every record survives, but the unsynced ones stay
+    /// unsynced, so a later crash can lose them.
+    Kill {
+        /// The node.
+        node: NodeId,
+    },
+    /// Pauses a client. It keeps its session but sends nothing, and handles its responses and timeouts when the fault ends.
+    PauseClient {
+        /// The client.
+        client: ClientId,
+    },
     /// Several simultaneous faults, such as both directions of a link or a power failure. `Together` cannot
     /// be nested.
     Together(Vec<Fault>),
@@ -276,6 +287,7 @@ macro_rules! targets {
             Fault::Crash { node, .. }
             | Fault::CrashWriting { node, .. }
             | Fault::CrashSyncing { node, .. }
+            | Fault::Kill { node }
             | Fault::Pause { node }
             | Fault::Busy { node, .. }
             | Fault::ClockStep { node, .. }
@@ -286,7 +298,9 @@ macro_rules! targets {
             | Fault::DiskFull { node }
             | Fault::FailingWrite { node }
             | Fault::Rot { node, .. } => $Targets::Node(node),
-            Fault::ClientCrash { client } | Fault::SessionExpiry { client } => $Targets::Client(client),
+            Fault::ClientCrash { client }
+            | Fault::SessionExpiry { client }
+            | Fault::PauseClient { client } => $Targets::Client(client),
             Fault::Together(parts) | Fault::AtLeader(parts) => $Targets::Faults(parts),
             Fault::AtRandom { fault, .. } | Fault::Acknowledged { fault, .. } => $Targets::Inner(fault),
         }
@@ -305,9 +319,6 @@ pub struct FaultDetails<'a> {
 
 impl Fault {
     pub(crate) fn targets(&self) -> Targets<'_> {
-        if let FaultView::PauseClient(client) = self.part_view() {
-            return Targets::Client(client);
-        }
         targets!(Targets, self)
     }
 
@@ -317,10 +328,6 @@ impl Fault {
 
     /// Returns the fault's name, fields and label, or `None` if it only wraps other faults.
     pub fn details(&self) -> Option<FaultDetails<'_>> {
-        self.part_view().details()
-    }
-
-    pub(crate) fn plain_details(&self) -> Option<FaultDetails<'_>> {
         let details = |kind, fields, label: &'static str| FaultDetails { kind, fields, shown: label.into() };
         let with_field = |kind, field, value, label: String| FaultDetails {
             kind,
@@ -381,7 +388,8 @@ impl Fault {
             Self::CrashSyncing { tail, .. } => {
                 details("crash-syncing", vec![unsynced(tail)], "crashes during next sync")
             }
-            Self::Pause { .. } => details("pause", vec![], "paused"),
+            Self::Kill { .. } => details("kill", vec![], "killed"),
+            Self::Pause { .. } | Self::PauseClient { .. } => details("pause", vec![], "paused"),
             Self::Busy { each, .. } => details("busy", vec![("each", Field::Distribution(each))], "busy"),
             Self::ClientCrash { .. } => details("client-crash", vec![], "down"),
             Self::SessionExpiry { .. } => details("session-expiry", vec![], "session expired"),
@@ -410,6 +418,64 @@ impl Fault {
                 return None;
             }
         })
+    }
+
+    /// Returns the name in [`FAULTS`](crate::FAULTS), or `None` for a fault that only wraps others.
+    pub fn name(&self) -> Option<&'static str> {
+        self.details().map(|details| details.kind)
+    }
+
+    /// Creates a fault that pauses a node or a client.
+    pub fn pause(target: Endpoint) -> Self {
+        match target {
+            Endpoint::Node(node) => Self::Pause { node },
+            Endpoint::Client(client) => Self::PauseClient { client },
+        }
+    }
+
+    /// Returns the node that goes down as soon as this fault starts, if it is a crash or a kill.
+    pub fn downed_node(&self) -> Option<NodeId> {
+        match self {
+            Self::Crash { node, .. } | Self::Kill { node } => Some(*node),
+            _ => None,
+        }
+    }
+
+    /// Returns the node that may go down during this fault.
+    pub fn crash_target(&self) -> Option<NodeId> {
+        match self {
+            Self::CrashWriting { node, .. }
+            | Self::CrashSyncing { node, .. }
+            | Self::DiskFull { node }
+            | Self::FailingWrite { node } => Some(*node),
+            _ => self.downed_node(),
+        }
+    }
+
+    /// Returns whether any part that the fault may have, under any leader or trigger, satisfies `is_match`.
+    pub fn any_part(&self, is_match: &dyn Fn(&Self) -> bool) -> bool {
+        match self {
+            Self::Together(faults) | Self::AtLeader(faults) => {
+                faults.iter().any(|fault| fault.any_part(is_match))
+            }
+            Self::AtRandom { fault, .. } | Self::Acknowledged { fault, .. } => fault.any_part(is_match),
+            _ => is_match(self),
+        }
+    }
+
+    /// Calls `change` on each part that the fault may have, under any leader or trigger.
+    pub fn for_each_part_mut(&mut self, change: &mut dyn FnMut(&mut Self)) {
+        match self {
+            Self::Together(faults) | Self::AtLeader(faults) => {
+                for fault in faults {
+                    fault.for_each_part_mut(change);
+                }
+            }
+            Self::AtRandom { fault, .. } | Self::Acknowledged { fault, .. } => {
+                fault.for_each_part_mut(change)
+            }
+            _ => change(self),
+        }
     }
 
     /// Combines several faults into one. A single fault is returned unchanged.

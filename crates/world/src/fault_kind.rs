@@ -65,20 +65,23 @@ pub enum FaultKind {
     Narrow(u32),
     /// Makes one node take this long to process each input.
     Busy(Distribution),
-    /// Crashes and restarts one client. Has no effect unless it is wrapped in `AtClients`.
+    /// Crashes and restarts one client. Has no effect outside [`Scope::Clients`](crate::Scope::Clients).
     ClientCrash,
-    /// Expires one client's session. Has no effect unless it is wrapped in `AtClients`.
+    /// Expires one client's session. Has no effect outside [`Scope::Clients`](crate::Scope::Clients).
     SessionExpiry,
-    /// Targets the leader at the fault's start time. `anachron list faults` shows the kinds that can.
-    AtLeader(Box<FaultKind>),
-    /// Targets clients or their links. `anachron list faults` shows the kinds that can.
-    AtClients(Box<FaultKind>),
-    /// Omits a kind from some runs. The kind is omitted with this probability. Independently, its whole
-    /// [family](Self::family) is omitted with the same probability.
-    ///
-    /// Varying the set of kinds between runs finds more bugs than including every kind in every run (Groce et
-    /// al. 2012, "Swarm Testing").
-    Sometimes(Ratio, Box<FaultKind>),
+    /// Kills and restarts one node's process.
+    Kill,
+    /// Crashes one node and erases its disk.
+    Wipe,
+    /// Corrupts a record on one node's disk, which the node does not detect at boot.
+    UnnoticedRot,
+    /// Delays the messages of one type on one directed link.
+    SlowMessages {
+        /// The message type as it appears in traces.
+        messages: String,
+        /// The extra latency.
+        extra: Distribution,
+    },
 }
 
 /// A group of fault kinds that swarm testing omits together.
@@ -97,10 +100,9 @@ pub enum FaultFamily {
 }
 
 impl FaultKind {
-    /// Returns the kind's name and fields in scenario files, excluding its timing, or `None` if it wraps
-    /// another kind.
-    pub fn details(&self) -> Option<(&'static str, Vec<(&'static str, Field<'_>)>)> {
-        Some(match self {
+    /// Returns the kind's name and fields in scenario files, excluding its timing.
+    pub fn details(&self) -> (&'static str, Vec<(&'static str, Field<'_>)>) {
+        match self {
             Self::Split => ("partition", vec![]),
             Self::Isolate => ("isolate", vec![]),
             Self::OneWay => ("cut", vec![]),
@@ -137,19 +139,24 @@ impl FaultKind {
             Self::ClockFreeze => ("clock-freeze", vec![]),
             Self::ClientCrash => ("client-crash", vec![]),
             Self::SessionExpiry => ("session-expiry", vec![]),
-            Self::AtLeader(_) | Self::AtClients(_) | Self::Sometimes(..) => return None,
-        })
+            Self::Kill => ("kill", vec![]),
+            Self::Wipe => ("crash", vec![("wipe", Field::Flag(true))]),
+            Self::UnnoticedRot => ("rot", vec![("unnoticed", Field::Flag(true))]),
+            Self::SlowMessages { messages, extra } => (
+                "slow-messages",
+                vec![("messages", Field::Word(messages)), ("extra", Field::Distribution(extra))],
+            ),
+        }
+    }
+
+    /// Returns the name in [`FAULTS`](crate::FAULTS).
+    pub fn name(&self) -> &'static str {
+        self.details().0
     }
 
     /// Returns whether faults of this kind have no duration.
     pub fn is_instantaneous(&self) -> bool {
-        match self {
-            Self::ClockStep(_) | Self::SessionExpiry => true,
-            Self::AtLeader(kind) | Self::AtClients(kind) | Self::Sometimes(_, kind) => {
-                kind.is_instantaneous()
-            }
-            _ => false,
-        }
+        matches!(self, Self::ClockStep(_) | Self::SessionExpiry)
     }
 
     /// Returns the family that this kind belongs to.
@@ -166,6 +173,7 @@ impl FaultKind {
             | Self::Reordering(_)
             | Self::Deaf
             | Self::DelayedDuplicates(_)
+            | Self::SlowMessages { .. }
             | Self::Narrow(_) => FaultFamily::Links,
             Self::Crash(_)
             | Self::CrashWriting(_)
@@ -173,11 +181,13 @@ impl FaultKind {
             | Self::CrashAll(_)
             | Self::DiskFull
             | Self::FailingWrite
+            | Self::Kill
+            | Self::Wipe
+            | Self::UnnoticedRot
             | Self::Rot => FaultFamily::Crashes,
             Self::Pause | Self::SlowDisk(_) | Self::LyingSync | Self::Busy(_) => FaultFamily::Delays,
             Self::ClockStep(_) | Self::ClockDrift(_) | Self::ClockFreeze => FaultFamily::Clocks,
-            Self::AtClients(_) | Self::ClientCrash | Self::SessionExpiry => FaultFamily::Clients,
-            Self::AtLeader(kind) | Self::Sometimes(_, kind) => kind.family(),
+            Self::ClientCrash | Self::SessionExpiry => FaultFamily::Clients,
         }
     }
 
@@ -235,18 +245,21 @@ impl FaultKind {
             Self::DelayedDuplicates(duplicate) => {
                 Fault::DelayedDuplicates { from: all_nodes(), to: all_nodes(), duplicate: *duplicate }
             }
-            Self::AtLeader(kind) => {
-                let for_leader = |leader| kind.instantiate(&targets.with_first(leader));
-                Fault::AtLeader(targets.sorted_nodes().into_iter().map(for_leader).collect())
-            }
             Self::Narrow(bytes_per_second) => Fault::Narrow {
                 from: node_endpoint(node),
                 to: node_endpoint(other),
                 bytes_per_second: *bytes_per_second,
             },
             Self::Busy(each) => Fault::Busy { node, each: each.clone() },
-            Self::AtClients(kind) => kind.instantiate_on_clients(targets),
-            Self::Sometimes(_, kind) => kind.instantiate(targets),
+            Self::Kill => Fault::Kill { node },
+            Self::Wipe => Fault::Crash { node, tail: UnsyncedTail::Lose, wipe: true },
+            Self::UnnoticedRot => Fault::Rot { node, unnoticed: true },
+            Self::SlowMessages { messages, extra } => Fault::SlowMessages {
+                from: node_endpoint(node),
+                to: node_endpoint(other),
+                messages: messages.clone(),
+                extra: extra.clone(),
+            },
             Self::ClientCrash | Self::SessionExpiry => Fault::Together(Vec::new()),
         }
     }

@@ -2,8 +2,8 @@
 
 use anachron_vocabulary::{Endpoint, NodeId};
 
+use crate::Fault;
 use crate::targets::Targets;
-use crate::{Fault, FaultView};
 
 impl Fault {
     /// Returns the default label for timelines, such as `n1 n2 down` or `link down n1 ↔ n3`. A scenario may
@@ -20,14 +20,14 @@ impl Fault {
 
     /// Builds the label, using `names` to format each group of endpoints.
     fn label_with(&self, names: &dyn Fn(&[Endpoint]) -> String) -> String {
-        let Some(first) = self.views().next() else { return String::new() };
-        let describe = |view: FaultView<'_>| view.details().map_or("".into(), |details| details.shown);
-        let description = describe(first);
-        if self.views().any(|view| describe(view) != description) {
-            return self.views().map(|view| view.to_fault().label_with(names)).collect::<Vec<_>>().join(", ");
-        }
         let parts = self.parts();
-        match parts[0].targets() {
+        let Some(first) = parts.first() else { return String::new() };
+        let describe = |part: &Self| part.details().map_or("".into(), |details| details.shown);
+        let description = describe(first);
+        if parts.iter().any(|part| describe(part) != description) {
+            return parts.iter().map(|part| part.label_with(names)).collect::<Vec<_>>().join(", ");
+        }
+        match first.targets() {
             Targets::Groups(groups) => {
                 let sides: Vec<String> = groups.iter().map(|group| names(group)).collect();
                 format!("{description} {}", sides.join(" | "))
@@ -41,10 +41,7 @@ impl Fault {
                     names(to)
                 )
             }
-            _ => {
-                let targets: Vec<Endpoint> = self.views().flat_map(FaultView::endpoints).collect();
-                format!("{} {description}", names(&targets))
-            }
+            _ => format!("{} {description}", names(&self.endpoints())),
         }
     }
 }

@@ -1,212 +1,253 @@
-//! The stored form of random faults whose durations and intervals are exponentially distributed.
-//!
-//! `random_faults` generates their schedules.
+//! The faults that a seed decides: a scenario's `fault_plan`, its clock skew and its clock drift.
 
-use anachron_vocabulary::{ClientId, Endpoint, VirtualDuration, VirtualTime};
+mod generate;
+mod instantiate;
+mod limits;
+#[cfg(test)]
+mod tests;
 
-use crate::{FaultKind, PlanSupplement, ScheduledFault, Topology};
+use anachron_vocabulary::{NodeId, Ratio, VirtualDuration, VirtualTime};
 
-/// The kinds of fault to inject at random, with their rates and limits.
+use crate::{Distribution, FaultKind};
+
+pub use generate::{MAX_FAULTS, RandomSchedule, Shortfall, Topology};
+
+/// The random faults of a scenario, and their limits.
 #[derive(Clone, PartialEq, Debug, Default)]
 pub struct FaultPlan {
-    /// The kinds of fault, each with its mean interval and duration.
-    pub kinds: Vec<PlannedFault>,
-    /// The earliest time at which a fault may start.
+    /// The sources of faults.
+    pub entries: Vec<RandomEntry>,
+    /// The earliest start of a recurring fault.
     pub from: VirtualTime,
-    /// The time by which every fault ends.
+    /// The time by which every recurring fault ends.
     pub until: VirtualTime,
-    /// The maximum number of nodes that are down or paused at the same time. A crash or pause that would
-    /// exceed this limit is omitted.
-    pub max_nodes_down: u16,
-    /// The maximum number of distinct nodes that crash. Once it is reached, only those nodes crash again.
-    pub max_nodes_crashed: u16,
+    /// The limit on nodes that are down or paused together. Without one, each entry has its own default.
+    pub max_down: Option<u16>,
+    /// The limit on distinct nodes that crash.
+    pub max_crashed: u16,
 }
 
-/// One kind of fault, with its mean interval and duration.
+/// One source of random faults.
 #[derive(Clone, PartialEq, Debug)]
-pub struct PlannedFault {
-    /// The kind of fault.
+#[allow(clippy::large_enum_variant)] // Nearly every entry is of the large variant.
+pub enum RandomEntry {
+    /// A fault that starts and ends repeatedly.
+    Recurring(RecurringFault),
+    /// Offsets each wall clock by at most this much, for the whole run.
+    ClockSkew(VirtualDuration),
+    /// Changes the rate of each node's clocks, for the whole run.
+    ClockDrift {
+        /// The largest change, in parts per million.
+        max_ppm: u32,
+    },
+}
+
+/// A fault that starts and ends repeatedly.
+#[derive(Clone, PartialEq, Debug)]
+pub struct RecurringFault {
+    /// The type of fault, with its parameters.
     pub kind: FaultKind,
-    /// The mean of the sampled time between the starts of consecutive faults. The actual mean is longer,
-    /// because a fault is postponed until the previous one of its kind has ended.
-    pub mean_interval: VirtualDuration,
-    /// The mean duration.
-    pub mean_duration: VirtualDuration,
+    /// How it finds its targets.
+    pub scope: Scope,
+    /// The nodes that it may target, if not all.
+    pub nodes: Option<Vec<NodeId>>,
+    /// The time between its occurrences.
+    pub interval: Interval,
+    /// The time to repair.
+    pub lasting: Distribution,
+    /// The probability that a run omits the entry. Independently, its whole [family](FaultKind::family) is omitted with the same
+    /// probability. Varying the faults between runs finds more bugs (Groce et al. 2012, "Swarm Testing").
+    pub omit: Option<Ratio>,
+}
+
+/// The time before the next fault.
+#[derive(Clone, PartialEq, Debug)]
+pub enum Interval {
+    /// The time since the start of the previous fault, which must also have ended.
+    Every(Distribution),
+    /// The time to failure, since the end of the previous fault.
+    Uptime(Distribution),
+}
+
+/// How a recurring fault finds its targets. The order determines random streams, so only append to it.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Scope {
+    /// One fault at a time, on random nodes.
+    Any,
+    /// One fault at a time, on the leader.
+    Leader,
+    /// One fault at a time, on clients or their links.
+    Clients,
+    /// Each node fails and recovers independently.
+    PerNode,
+    /// So does each link between two nodes, in both directions.
+    PerLink,
+    /// So does each region, with all of its nodes.
+    PerRegion,
+}
+
+impl Scope {
+    /// All scopes, in the order of a file.
+    pub const ALL: [Self; 6] =
+        [Self::Any, Self::Leader, Self::Clients, Self::PerNode, Self::PerLink, Self::PerRegion];
+
+    /// Returns the name of the group in a `fault_plan`.
+    pub fn field(self) -> &'static str {
+        match self {
+            Self::Any => "kinds",
+            Self::Leader => "at_leader",
+            Self::Clients => "at_clients",
+            Self::PerNode => "per_node",
+            Self::PerLink => "per_link",
+            Self::PerRegion => "per_region",
+        }
+    }
+
+    /// Returns whether each target has a sequence of faults of its own.
+    pub fn is_independent(self) -> bool {
+        matches!(self, Self::PerNode | Self::PerLink | Self::PerRegion)
+    }
+}
+
+impl RandomEntry {
+    /// Returns whether the entry's position selects its random stream. The stream of any other entry depends on its type and scope.
+    /// Saved seeds depend on this rule.
+    fn is_positional(&self) -> bool {
+        let fault = match self {
+            Self::Recurring(fault) => fault,
+            Self::ClockSkew(_) => return true,
+            Self::ClockDrift { .. } => return false,
+        };
+        let has_own_stream = matches!(
+            fault.kind,
+            FaultKind::Kill | FaultKind::Wipe | FaultKind::UnnoticedRot | FaultKind::SlowMessages { .. }
+        );
+        !has_own_stream
+            && !fault.scope.is_independent()
+            && fault.nodes.is_none()
+            && matches!(fault.interval, Interval::Every(Distribution::Exponential { .. }))
+            && matches!(fault.lasting, Distribution::Exponential { .. })
+    }
+
+    /// Returns a name such as `crash`, `at_leader.pause` or `clock_skew`.
+    pub fn name(&self) -> String {
+        match self {
+            Self::Recurring(RecurringFault { kind, scope: Scope::Any, .. }) => kind.name().to_owned(),
+            Self::Recurring(RecurringFault { kind, scope, .. }) => {
+                format!("{}.{}", scope.field(), kind.name())
+            }
+            Self::ClockSkew(_) => "clock_skew".to_owned(),
+            Self::ClockDrift { .. } => "clock_drift_ppm".to_owned(),
+        }
+    }
+}
+
+impl RecurringFault {
+    /// Creates a fault on random nodes, whose intervals and durations are exponentially distributed with these means.
+    pub fn new(kind: FaultKind, mean_interval: VirtualDuration, mean_duration: VirtualDuration) -> Self {
+        Self {
+            kind,
+            scope: Scope::Any,
+            nodes: None,
+            interval: Interval::Every(Distribution::Exponential { mean: mean_interval }),
+            lasting: Distribution::Exponential { mean: mean_duration },
+            omit: None,
+        }
+    }
+
+    /// Returns whether the fault is meant to strike any number of nodes together, so that a limit defeats its purpose.
+    pub fn is_unbounded(&self) -> bool {
+        self.scope.is_independent() || matches!(self.kind, FaultKind::CrashAll(_))
+    }
+
+    /// Returns how many nodes may be down once this fault has started, if the plan sets no limit.
+    fn default_max_down(&self, nodes: u16) -> u16 {
+        if self.is_unbounded() {
+            nodes
+        } else if self.kind == FaultKind::Kill {
+            largest_minority(nodes).max(1)
+        } else {
+            largest_minority(nodes)
+        }
+    }
+
+    /// Estimates the fraction of the requested rate that is reached, given that each fault waits for the previous one to end.
+    #[allow(clippy::cast_precision_loss)] // The result is an estimate.
+    pub fn reachable_rate(&self) -> f64 {
+        const POINTS: u64 = 512;
+        /// The fractional parts of the square roots of 2, 3, 5 and 7, whose multiples spread evenly in four dimensions.
+        const STEPS: [u64; 4] =
+            [0x6a09_e667_f3bc_c908, 0xbb67_ae85_84ca_a73b, 0x3c6e_f372_fe94_f82b, 0xa54f_f53a_5f1d_36f1];
+        let Interval::Every(every) = &self.interval else { return 1.0 };
+        let mut requested = 1.0;
+        let mut actual = 1.0;
+        for point in 1..=POINTS {
+            let words = STEPS.map(|step| step.wrapping_mul(point));
+            let interval = every.sample([words[0], words[2]]);
+            requested += interval.0 as f64;
+            actual += interval.max(self.lasting.sample([words[1], words[3]])).0 as f64;
+        }
+        requested / actual
+    }
 }
 
 impl FaultPlan {
-    /// Generates the schedule for a seed and cluster size, sorted by start time.
-    ///
-    /// # Panics
-    /// Panics if `nodes` is zero.
-    pub fn generate(&self, seed: u64, nodes: u16) -> Vec<ScheduledFault> {
-        self.generate_with_names(seed, nodes, &|node| node.to_string())
+    /// Returns whether the seed decides no fault.
+    pub fn is_empty(&self) -> bool {
+        self.entries.is_empty()
     }
 
-    /// Generates a schedule like [`generate`](Self::generate), using `name` for the endpoints in labels.
-    ///
-    /// # Panics
-    /// Panics if `nodes` is zero.
-    pub fn generate_with_names(
-        &self,
-        seed: u64,
-        nodes: u16,
-        name: &dyn Fn(Endpoint) -> String,
-    ) -> Vec<ScheduledFault> {
-        self.generate_with_clients(seed, nodes, 0, name)
+    /// Gives the plan the form that parsing its file would give it, for a cluster of `nodes` nodes.
+    pub fn normalize(&mut self, nodes: u16) {
+        if self.is_empty() {
+            *self = Self::default();
+            return;
+        }
+
+        let (positional, others): (Vec<_>, Vec<_>) =
+            self.entries.drain(..).partition(RandomEntry::is_positional);
+        self.entries = [positional, others].concat();
+
+        let minority = largest_minority(nodes);
+        if self.max_down.is_none() && self.is_default_max_down(minority, nodes) {
+            self.max_down = Some(minority);
+        }
     }
 
-    /// Generates a schedule like [`generate_with_names`](Self::generate_with_names) that may also target the
-    /// given number of clients.
-    ///
-    /// # Panics
-    /// Panics if `nodes` is zero.
-    pub fn generate_with_clients(
-        &self,
-        seed: u64,
-        nodes: u16,
-        clients: usize,
-        name: &dyn Fn(Endpoint) -> String,
-    ) -> Vec<ScheduledFault> {
-        let processes: Vec<_> = (0..clients).map(|client| vec![ClientId::from_index(client)]).collect();
-        self.generate_with_processes(seed, nodes, &processes, name)
+    /// Returns the entries of the file's `fault_plan`.
+    pub fn recurring(&self) -> impl Iterator<Item = &RecurringFault> {
+        self.entries.iter().filter_map(|entry| match entry {
+            RandomEntry::Recurring(fault) => Some(fault),
+            RandomEntry::ClockSkew(_) | RandomEntry::ClockDrift { .. } => None,
+        })
     }
 
-    /// Generates a schedule like [`generate_with_clients`](Self::generate_with_clients) for clients with
-    /// concurrent streams. A fault on a client affects all of its streams. See
-    /// [`ClientPlan::group_by_process`](crate::ClientPlan::group_by_process).
-    ///
-    /// # Panics
-    /// Panics if `nodes` is zero.
-    pub fn generate_with_processes(
-        &self,
-        seed: u64,
-        nodes: u16,
-        clients: &[Vec<ClientId>],
-        name: &dyn Fn(Endpoint) -> String,
-    ) -> Vec<ScheduledFault> {
-        let topology = Topology { nodes, clients, regions: Vec::new(), name };
-        self.view(&PlanSupplement::default()).generate(seed, &topology).faults
+    /// Returns whether the file has a `fault_plan`.
+    pub fn has_recurring(&self) -> bool {
+        self.recurring().next().is_some()
+    }
+
+    /// Returns the largest offset of a wall clock.
+    pub fn clock_skew(&self) -> Option<VirtualDuration> {
+        self.entries
+            .iter()
+            .find_map(|entry| if let RandomEntry::ClockSkew(max) = entry { Some(*max) } else { None })
+    }
+
+    /// Returns the largest lasting drift of a clock.
+    pub fn clock_drift_ppm(&self) -> Option<u32> {
+        self.entries.iter().find_map(|entry| {
+            if let RandomEntry::ClockDrift { max_ppm } = entry { Some(*max_ppm) } else { None }
+        })
+    }
+
+    /// Returns whether setting `max_down` to `limit` is the same as omitting it.
+    pub fn is_default_max_down(&self, limit: u16, nodes: u16) -> bool {
+        limit == largest_minority(nodes)
+            && self.recurring().all(|fault| fault.default_max_down(nodes) == limit)
     }
 }
 
-#[cfg(test)]
-mod tests {
-    use anachron_vocabulary::{NodeId, Ratio};
-
-    use super::*;
-    use crate::Fault;
-
-    fn plan(kinds: Vec<FaultKind>) -> FaultPlan {
-        let planned = |kind| PlannedFault {
-            kind,
-            mean_interval: VirtualDuration::millis(50),
-            mean_duration: VirtualDuration::millis(100),
-        };
-        FaultPlan {
-            kinds: kinds.into_iter().map(planned).collect(),
-            from: VirtualTime(1_000_000_000),
-            until: VirtualTime(9_000_000_000),
-            max_nodes_down: 2,
-            max_nodes_crashed: u16::MAX,
-        }
-    }
-
-    #[test]
-    fn schedule_is_deterministic_and_within_bounds() {
-        let plan = plan(vec![FaultKind::Split, FaultKind::Crash(None), FaultKind::Pause]);
-        let schedule = plan.generate(11, 5);
-        assert_eq!(schedule, plan.generate(11, 5));
-        assert_ne!(schedule, plan.generate(12, 5));
-        assert!(schedule.len() > 50);
-        for fault in &schedule {
-            assert!(
-                fault.at > plan.from
-                    && fault.until.is_some_and(|until| fault.at < until && until <= plan.until)
-            );
-        }
-    }
-
-    #[test]
-    fn clock_skew_is_uniform_and_leaves_other_faults_unchanged() {
-        let without = plan(vec![FaultKind::Split]);
-        let mut with = without.clone();
-        with.kinds.push(PlannedFault::clock_skew(VirtualDuration::millis(10)));
-        let mut quarters = [0; 4];
-        for seed in 0..200 {
-            let schedule = with.generate(seed, 5);
-            assert_eq!(schedule[5..], without.generate(seed, 5));
-            for (index, scheduled) in (0..).zip(&schedule[..5]) {
-                let Fault::ClockStep { node, by } = scheduled.fault else { panic!("{scheduled:?}") };
-                assert_eq!((node, scheduled.at), (NodeId(index), VirtualTime::ZERO));
-                quarters[usize::try_from((by + 10_000_000) / 5_000_001).expect("at least -10 ms")] += 1;
-            }
-        }
-        assert!(quarters.iter().all(|count| (200..300).contains(count)), "{quarters:?}");
-    }
-
-    #[test]
-    fn respects_max_nodes_down() {
-        let plan = plan(vec![FaultKind::Crash(None), FaultKind::Pause, FaultKind::Pause, FaultKind::Pause]);
-        let mut max_down = 0;
-        for seed in 0..50 {
-            let schedule = plan.generate(seed, 5);
-            for fault in &schedule {
-                let overlaps = |other: &&ScheduledFault| other.at <= fault.at && other.until > Some(fault.at);
-                max_down = max_down.max(schedule.iter().filter(overlaps).count());
-            }
-        }
-        assert_eq!(max_down, 2);
-    }
-
-    #[test]
-    fn respects_max_nodes_crashed() {
-        let kinds = vec![FaultKind::Crash(None), FaultKind::CrashWriting(None)];
-        let plan = FaultPlan { max_nodes_crashed: 2, ..plan(kinds) };
-        for seed in 0..50 {
-            let schedule = plan.generate(seed, 5);
-            let crashed: std::collections::BTreeSet<_> =
-                schedule.iter().flat_map(|fault| fault.fault.nodes()).collect();
-            assert_eq!(crashed.len(), 2, "seed {seed}");
-            assert!(schedule.len() > 10, "the same two nodes should crash repeatedly");
-        }
-    }
-
-    #[test]
-    fn omits_kinds_and_families() {
-        let kinds = [FaultKind::Isolate, FaultKind::OneWay, FaultKind::Pause, FaultKind::ClockFreeze];
-        let sometimes = |kind: &FaultKind| {
-            FaultKind::Sometimes(Ratio::new(1, 3).expect("the ratio is valid"), Box::new(kind.clone()))
-        };
-        let (always, sometimes) = (plan(kinds.to_vec()), plan(kinds.iter().map(sometimes).collect()));
-        let (mut with_links, mut without_links, mut complete) = (0, 0, 0);
-        for seed in 0..300 {
-            let (full, partial) = (always.generate(seed, 3), sometimes.generate(seed, 3));
-            assert!(
-                partial.iter().all(|fault| full.contains(fault)),
-                "the remaining faults must be unchanged"
-            );
-            let is_link =
-                |fault: &&ScheduledFault| matches!(fault.fault, Fault::Partition { .. } | Fault::Cut { .. });
-            *(if partial.iter().any(|fault| is_link(&fault)) {
-                &mut with_links
-            } else {
-                &mut without_links
-            }) += 1;
-            complete += usize::from(partial.len() == full.len());
-        }
-        // Both link faults are omitted with probability 1/3 + 2/3 * 1/9. Nothing is omitted with probability
-        // (2/3)^7.
-        assert!((90..150).contains(&without_links) && with_links + without_links == 300, "{without_links}");
-        assert!((5..35).contains(&complete), "{complete}");
-    }
-
-    #[test]
-    fn omitting_one_kind_does_not_affect_others() {
-        let both = plan(vec![FaultKind::Isolate, FaultKind::Lossy(Ratio::ONE)]).generate(3, 3);
-        let first = plan(vec![FaultKind::Isolate]).generate(3, 3);
-        let partitions: Vec<_> =
-            both.into_iter().filter(|fault| matches!(fault.fault, Fault::Partition { .. })).collect();
-        assert_eq!(partitions, first);
-    }
+fn largest_minority(nodes: u16) -> u16 {
+    nodes.saturating_sub(1) / 2
 }

@@ -83,7 +83,9 @@ impl Fault {
                 | Self::Crash { .. }
                 | Self::CrashWriting { .. }
                 | Self::CrashSyncing { .. }
+                | Self::Kill { .. }
                 | Self::Pause { .. }
+                | Self::PauseClient { .. }
                 | Self::Busy { .. }
                 | Self::ClientCrash { .. }
                 | Self::SessionExpiry { .. }

@@ -11,8 +11,7 @@ mod parsers;
 
 use anachron_vocabulary::Endpoint;
 
-use crate::RandomKind::Plain;
-use crate::{Fault, FaultKind, Fields, RandomKind, Scope};
+use crate::{Fault, FaultKind, Fields, Scope};
 use parsers::{bridge, crash_parameters, deaf, nonzero_probability, on_clients, on_links, on_nodes};
 
 /// Parses one type of fault from its fields.
@@ -37,7 +36,7 @@ pub struct FaultType {
     /// The assumption that the fault violates even with its typical values.
     pub violates: Option<Assumption>,
     pub scheduled: Parser<Fault>,
-    pub random: Parser<RandomKind>,
+    pub random: Parser<FaultKind>,
 }
 
 /// The form of a scheduled fault's targets.
@@ -96,7 +95,7 @@ pub const FAULTS: &[FaultType] = &[
         targets: TargetType::Groups,
         scopes: &[Scope::Any, Scope::Clients],
         scheduled: |fields| Fault::Partition { groups: fields.groups() },
-        random: |_| Plain(FaultKind::Split),
+        random: |_| FaultKind::Split,
         ..DEFAULTS
     },
     FaultType {
@@ -105,7 +104,7 @@ pub const FAULTS: &[FaultType] = &[
         targets: TargetType::Links,
         scopes: ON_LINKS,
         scheduled: |fields| on_links(fields, &|from, to| Fault::Cut { from, to }),
-        random: |_| Plain(FaultKind::OneWay),
+        random: |_| FaultKind::OneWay,
         ..DEFAULTS
     },
     FaultType {
@@ -115,7 +114,7 @@ pub const FAULTS: &[FaultType] = &[
         targets: TargetType::Endpoints,
         scopes: &[Scope::Any, Scope::Leader, Scope::Clients, Scope::PerNode, Scope::PerRegion],
         scheduled: |fields| Fault::Isolate { alone: fields.endpoints() },
-        random: |_| Plain(FaultKind::Isolate),
+        random: |_| FaultKind::Isolate,
         ..DEFAULTS
     },
     FaultType {
@@ -124,7 +123,7 @@ pub const FAULTS: &[FaultType] = &[
         targets: TargetType::Groups,
         scopes: &[Scope::Any],
         scheduled: bridge,
-        random: |_| Plain(FaultKind::Bridge),
+        random: |_| FaultKind::Bridge,
         ..DEFAULTS
     },
     FaultType {
@@ -139,7 +138,7 @@ pub const FAULTS: &[FaultType] = &[
             let extra = fields.distribution("extra");
             on_links(fields, &|from, to| Fault::Slow { from, to, extra: extra.clone() })
         },
-        random: |fields| Plain(FaultKind::Slow(fields.distribution("extra"))),
+        random: |fields| FaultKind::Slow(fields.distribution("extra")),
         ..DEFAULTS
     },
     FaultType {
@@ -154,7 +153,7 @@ pub const FAULTS: &[FaultType] = &[
             let drop = fields.probability("drop");
             on_links(fields, &|from, to| Fault::Lossy { from, to, drop })
         },
-        random: |fields| Plain(FaultKind::Lossy(nonzero_probability(fields, "drop"))),
+        random: |fields| FaultKind::Lossy(nonzero_probability(fields, "drop")),
         ..DEFAULTS
     },
     FaultType {
@@ -173,7 +172,7 @@ pub const FAULTS: &[FaultType] = &[
             }
             fault
         },
-        random: |fields| Plain(FaultKind::Duplicating(nonzero_probability(fields, "duplicate"))),
+        random: |fields| FaultKind::Duplicating(nonzero_probability(fields, "duplicate")),
         ..DEFAULTS
     },
     FaultType {
@@ -188,7 +187,7 @@ pub const FAULTS: &[FaultType] = &[
             let reorder = fields.probability("reorder");
             on_links(fields, &|from, to| Fault::Reordering { from, to, reorder })
         },
-        random: |fields| Plain(FaultKind::Reordering(nonzero_probability(fields, "reorder"))),
+        random: |fields| FaultKind::Reordering(nonzero_probability(fields, "reorder")),
         ..DEFAULTS
     },
     FaultType {
@@ -202,9 +201,7 @@ pub const FAULTS: &[FaultType] = &[
             let (period, down) = (fields.duration("period"), nonzero_probability(fields, "down"));
             on_links(fields, &|from, to| Fault::Flapping { from, to, period, down })
         },
-        random: |fields| {
-            Plain(FaultKind::Flapping(fields.duration("period"), nonzero_probability(fields, "down")))
-        },
+        random: |fields| FaultKind::Flapping(fields.duration("period"), nonzero_probability(fields, "down")),
         ..DEFAULTS
     },
     FaultType {
@@ -221,8 +218,8 @@ pub const FAULTS: &[FaultType] = &[
             on_nodes(fields, &|node| Fault::Crash { node, tail: unsynced.unwrap_or_default(), wipe })
         },
         random: |fields| match crash_parameters(fields) {
-            (_, true) => RandomKind::Wipe,
-            (unsynced, false) => Plain(FaultKind::Crash(unsynced)),
+            (_, true) => FaultKind::Wipe,
+            (unsynced, false) => FaultKind::Crash(unsynced),
         },
         ..DEFAULTS
     },
@@ -232,7 +229,7 @@ pub const FAULTS: &[FaultType] = &[
         targets: TargetType::Endpoints,
         scopes: &[Scope::Any, Scope::Leader, Scope::Clients, Scope::PerNode, Scope::PerRegion],
         scheduled: |fields| Fault::together(fields.processes().into_iter().map(Fault::pause)),
-        random: |_| Plain(FaultKind::Pause),
+        random: |_| FaultKind::Pause,
         ..DEFAULTS
     },
     FaultType {
@@ -249,7 +246,7 @@ pub const FAULTS: &[FaultType] = &[
             let by = fields.step("by");
             on_nodes(fields, &|node| Fault::ClockStep { node, by })
         },
-        random: |fields| Plain(FaultKind::ClockStep(fields.duration("at_most"))),
+        random: |fields| FaultKind::ClockStep(fields.duration("at_most")),
         ..DEFAULTS
     },
     FaultType {
@@ -264,9 +261,7 @@ pub const FAULTS: &[FaultType] = &[
             let ppm = fields.number("drift_ppm", -999_999, 1_000_000);
             on_nodes(fields, &|node| Fault::ClockDrift { node, ppm })
         },
-        random: |fields| {
-            Plain(FaultKind::ClockDrift(fields.number("at_most_ppm", 1, 999_999).unsigned_abs()))
-        },
+        random: |fields| FaultKind::ClockDrift(fields.number("at_most_ppm", 1, 999_999).unsigned_abs()),
         ..DEFAULTS
     },
     FaultType {
@@ -276,7 +271,7 @@ pub const FAULTS: &[FaultType] = &[
         scopes: ON_NODES,
         violates: Some(Assumption::BoundedDrift),
         scheduled: |fields| on_nodes(fields, &|node| Fault::ClockFreeze { node }),
-        random: |_| Plain(FaultKind::ClockFreeze),
+        random: |_| FaultKind::ClockFreeze,
         ..DEFAULTS
     },
     FaultType {
@@ -290,7 +285,7 @@ pub const FAULTS: &[FaultType] = &[
             let extra = fields.distribution("extra");
             on_nodes(fields, &|node| Fault::SlowDisk { node, extra: extra.clone() })
         },
-        random: |fields| Plain(FaultKind::SlowDisk(fields.distribution("extra"))),
+        random: |fields| FaultKind::SlowDisk(fields.distribution("extra")),
         ..DEFAULTS
     },
     FaultType {
@@ -300,7 +295,7 @@ pub const FAULTS: &[FaultType] = &[
         scopes: ON_NODES,
         violates: Some(Assumption::DurableSyncs),
         scheduled: |fields| on_nodes(fields, &|node| Fault::LyingSync { node }),
-        random: |_| Plain(FaultKind::LyingSync),
+        random: |_| FaultKind::LyingSync,
         ..DEFAULTS
     },
     FaultType {
@@ -314,7 +309,7 @@ pub const FAULTS: &[FaultType] = &[
             let tail = fields.unsynced().unwrap_or_default();
             on_nodes(fields, &|node| Fault::CrashWriting { node, tail })
         },
-        random: |fields| Plain(FaultKind::CrashWriting(fields.unsynced())),
+        random: |fields| FaultKind::CrashWriting(fields.unsynced()),
         ..DEFAULTS
     },
     FaultType {
@@ -328,7 +323,7 @@ pub const FAULTS: &[FaultType] = &[
             let tail = fields.unsynced().unwrap_or_default();
             on_nodes(fields, &|node| Fault::CrashSyncing { node, tail })
         },
-        random: |fields| Plain(FaultKind::CrashSyncing(fields.unsynced())),
+        random: |fields| FaultKind::CrashSyncing(fields.unsynced()),
         ..DEFAULTS
     },
     FaultType {
@@ -347,7 +342,7 @@ pub const FAULTS: &[FaultType] = &[
                 wipe: false,
             }))
         },
-        random: |fields| Plain(FaultKind::CrashAll(fields.unsynced())),
+        random: |fields| FaultKind::CrashAll(fields.unsynced()),
         ..DEFAULTS
     },
     FaultType {
@@ -357,7 +352,7 @@ pub const FAULTS: &[FaultType] = &[
         targets: TargetType::Nodes,
         scopes: ON_NODES,
         scheduled: |fields| on_nodes(fields, &|node| Fault::DiskFull { node }),
-        random: |_| Plain(FaultKind::DiskFull),
+        random: |_| FaultKind::DiskFull,
         ..DEFAULTS
     },
     FaultType {
@@ -367,7 +362,7 @@ pub const FAULTS: &[FaultType] = &[
         targets: TargetType::Nodes,
         scopes: ON_NODES,
         scheduled: |fields| on_nodes(fields, &|node| Fault::FailingWrite { node }),
-        random: |_| Plain(FaultKind::FailingWrite),
+        random: |_| FaultKind::FailingWrite,
         ..DEFAULTS
     },
     FaultType {
@@ -383,7 +378,7 @@ pub const FAULTS: &[FaultType] = &[
             on_nodes(fields, &|node| Fault::Rot { node, unnoticed })
         },
         random: |fields| {
-            if fields.flag("unnoticed") { RandomKind::UnnoticedRot } else { Plain(FaultKind::Rot) }
+            if fields.flag("unnoticed") { FaultKind::UnnoticedRot } else { FaultKind::Rot }
         },
         ..DEFAULTS
     },
@@ -393,7 +388,7 @@ pub const FAULTS: &[FaultType] = &[
         targets: TargetType::Nodes,
         scopes: &[Scope::Any, Scope::Leader, Scope::PerNode],
         scheduled: deaf,
-        random: |_| Plain(FaultKind::Deaf),
+        random: |_| FaultKind::Deaf,
         ..DEFAULTS
     },
     FaultType {
@@ -411,7 +406,7 @@ pub const FAULTS: &[FaultType] = &[
             }
             fault
         },
-        random: |fields| Plain(FaultKind::DelayedDuplicates(nonzero_probability(fields, "duplicate"))),
+        random: |fields| FaultKind::DelayedDuplicates(nonzero_probability(fields, "duplicate")),
         ..DEFAULTS
     },
     FaultType {
@@ -426,9 +421,7 @@ pub const FAULTS: &[FaultType] = &[
             let bytes_per_second = fields.number("bytes_per_second", 1, i32::MAX).unsigned_abs();
             on_links(fields, &|from, to| Fault::Narrow { from, to, bytes_per_second })
         },
-        random: |fields| {
-            Plain(FaultKind::Narrow(fields.number("bytes_per_second", 1, i32::MAX).unsigned_abs()))
-        },
+        random: |fields| FaultKind::Narrow(fields.number("bytes_per_second", 1, i32::MAX).unsigned_abs()),
         ..DEFAULTS
     },
     FaultType {
@@ -442,7 +435,7 @@ pub const FAULTS: &[FaultType] = &[
             let each = fields.distribution("each");
             on_nodes(fields, &|node| Fault::Busy { node, each: each.clone() })
         },
-        random: |fields| Plain(FaultKind::Busy(fields.distribution("each"))),
+        random: |fields| FaultKind::Busy(fields.distribution("each")),
         ..DEFAULTS
     },
     FaultType {
@@ -452,7 +445,7 @@ pub const FAULTS: &[FaultType] = &[
         targets: TargetType::Clients,
         scopes: &[Scope::Clients],
         scheduled: |fields| on_clients(fields, &|client| Fault::ClientCrash { client }),
-        random: |_| Plain(FaultKind::ClientCrash),
+        random: |_| FaultKind::ClientCrash,
         ..DEFAULTS
     },
     FaultType {
@@ -462,7 +455,7 @@ pub const FAULTS: &[FaultType] = &[
         scopes: &[Scope::Clients],
         is_instantaneous: true,
         scheduled: |fields| on_clients(fields, &|client| Fault::SessionExpiry { client }),
-        random: |_| Plain(FaultKind::SessionExpiry),
+        random: |_| FaultKind::SessionExpiry,
         ..DEFAULTS
     },
     FaultType {
@@ -473,9 +466,9 @@ pub const FAULTS: &[FaultType] = &[
         scopes: ON_NODES,
         scheduled: |fields| {
             fields.ends("restart");
-            on_nodes(fields, &Fault::kill)
+            on_nodes(fields, &|node| Fault::Kill { node })
         },
-        random: |_| RandomKind::Kill,
+        random: |_| FaultKind::Kill,
         ..DEFAULTS
     },
     FaultType {
@@ -499,7 +492,7 @@ pub const FAULTS: &[FaultType] = &[
             }
             fault
         },
-        random: |fields| RandomKind::SlowMessages {
+        random: |fields| FaultKind::SlowMessages {
             messages: fields.word("messages"),
             extra: fields.distribution("extra"),
         },

@@ -2,7 +2,7 @@
 
 use anachron_vocabulary::{ClientId, Endpoint, NodeId};
 
-use crate::{Fault, FaultView};
+use crate::Fault;
 
 /// A reference to the targets of a fault.
 pub(crate) enum Targets<'a> {
@@ -85,11 +85,6 @@ impl Fault {
     /// Maps the endpoints in place. Returns whether the fault should be kept, which is normally when it still
     /// has a target.
     fn remap(&mut self, map: EndpointMap<'_>) -> bool {
-        if let FaultView::PauseClient(&client) = self.part_view() {
-            let Some(target) = map(Endpoint::Client(client)) else { return false };
-            *self = Self::pause(target);
-            return true;
-        }
         let is_at_leader = matches!(self, Self::AtLeader(_));
         let has_targets = match self.targets_mut() {
             TargetsMut::Node(node) => match map(Endpoint::Node(*node)) {

@@ -5,15 +5,15 @@
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 
+use anachron_cluster::Effect;
 use anachron_cluster::description::damage_name;
-use anachron_cluster::{Effect, HostCrash};
 use anachron_history::format::raw::RawOperation;
 use anachron_report::number::{count, thousands};
 use anachron_report::text::{paragraph, sanitize};
 use anachron_report::{Style, jsonl};
 use anachron_trace::EventKind;
 use anachron_vocabulary::Outcome;
-use anachron_world::FaultView;
+use anachron_world::Fault;
 use serde_json::{Value as Json, json};
 
 use super::{ClusterRun, history};
@@ -52,16 +52,15 @@ pub struct Coverage {
 }
 
 /// Returns the name by which a cluster file asks for a fault.
-fn fault_name<'a>(fault: FaultView<'_>, effect: Option<&'a Effect>) -> Option<&'a str> {
-    match (HostCrash::of_view(fault), effect) {
+fn fault_name<'a>(fault: &Fault, effect: Option<&'a Effect>) -> Option<&'a str> {
+    match (fault, effect) {
         (_, Some(Effect::Stall(_))) => Some("stall"),
         (_, Some(Effect::ShortSends)) => Some("short-sends"),
         (_, Some(Effect::Corrupt { damage, .. })) => Some(damage_name(*damage)),
         (_, Some(Effect::Stop)) => Some("stop"),
         (_, Some(Effect::Action { name, .. })) => Some(name),
-        (Some(HostCrash::Kill(_)), _) => Some("kill"),
-        (Some(HostCrash::PowerLoss(_) | HostCrash::DiskLoss(_)), _) => Some(POWER_LOSS),
-        (None, _) => fault.name(),
+        (Fault::Crash { .. }, _) => Some(POWER_LOSS),
+        _ => fault.name(),
     }
 }
 
@@ -85,7 +84,7 @@ impl ClusterRun {
             match event.what {
                 EventKind::FaultBegins { fault, .. } => {
                     let effect = effects[fault].as_ref();
-                    let parts = self.scenario.faults[fault].fault.views();
+                    let parts = self.scenario.faults[fault].fault.parts().iter();
                     parts.filter_map(|part| fault_name(part, effect)).for_each(|name| add(FAULT, name, 1));
                 }
                 EventKind::Crashed { lost_records: 1.., .. } => add(UNSYNCED, "", 1),

@@ -62,7 +62,7 @@ impl TestRun<'_> {
         let mut coverage = Coverage::of_programs(self.requests(), &mut operations);
         // Without a file, the test has asked for kills, and not for power losses.
         if let Some(scenario) = &self.test.scenario {
-            coverage.record_limitations(&self.first.activity.limitations, &scenario.allowed_idle());
+            coverage.record_limitations(&self.first.activity.limitations, &scenario.allow_idle);
         }
         coverage
     }
@@ -84,7 +84,7 @@ impl TestRun<'_> {
             };
             return listed.map(request).collect();
         };
-        let allowed = scenario.allowed_idle();
+        let allowed = scenario.allow_idle.clone();
         let request = |name: &str, at_ns, instances| Request {
             name: name.to_owned(),
             at_ns,
@@ -101,7 +101,9 @@ impl TestRun<'_> {
             ));
         }
         // The faults of a plan follow the scheduled ones.
-        requests.extend(scenario.fault_plan.as_ref().map(|_| request("fault_plan", None, misses.collect())));
+        if !scenario.fault_plan.is_empty() {
+            requests.push(request("fault_plan", None, misses.collect()));
+        }
         requests
     }
 }

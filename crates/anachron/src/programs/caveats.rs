@@ -2,7 +2,7 @@
 
 use anachron_report::notice::Notice;
 use anachron_scenario::{AfterTimeout, Scenario, ScriptedOperation};
-use anachron_sim::{Fault, FaultView};
+use anachron_sim::Fault;
 use anachron_vocabulary::{Endpoint, Operation};
 
 use super::strategy::{CLOCK_SPEED, WARM_UP};
@@ -70,7 +70,7 @@ impl Program {
         if Workload::for_model(scenario.model) != Some(Workload::LinKv) {
             return Some(format!(
                 "the `lin-kv` workload cannot express the `{}` model",
-                scenario.model_name()
+                scenario.model.name()
             ));
         }
         if !scenario.own_initial.is_empty() {
@@ -87,15 +87,10 @@ impl Program {
                 other => return Some(format!("the `lin-kv` workload has no `{}`", other.name())),
             }
         }
-        let loses_data = |view: FaultView<'_>| {
-            matches!(
-                view,
-                FaultView::Plain(
-                    Fault::Crash { wipe: true, .. } | Fault::LyingSync { .. } | Fault::Rot { .. }
-                )
-            )
+        let loses_data = |part: &Fault| {
+            matches!(part, Fault::Crash { wipe: true, .. } | Fault::LyingSync { .. } | Fault::Rot { .. })
         };
-        if scenario.faults.iter().any(|scheduled| scheduled.fault.any_view(&loses_data)) {
+        if scenario.faults.iter().any(|scheduled| scheduled.fault.any_part(&loses_data)) {
             return Some("a disk loses synced data, which few protocols tolerate".to_owned());
         }
         let first_call = scripted(scenario).map(|scripted| scripted.at).min().unwrap_or_default();

@@ -23,14 +23,16 @@ const STREAM: u64 = 0x7377_6172_6d00;
 /// Replaces the fault plan of a generated scenario with a swarm schedule. Does nothing if there is no plan, as
 /// when partitions are the only nemesis.
 pub(super) fn reschedule_faults(scenario: &mut Scenario, nemeses: &[Nemesis], seed: u64) {
-    let Some(plan) = scenario.fault_plan.take() else { return };
+    let plan = std::mem::take(&mut scenario.fault_plan);
+    let Some(max_down) = plan.max_down else { return };
+
     let mut swarm = Swarm::new(scenario, plan.from..plan.until);
     let length = plan.until.since(plan.from).0;
     // The lower bound limits the number of faults in a very long test.
     swarm.timeout = TYPICAL_TIMEOUT.clamp(VirtualDuration(length / 200), VirtualDuration(length / 8));
     swarm.kinds = nemeses.iter().flat_map(|&nemesis| kinds(nemesis)).copied().collect();
     swarm.max_patterns = MAX_PATTERNS.max(nemeses.len() + 2);
-    swarm.max_down = plan.max_nodes_down;
+    swarm.max_down = max_down;
     swarm.max_drift_ppm = 100_000;
     // A single node has no links, so do not require link faults: every attempt below would fail.
     let needs_links = |nemesis: &Nemesis| matches!(nemesis, Nemesis::Partition | Nemesis::Duplicate);
@@ -79,7 +81,7 @@ mod tests {
             let mut scenario = Scenario::new(Model::Register, 3, "program");
             let (from, until) = (VirtualTime(1_000_000), VirtualTime(10_000_000_000));
             scenario.fault_plan =
-                Some(FaultPlan { kinds: Vec::new(), from, until, max_nodes_down: 1, max_nodes_crashed: 3 });
+                FaultPlan { entries: Vec::new(), from, until, max_down: Some(1), max_crashed: 3 };
             reschedule_faults(&mut scenario, nemeses, seed);
             let faults = || scenario.faults.iter().map(|scheduled| &scheduled.fault);
             assert!(
@@ -90,7 +92,7 @@ mod tests {
                 faults().all(|fault| nemeses.iter().any(|&nemesis| is_caused_by(fault, nemesis))),
                 "{nemeses:?} {seed}"
             );
-            assert!(scenario.operator.is_empty() && scenario.fault_plan.is_none());
+            assert!(scenario.operator.is_empty() && scenario.fault_plan.is_empty());
         }
     }
 }

@@ -33,7 +33,7 @@ use std::collections::BTreeSet;
 
 use anachron_program::Test as TestGenerator;
 use anachron_vocabulary::VirtualDuration;
-use anachron_world::{Fault, FaultKind, FaultView, RandomEntry, RandomKind, Scope};
+use anachron_world::{Fault, FaultKind, RandomEntry, Scope};
 
 use super::{Error, Nemesis, Test};
 
@@ -92,13 +92,10 @@ impl Test {
                 .iter()
                 .any(|nemesis| matches!(nemesis, Nemesis::Clock | Nemesis::Pause));
         };
-        let is_random = scenario.random_faults().entries.iter().any(|entry| match entry {
+        let is_random = scenario.fault_plan.entries.iter().any(|entry| match entry {
             RandomEntry::Recurring(fault) => {
                 fault.scope != Scope::Clients
-                    && matches!(
-                        fault.kind,
-                        RandomKind::Plain(Pause | ClockStep(_) | ClockDrift(_) | ClockFreeze)
-                    )
+                    && matches!(fault.kind, Pause | ClockStep(_) | ClockDrift(_) | ClockFreeze)
             }
             RandomEntry::ClockSkew(_) | RandomEntry::ClockDrift { .. } => true,
         });
@@ -109,11 +106,8 @@ impl Test {
 /// Returns whether `fault`, or any fault inside it, pauses a node or changes its clock.
 fn affects_time(fault: &Fault) -> bool {
     use Fault::{ClockDrift, ClockFreeze, ClockStep, Pause};
-    fault.any_view(&|view| {
-        matches!(
-            view,
-            FaultView::Plain(Pause { .. } | ClockStep { .. } | ClockDrift { .. } | ClockFreeze { .. })
-        )
+    fault.any_part(&|part| {
+        matches!(part, Pause { .. } | ClockStep { .. } | ClockDrift { .. } | ClockFreeze { .. })
     })
 }
 

@@ -56,7 +56,7 @@ impl Report<'_> {
     pub(super) fn unsuccessful_text(&self, is_verbose: bool, style: Style) -> String {
         const LABEL: &str = "  Unsuccessful: ";
         let scenario = &self.source().scenario;
-        if scenario.checks().is_some()
+        if scenario.option_checks().is_some()
             || !is_verbose && self.warnings().iter().any(CoverageWarning::is_about_operations)
         {
             return String::new();

@@ -312,7 +312,7 @@ impl Source {
 
     /// Fails if the scenario's `checks` name an unknown mode, which would leave them unchecked.
     pub(super) fn validate_checks(&self) -> Result<(), Error> {
-        match self.scenario.stated_checks().filter(|checks| !checks.mode.is_empty()) {
+        match self.scenario.checks.clone().filter(|checks| !checks.mode.is_empty()) {
             Some(checks) if find_mode(self.strategies, &checks.mode).is_none() => Err(Error::Flag(format!(
                 "checks.mode: unknown mode `{}`\nhint: run `anachron list --modes` to see them",
                 checks.mode.escape_debug()

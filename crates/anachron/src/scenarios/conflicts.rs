@@ -112,7 +112,7 @@ impl Source {
     /// Returns the changes of each selected preset or, for any other name, the change of its first value.
     fn fields_set_by<'a>(&self, name: &str, values: impl IntoIterator<Item = &'a Json>) -> Vec<Vec<Change>> {
         let values: Vec<&Json> = values.into_iter().filter(|value| !value.is_null()).collect();
-        let lists = self.scenario.presets();
+        let lists = &self.scenario.presets;
         let Some(presets) = lists.get(name).and_then(Json::as_object) else {
             let change = values.first().and_then(|value| self.varied_change(name, value).ok());
             return vec![change.into_iter().collect()];

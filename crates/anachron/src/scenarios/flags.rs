@@ -119,7 +119,7 @@ impl Flags {
         source.strategies = table;
         source.use_saved_delays(self);
         source = source.with_changes(&defaults, &[])?.with_scaled_flags(&remaining, &[], time_scale)?;
-        if source.scenario.random_faults().has_recurring()
+        if source.scenario.fault_plan.has_recurring()
             && choices.iter().any(|choice| choice.mode.crashes == Crashes::MinorityRestarts)
         {
             let minority = self.nodes.unwrap_or(DEFAULT_NODES).saturating_sub(1) / 2;

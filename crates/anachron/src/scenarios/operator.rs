@@ -78,7 +78,7 @@ impl Source {
     pub(crate) fn missing_promotion(&self, variant: &Variant) -> Option<Promotion> {
         let promotion = self.promotion(variant)?;
         let is_missing =
-            self.scenario.operator_for(variant).is_empty() && self.scenario.random_faults().has_recurring();
+            self.scenario.operator_for(variant).is_empty() && self.scenario.fault_plan.has_recurring();
         is_missing.then_some(promotion)
     }
 
@@ -91,7 +91,7 @@ impl Source {
         let scenario = &self.scenario;
         let has_random_workload =
             scenario.clients.iter().any(|client| matches!(client.workload, Workload::Generated(_)));
-        if !has_random_workload && !scenario.random_faults().has_recurring() {
+        if !has_random_workload && !scenario.fault_plan.has_recurring() {
             return None;
         }
         if !scenario.operator_for(variant).is_empty() {

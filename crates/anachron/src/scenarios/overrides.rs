@@ -106,7 +106,7 @@ impl Source {
 
     /// Returns the change for one value of a varied parameter, whose name is a path, a list of settings or a flag such as `loss`.
     pub(crate) fn varied_change(&self, name: &str, value: &Json) -> Result<Change, Error> {
-        let is_taken = self.scenario.presets().contains_key(name) || name == "clients" && !value.is_number();
+        let is_taken = self.scenario.presets.contains_key(name) || name == "clients" && !value.is_number();
         let flag = Flags::default().fields().into_iter().find(|(flag, ..)| *flag == name && !is_taken);
         if flag.is_none()
             && !is_taken

@@ -121,7 +121,7 @@ impl Card<'_> {
         if !clause.is_empty() {
             html::push_html(&mut summary, names::mark_up(&format!("{clause}."), &|_| None).into_iter());
         }
-        let mut keywords = vec![scenario.id.as_str(), scenario.model_name(), theme];
+        let mut keywords = vec![scenario.id.as_str(), scenario.model.name(), theme];
         keywords.extend(scenario.cure.as_deref());
         for variant in &scenario.variants {
             keywords.extend([variant.name.as_str(), variant.title.as_str()]);

@@ -204,12 +204,12 @@ impl Campaign {
         let mut case = scenario.clone();
         case.variants[0].seed = seed;
 
-        let mut checks = scenario.stated_checks().unwrap_or_else(|| Checks::of_expect(false));
+        let mut checks = scenario.checks.clone().unwrap_or_else(|| Checks::of_expect(false));
         if checks.against() != Against::Expect {
             // In a table of strategies, the default mode has the name of its strategy.
             checks.mode.clone_from(&self.name);
         }
-        case.set_checks(Some(checks));
+        case.checks = Some(checks);
         declare_failure(&mut case, 0, assessment);
         let prepare = &|scenario: &_, variant: &_| self.prepare(scenario, variant);
         declare_idle_parts(prepare, &mut case, self.limits, "The failing run had it.");

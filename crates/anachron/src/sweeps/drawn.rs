@@ -52,8 +52,11 @@ impl DrawnRow {
         let runner = source.chaos_runner(variant)?;
         let strategy = source.strategies.iter().find(|entry| entry.name == variant.strategy.name);
         let strategy = strategy.expect("the runner has found the strategy");
-        let names_faults =
-            runner.case(0).scenario.checks().is_some_and(|checks| checks.require.contains(&Check::FaultsAct));
+        let names_faults = runner
+            .case(0)
+            .scenario
+            .option_checks()
+            .is_some_and(|checks| checks.require.contains(&Check::FaultsAct));
         let named = experiment.named_subjects(names_faults, &|bug| {
             let mut cases = (0..SAMPLED_SEEDS).map(|seed| runner.case(seed));
             let declared = experiment.strategy.declared();

@@ -226,7 +226,7 @@ impl Header {
             .accepted_warnings
             .iter()
             .cloned()
-            .chain(source.scenario.allowed_idle().into_keys())
+            .chain(source.scenario.allow_idle.clone().into_keys())
             .collect();
         Ok(Self {
             flag_lists: source.flag_lists().to_vec(),
@@ -488,7 +488,7 @@ fn cases(source: &Source, options: &Options) -> Result<Vec<Case>, Error> {
 
 /// Returns the names in one of the scenario's lists of settings.
 fn setting_names(source: &Source, list: &str) -> Result<Vec<Json>, Error> {
-    let lists = source.scenario.presets();
+    let lists = &source.scenario.presets;
     match lists.get(list).and_then(Json::as_object) {
         Some(settings) if !settings.is_empty() => {
             Ok(settings.keys().map(|name| name.as_str().into()).collect())

@@ -283,7 +283,7 @@ impl Header {
     /// Records what a merge or a replay needs to know about the rows, and the build that runs them.
     fn record_origin(&mut self, source: &Source, rows: &[FixedRow], options: &Options) -> Result<(), Error> {
         for row in rows {
-            let faults = row.source.scenario.random_faults();
+            let faults = &row.source.scenario.fault_plan;
             self.crashes_all |=
                 faults.max_down.is_none() && faults.recurring().any(|fault| fault.kind.name() == "crash-all");
         }

@@ -46,7 +46,7 @@ fn named_fields_are_fixed_and_the_others_vary() {
             drawn.cluster.network.between_nodes.latency,
             source.scenario.cluster.network.between_nodes.latency
         );
-        assert!(drawn.faults.is_empty() && drawn.fault_plan.is_none() && drawn.operator.is_empty());
+        assert!(drawn.faults.is_empty() && drawn.fault_plan.is_empty() && drawn.operator.is_empty());
         assert_eq!(drawn.variants[0].strategy.options["snapshot_after"], 9);
         options.insert(json!(drawn.variants[0].strategy.options).to_string());
         timeouts.insert(drawn.clients[1].timeout);
@@ -404,7 +404,7 @@ fn a_mode_gets_the_same_runs_and_findings_under_another_name() {
         for seed in index * count..(index + 1) * count {
             let [original, copy] = runners.each_ref().map(|runner| {
                 let case = runner.generated_case(seed).unwrap();
-                let checks = case.scenario.checks().unwrap();
+                let checks = case.scenario.option_checks().unwrap();
                 let report = runner.run(&case, Limits::default(), &never);
                 (report.result.fingerprint, report.cause, checks.require, checks.observe)
             });
@@ -439,7 +439,7 @@ fn a_lock_service_must_complete_its_requests() {
 /// Returns the checks of the first 60 runs that a source draws.
 fn drawn_checks(source: &Source) -> Vec<Checks> {
     let variant = &source.scenario.variants[0];
-    (0..60).map(|seed| source.with_chaos(variant, seed).unwrap().scenario.checks().unwrap()).collect()
+    (0..60).map(|seed| source.with_chaos(variant, seed).unwrap().scenario.option_checks().unwrap()).collect()
 }
 
 #[test]

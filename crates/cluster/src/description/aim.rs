@@ -12,7 +12,7 @@ use anachron_world::{Fault, UnsyncedTail};
 
 use super::fault_settings::FaultSettings;
 use super::plan::{PlannedFault, first_alternative};
-use crate::{CrashPoint, Effect, ServerState, compat};
+use crate::{CrashPoint, Effect, ServerState};
 
 /// The points at which crashes are aimed, each as often as it is listed.
 const POINTS: [CrashPoint; 10] = {
@@ -104,15 +104,17 @@ pub(super) fn aim_crashes(faults: &mut Vec<PlannedFault>, settings: &FaultSettin
         else {
             continue;
         };
-        if !matches!(first_alternative(&original.fault), Fault::Crash { wipe: false, .. }) {
+        if !matches!(
+            first_alternative(&original.fault),
+            Fault::Crash { wipe: false, .. } | Fault::Kill { .. }
+        ) {
             continue;
         }
         let (downtime, is_aimed) = (until.since(at), random.below(100) < percent);
         let latest = latest_end(faults, index, settings);
         // The time of a restart must be known to aim at the recovery. Which host was the leader is not.
-        let repeats = random.below(100) < recovery_percent
-            && latest > until
-            && matches!(original.fault, Fault::Crash { .. });
+        let repeats =
+            random.below(100) < recovery_percent && latest > until && original.fault.downed_node().is_some();
         if repeats {
             let scheduled = ScheduledFault { at: until, until: Some(latest), ..original.clone() };
             faults.push(aimed(scheduled, pick(&RECOVERY_POINTS, random), Some(downtime), random));
@@ -145,7 +147,10 @@ fn latest_end(faults: &[PlannedFault], index: usize, settings: &FaultSettings) -
     let (until, nodes) = (own.until.unwrap_or(own.at), own.fault.nodes());
     let conflicts = |other: &&ScheduledFault| {
         other.at >= until
-            && matches!(first_alternative(&other.fault), Fault::Crash { .. } | Fault::Pause { .. })
+            && matches!(
+                first_alternative(&other.fault),
+                Fault::Crash { .. } | Fault::Kill { .. } | Fault::Pause { .. }
+            )
             && (settings.max_down.is_some() || other.fault.nodes().iter().any(|node| nodes.contains(node)))
     };
     let others = faults.iter().map(|fault| &fault.scheduled).filter(conflicts).map(|other| other.at);
@@ -163,9 +168,7 @@ fn aimed(
         random,
     );
     for_each_alternative(&mut scheduled.fault, |fault| {
-        if compat::killed_node(fault).is_none()
-            && let Fault::Crash { tail, .. } = fault
-        {
+        if let Fault::Crash { tail, .. } = fault {
             *tail = new_tail;
         }
     });

@@ -180,7 +180,7 @@ impl Brancher {
     /// Returns whether a run has enough faults like this one. Restarts take most of the CPU time, and actions wait for each other,
     /// so a long queue of them would delay the recovery.
     fn is_excess(&self, fault: &PlannedFault, faults: &[PlannedFault]) -> bool {
-        let is_crash = |fault: &PlannedFault| matches!(fault.scheduled.fault, Fault::Crash { .. });
+        let is_crash = |fault: &PlannedFault| fault.scheduled.fault.downed_node().is_some();
         if matches!(fault.effect, Some(Effect::Action { .. })) {
             let same = faults.iter().filter(|other| other.effect == fault.effect);
             same.count() as u64 >= action_limit(&self.settings)
@@ -213,7 +213,7 @@ fn draw(source: &FaultSettings, seed: u64, focus: Option<NodeId>, random: &mut R
         fault.move_to(VirtualTime::ZERO);
         match (&mut fault.effect, &fault.scheduled.fault, &mut fault.scheduled.until) {
             (Some(Effect::AimedCrash { downtime: Some(VirtualDuration(downtime)), .. }), ..)
-            | (None, Fault::Crash { .. }, Some(VirtualTime(downtime))) => {
+            | (None, Fault::Crash { .. } | Fault::Kill { .. }, Some(VirtualTime(downtime))) => {
                 *downtime = downtime.div_ceil(1 << halvings);
             }
             _ => {}

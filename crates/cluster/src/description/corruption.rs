@@ -81,7 +81,7 @@ pub(super) fn add(faults: &mut Vec<PlannedFault>, settings: &FaultSettings, seed
         // At the start, there is little data to lose.
         let at = VirtualTime(end / 5 + random.below(end - end / 5));
         let until = Some(VirtualTime(end).min(at + pick(&DOWNTIMES, random)));
-        let fault = crate::compat::kill(pick(&victims, random));
+        let fault = Fault::Kill { node: pick(&victims, random) };
         let effect = Effect::Corrupt {
             damage: pick(&damages, random),
             file: String::new(),

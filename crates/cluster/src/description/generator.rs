@@ -10,8 +10,9 @@ use super::aim::{self, for_each_alternative};
 use super::corruption;
 use super::fault_settings::{Background, FaultSettings, FaultType};
 use super::plan::{Plan, PlannedFault, first_alternative};
+use super::schedule;
 use super::schedule::parse_scenario;
-use crate::{Effect, ServerState, compat};
+use crate::{Effect, ServerState};
 
 /// The ID of the random stream for everything in this module.
 const STREAM: u64 = 0x636c_7573_7465_7200;
@@ -126,13 +127,14 @@ fn convert(mut scheduled: ScheduledFault, settings: &FaultSettings, choice: u64)
         has(FaultType::DiskFull) && (choice >> 63 == 0 || !has(FaultType::Other(Kind::FailingWrite)));
     let mut effect = None;
     for_each_alternative(&mut scheduled.fault, |fault| match (&mut *fault, outage) {
-        (&mut Fault::Crash { node, .. }, Some(Outage::Kill)) => *fault = compat::kill(node),
+        (&mut Fault::Crash { node, .. }, Some(Outage::Kill)) => *fault = Fault::Kill { node },
         (&mut Fault::Crash { node, .. }, Some(Outage::Planned(planned))) => {
             (*fault, effect) = (Fault::Pause { node }, Some(planned.clone()));
         }
         (&mut Fault::FailingWrite { node }, _) if fills_disk => *fault = Fault::DiskFull { node },
         _ => {}
     });
+    schedule::read_kills(&mut scheduled.fault);
     if let Fault::AtLeader(by_leader) = &mut scheduled.fault {
         // The client's host is never the leader.
         by_leader.push(Fault::Together(Vec::new()));
@@ -266,7 +268,6 @@ mod tests {
                             (Some(Effect::Stop), _) => "stop",
                             (Some(Effect::Stall(_)), _) => "stall",
                             (Some(Effect::Action { name, .. }), _) => name,
-                            _ if compat::killed_node(part).is_some() => "kill",
                             (_, part) => part.details().unwrap().kind,
                         })
                     }));

@@ -5,7 +5,7 @@ use anachron_sorted::SortedSet;
 use anachron_vocabulary::{NodeId, VirtualDuration, VirtualTime};
 use anachron_world::Fault;
 
-use crate::{CrashPoint, Damage, Effect, HostCrash, Outcome, ServerState};
+use crate::{CrashPoint, Damage, Effect, Outcome, ServerState};
 
 /// The names of the points at which a crash can be aimed, and their descriptions in labels.
 pub(super) const CRASH_POINTS: [(&str, CrashPoint, &str); 6] = [
@@ -92,7 +92,7 @@ impl PlannedFault {
     /// Returns the servers that the fault may take down, and for each whether it ends the server's processes.
     fn outages(&self) -> Vec<(NodeId, bool)> {
         let outage = |part: &Fault| match (part, &self.effect) {
-            (&Fault::Crash { node, .. }, _)
+            (&(Fault::Crash { node, .. } | Fault::Kill { node }), _)
             | (
                 &Fault::Pause { node },
                 Some(Effect::Stop | Effect::Action { server: ServerState::Stopped, .. }),
@@ -109,15 +109,20 @@ impl PlannedFault {
     pub(super) fn label(&self, hosts: &[String]) -> String {
         let ScheduledFault { fault, label, .. } = &self.scheduled;
         let names = || fault.nodes().iter().map(|node| &*hosts[node.index()]).collect::<Vec<_>>().join(" ");
-        let describe_crash = |view| {
-            Some(match HostCrash::of_view(view)? {
-                HostCrash::DiskLoss(node) => format!("{} loses its disk", hosts[node.index()]),
-                HostCrash::Kill(node) => format!("{} killed", hosts[node.index()]),
-                HostCrash::PowerLoss(node) => format!("{} loses power", hosts[node.index()]),
+        let describe_crash = |part: &Fault| {
+            Some(match part {
+                Fault::Crash { node, wipe: true, .. } => format!("{} loses its disk", hosts[node.index()]),
+                Fault::Kill { node } => format!("{} killed", hosts[node.index()]),
+                Fault::Crash { node, .. } => format!("{} loses power", hosts[node.index()]),
+                _ => return None,
             })
         };
-        let crashes =
-            fault.views().map(describe_crash).collect::<Option<Vec<_>>>().map(|crashes| crashes.join(", "));
+        let crashes = fault
+            .parts()
+            .iter()
+            .map(describe_crash)
+            .collect::<Option<Vec<_>>>()
+            .map(|crashes| crashes.join(", "));
         match (&self.effect, crashes) {
             (Some(Effect::AimedCrash { point, .. }), Some(crash)) => {
                 let (.., description) =

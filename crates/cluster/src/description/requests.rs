@@ -6,7 +6,7 @@ use anachron_world::Fault;
 use super::fault_settings::FaultType;
 use super::file::ClusterFile;
 use super::plan::{Plan, PlannedFault, first_alternative};
-use crate::{Effect, HostCrash};
+use crate::Effect;
 
 impl ClusterFile {
     /// Returns a request for each entry of `schedule` and `faults`. `misses` has the result of each fault of `plan`.
@@ -54,10 +54,8 @@ impl PlannedFault {
             (FaultType::Stop, Some(Effect::Stop)) | (FaultType::Stall, Some(Effect::Stall(_))) => true,
             (FaultType::Corruption(wanted), Some(Effect::Corrupt { damage, .. })) => wanted == *damage,
             (_, None | Some(Effect::AimedCrash { .. })) => match fault_type {
-                FaultType::Kill => HostCrash::of(fault).any(|crash| matches!(crash, HostCrash::Kill(_))),
-                FaultType::PowerLoss => {
-                    HostCrash::of(fault).any(|crash| !matches!(crash, HostCrash::Kill(_)))
-                }
+                FaultType::Kill => fault.parts().iter().any(|part| matches!(part, Fault::Kill { .. })),
+                FaultType::PowerLoss => fault.parts().iter().any(|part| matches!(part, Fault::Crash { .. })),
                 FaultType::DiskFull => {
                     fault.parts().iter().any(|part| matches!(part, Fault::DiskFull { .. }))
                 }

@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 
 use anachron_scenario::{Scenario, parse_duration};
 use anachron_vocabulary::{Endpoint, NodeId, VirtualDuration, VirtualTime};
-use anachron_world::Fault;
+use anachron_world::{Fault, UnsyncedTail};
 use serde_json::{Value as Json, json};
 use toml::{Spanned, Table};
 
@@ -53,6 +53,7 @@ pub(super) fn parse(
         let mut faults = Vec::new();
         for mut scheduled in parse_scenario(servers, duration, &[json!(nest_crash_parameters(entry))])?.faults
         {
+            read_kills(&mut scheduled.fault);
             validate(&scheduled.fault, effect.as_ref(), NodeId::from_index(servers.len()))
                 .map_err(|message| vec![message])?;
             scheduled.until =
@@ -69,6 +70,24 @@ pub(super) fn parse(
         }
     }
     schedule
+}
+
+/// Replaces each crash that keeps its unsynced writes with a kill, which is what it means for a server.
+pub(super) fn read_kills(fault: &mut Fault) {
+    fault.for_each_part_mut(&mut |part| {
+        if let Fault::Crash { node, tail: UnsyncedTail::Keep, wipe: false } = *part {
+            *part = Fault::Kill { node };
+        }
+    });
+}
+
+/// Reverses [`read_kills`].
+fn write_kills(fault: &mut Fault) {
+    fault.for_each_part_mut(&mut |part| {
+        if let Fault::Kill { node } = *part {
+            *part = Fault::Crash { node, tail: UnsyncedTail::Keep, wipe: false };
+        }
+    });
 }
 
 /// Removes the fields that describe an effect from an entry, and returns the effect.
@@ -209,10 +228,10 @@ fn validate(fault: &Fault, effect: Option<&Effect>, client: NodeId) -> Result<()
         Fault::AtRandom { fault, .. } => validate(fault, effect, client),
         // The alternatives differ only in the leader, and the last one, for the client's host, is never used.
         Fault::AtLeader(_) => validate(first_alternative(fault), effect, client),
-        _ if matches!(effect, Some(Effect::AimedCrash { .. })) && !matches!(fault, Fault::Crash { .. }) => {
+        _ if matches!(effect, Some(Effect::AimedCrash { .. })) && fault.downed_node().is_none() => {
             Err("`on` applies only to a `crash` of one host".to_owned())
         }
-        _ if matches!(effect, Some(Effect::Corrupt { .. })) && !matches!(fault, Fault::Crash { wipe: false, .. }) => {
+        _ if matches!(effect, Some(Effect::Corrupt { .. })) && !matches!(fault, Fault::Kill { .. }) => {
             Err("`corrupt` applies to one host\nhint: add an entry for each".to_owned())
         }
         Fault::Together(parts) => parts.iter().try_for_each(|part| validate(part, None, client)),
@@ -238,7 +257,9 @@ fn validate(fault: &Fault, effect: Option<&Effect>, client: NodeId) -> Result<()
 /// Returns the faults of a plan as the entries of a `schedule`.
 pub(super) fn write(plan: &Plan) -> Result<Vec<toml::Value>, String> {
     let write_entry = |PlannedFault { scheduled, effect }: &PlannedFault| {
-        let scenario = Scenario { faults: vec![scheduled.clone()], ..plan.scenario.clone() };
+        let mut scheduled = scheduled.clone();
+        write_kills(&mut scheduled.fault);
+        let scenario = Scenario { faults: vec![scheduled], ..plan.scenario.clone() };
         let text = scenario.to_json().map_err(|error| error.to_string())?;
         let file: Json = serde_json::from_str(&text).map_err(|error| error.to_string())?;
         let mut entry = Table::try_from(&file["faults"][0]).map_err(|error| error.to_string())?;

@@ -20,7 +20,6 @@ use anachron_trace::{Event, EventKind};
 use anachron_vocabulary::{NodeId, OperatorCommand, VirtualDuration, VirtualTime};
 
 use crate::Effect;
-use crate::compat::killed_node;
 
 /// Returns the target of a fault that the host implements instead of the simulator: a disk fault or a kill. Returns
 /// `None` for any other fault.
@@ -29,9 +28,14 @@ fn affected_node(fault: &Fault) -> Option<NodeId> {
         Fault::DiskFull { node }
         | Fault::FailingWrite { node }
         | Fault::LyingSync { node }
+        | Fault::Kill { node }
         | Fault::SlowDisk { node, .. } => Some(node),
-        _ => killed_node(fault),
+        _ => None,
     }
+}
+
+fn killed_node(part: &Fault) -> Option<NodeId> {
+    if let Fault::Kill { node } = part { Some(*node) } else { None }
 }
 
 /// Returns `fault` without the parts that hosts implement, which are all of them if it has an effect.
@@ -214,7 +218,7 @@ impl HostFaults {
         let crashed = self.hidden_crashes(index).into_iter();
         self.events.extend(crashed.map(|node| EventKind::Crashed { node, lost_records: 0 }));
         self.schedule[index].phase = Phase::Active;
-        for part in self.schedule[index].fault.parts().iter().filter(|part| killed_node(part).is_none()) {
+        for part in self.schedule[index].fault.parts() {
             let &Fault::Crash { node, tail, wipe } = part else { continue };
             let mode = match tail {
                 UnsyncedTail::Lose => PowerLossMode::LoseAll,
@@ -309,7 +313,7 @@ impl HostFaults {
 
     /// Returns whether a kill or a power loss keeps a node's server from running.
     pub(super) fn is_down(&self, node: NodeId) -> bool {
-        self.active().any(|fault| matches!(fault, Fault::Crash { node: target, .. } if *target == node))
+        self.active().any(|fault| fault.downed_node() == Some(node))
     }
 
     /// Returns whether a node's server must be stopped gracefully.
@@ -414,7 +418,7 @@ mod tests {
     #[test]
     fn boot_numbers_count_kills_and_power_losses() {
         let node = NodeId(0);
-        let fault = crate::compat::kill(node);
+        let fault = Fault::Kill { node };
         let mut faults = HostFaults {
             schedule: vec![Entry { fault, effect: None, label: String::new(), phase: Phase::Active }],
             hosts: vec![HostState::default()],

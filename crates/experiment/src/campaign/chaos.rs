@@ -20,8 +20,8 @@ mod version;
 use std::ops::Range;
 
 use anachron_scenario::{Check, Checks, LATEST_ENGINE, Scenario};
-use anachron_sim::plan::RandomKind;
-use anachron_sim::{AmbushLimits, Fault, FaultView, NodeChoice};
+use anachron_sim::plan::FaultKind;
+use anachron_sim::{AmbushLimits, Fault, NodeChoice};
 use anachron_vocabulary::{NodeId, OperatorCommand, VirtualDuration, VirtualTime};
 
 use super::behavior::Behavior;
@@ -400,12 +400,11 @@ impl Chaos<'_> {
             given.end_loss(draft, has_deadline.then_some(draft.window.end));
         }
 
-        let erases_disk = |fault: &Fault| {
-            fault.any_view(&|view| matches!(view, FaultView::Plain(Fault::Crash { wipe: true, .. })))
-        };
-        let plan = draft.scenario.random_faults();
+        let erases_disk =
+            |fault: &Fault| fault.any_part(&|part| matches!(part, Fault::Crash { wipe: true, .. }));
+        let plan = &draft.scenario.fault_plan;
         if !draft.scenario.faults.iter().any(|scheduled| erases_disk(&scheduled.fault))
-            && !plan.recurring().any(|fault| fault.kind == RandomKind::Wipe)
+            && !plan.recurring().any(|fault| fault.kind == FaultKind::Wipe)
         {
             draft.checks.push(Check::Promises);
         }
@@ -616,7 +615,7 @@ impl Chaos<'_> {
         if self.given.is_some_and(Given::fixes_faults) {
             checks.push(Check::FaultsAct);
         } else {
-            scenario.keep_fault_times();
+            scenario.simulation.wait_for_leader = Some(false);
         }
         if self.full.declared.is_program {
             // Observing it would take a second run.
@@ -626,7 +625,7 @@ impl Chaos<'_> {
         let mut checks = Checks::new(mode.name, window.end, required);
         checks.observe = observed;
         checks.time_scale = (self.version.adapts && self.time_scale() > 1).then(|| self.time_scale());
-        scenario.set_checks(Some(checks));
+        scenario.checks = Some(checks);
         scenario
     }
 }

@@ -4,6 +4,7 @@ use std::ops::Range;
 use std::sync::OnceLock;
 
 use anachron_scenario::{Check, Checks, Expectation, ExpectedVerdict, Model, Scenario, Variant};
+use anachron_sim::plan::FaultPlan;
 use anachron_sim::{Distribution, Fault, NodeChoice, OperationKind, Workload};
 use anachron_vocabulary::{Endpoint, OperatorCommand, VirtualDuration, VirtualTime};
 
@@ -177,7 +178,7 @@ impl SwarmScenarios<'_> {
             // `run` and `sweep` fail a swarm scenario that is not linearizable, as they do a classic one.
             checks.require.insert(0, Check::Linearizable);
         }
-        scenario.set_checks(Some(checks));
+        scenario.checks = Some(checks);
         scenario
     }
 
@@ -224,10 +225,10 @@ impl SwarmScenarios<'_> {
         let shape = self.sample_shape(rng);
         let (mut scenario, window) = self.instantiate(shape, rng);
         scenario.variants[0].seed = seed;
-        let plan = self.templates[shape.template].scenario.fault_plan.as_ref();
-        if plan.is_none() || shape.profile == Profile::Classic {
+        let plan = &self.templates[shape.template].scenario.fault_plan;
+        if plan.is_empty() || shape.profile == Profile::Classic {
             // Clock skew alone says nothing about when faults end.
-            let random_faults = scenario.random_faults();
+            let random_faults = &scenario.fault_plan;
             let faults_end = random_faults.has_recurring().then_some(random_faults.until);
             return (scenario, self.checks(faults_end), None);
         }
@@ -289,14 +290,14 @@ impl SwarmScenarios<'_> {
         }
         .clone();
         if shape.profile == Profile::Long {
-            scenario.fault_plan = None;
+            scenario.fault_plan = FaultPlan::default();
         }
         let window = match &template.fault_plan {
-            None => VirtualTime::ZERO..VirtualTime::ZERO + scenario.duration,
-            Some(_) if shape.is_short() => {
+            plan if plan.is_empty() => VirtualTime::ZERO..VirtualTime::ZERO + scenario.duration,
+            _ if shape.is_short() => {
                 self.shorten(&mut scenario, shape.profile == Profile::ShortHealed, shape.focus, rng)
             }
-            Some(plan) => plan.from..plan.until,
+            plan => plan.from..plan.until,
         };
         (scenario, window)
     }
@@ -312,8 +313,9 @@ impl SwarmScenarios<'_> {
     ) -> Swarm {
         let Shape { profile, focus, template } = shape;
         let mut swarm = Swarm::new(scenario, window);
-        if let Some(plan) = &self.templates[template].scenario.fault_plan {
-            swarm.max_crashed = plan.max_nodes_crashed;
+        let plan = &self.templates[template].scenario.fault_plan;
+        if !plan.is_empty() {
+            swarm.max_crashed = plan.max_crashed;
         }
         swarm.has_leader = behavior.has_leader;
         swarm.kinds.retain(|kind| !behavior.ignored.contains(kind));
@@ -521,7 +523,8 @@ fn vary_options(variant: &mut Variant, profile: Profile, rng: &mut Rng) {
 /// Returns a copy of a classic scenario without its probe clients, operator actions and faults, except for the
 /// delayed boot.
 fn to_short_template(template: &Scenario) -> Scenario {
-    let mut scenario = Scenario { fault_plan: None, operator: Vec::new(), ..template.clone() };
+    let mut scenario =
+        Scenario { fault_plan: FaultPlan::default(), operator: Vec::new(), ..template.clone() };
     scenario.clients.retain(|client| matches!(client.workload, Workload::Generated(_)));
     // Keep only the first fault, which delays the boot of all nodes by 1 ms.
     scenario.faults.truncate(1);

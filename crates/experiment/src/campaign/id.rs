@@ -42,14 +42,14 @@ impl<'a> CaseId<'a> {
 /// Removes the checks that a generated scenario's ID implies. Sweep files identify a named scenario by a hash of its text, so
 /// that text must stay as it was released.
 fn remove_implied_checks(scenario: &mut Scenario, generator: Generator) {
-    let mut checks = scenario.checks();
+    let mut checks = scenario.option_checks().cloned();
     if let Some(checks) = &mut checks {
         checks.set_against(None);
         if generator == Generator::Chaos1 {
             checks.require.retain(|&check| check != Check::Promises);
         }
     }
-    scenario.set_checks(checks);
+    scenario.checks = checks;
 }
 
 /// Like [`scenario_text`], for the built-in strategies.

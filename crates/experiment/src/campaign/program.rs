@@ -6,7 +6,7 @@
 
 use anachron_scenario::{Scenario, Variant};
 use anachron_sim::plan::RandomEntry;
-use anachron_sim::{AfterTimeout, ClientPlan, FaultView, NodeChoice, Workload};
+use anachron_sim::{AfterTimeout, ClientPlan, Fault, NodeChoice, Workload};
 use anachron_vocabulary::{NodeId, Operation, VirtualTime};
 use serde_json::{Map, Value as Json};
 
@@ -110,23 +110,19 @@ impl ProgramTrial {
     }
 
     fn restrict_faults(self, scenario: &mut Scenario) {
-        let is_excess = |view: FaultView<'_>| !view.name().is_some_and(|name| self.allows(name));
+        let is_excess = |part: &Fault| !part.name().is_some_and(|name| self.allows(name));
         scenario.faults.retain(|scheduled| {
             if scheduled.at > VirtualTime::ZERO {
-                return !scheduled.fault.any_view(&is_excess);
+                return !scheduled.fault.any_part(&is_excess);
             }
             // The user's clock offsets stay. The delayed boot would undo the warm-up, and start all nodes at the same instant.
-            !scheduled.fault.any_view(&|view| view.crash_target().is_some())
+            !scheduled.fault.any_part(&|part| part.crash_target().is_some())
         });
 
-        let mut plan = scenario.random_faults();
-        if plan.has_recurring() {
-            plan.entries.retain(|entry| match entry {
-                RandomEntry::Recurring(fault) => self.allows(fault.kind.name()),
-                _ => true,
-            });
-            scenario.set_random_faults(&plan);
-        }
+        scenario.fault_plan.entries.retain(|entry| match entry {
+            RandomEntry::Recurring(fault) => self.allows(fault.kind.name()),
+            _ => true,
+        });
     }
 
     /// Returns the notes on the faults that [`restrict`](Self::restrict) removes.

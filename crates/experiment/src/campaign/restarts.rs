@@ -30,7 +30,7 @@ pub(super) fn add_kills(scenario: &mut Scenario, swarm: &Swarm, rng: &mut Rng) {
             let slow_until = rng.pick(&[killed, power_lost]);
             let extra = Distribution::Constant(slow_until.since(start));
             push(scenario, Fault::SlowDisk { node, extra }, [start, slow_until]);
-            push(scenario, Fault::kill(node), [killed, restarted]);
+            push(scenario, Fault::Kill { node }, [killed, restarted]);
             replace_crashes(scenario, node, false, [power_lost, end]);
         }
         start = end + rng.millis(60, 900);
@@ -56,7 +56,7 @@ fn replace_crashes(scenario: &mut Scenario, node: NodeId, wipe: bool, [at, until
 
 /// Returns whether a fault may crash `node` as soon as it starts.
 fn crashes(fault: &Fault, node: NodeId) -> bool {
-    fault.any_view(&|view| view.downed_node() == Some(node))
+    fault.any_part(&|part| part.downed_node() == Some(node))
 }
 
 /// Inserts a fault in time order.

@@ -154,7 +154,7 @@ impl<'a> Runner<'a> {
         let runner = Self::with_scenarios(&given.mode, generator, templates, move |scenario, variant| {
             Experiment::with_strategies(&table, scenario, variant)
         })?;
-        Ok(Self { given: Some(given), accepted: scenario.allowed_idle(), ..runner })
+        Ok(Self { given: Some(given), accepted: scenario.allow_idle.clone(), ..runner })
     }
 
     /// Returns the scenario in which `seed` runs.
@@ -211,13 +211,13 @@ impl<'a> Runner<'a> {
         };
         let Drawn { mut scenario, states } = chaos.generate(seed);
         for (name, reason) in &self.accepted {
-            scenario.allow_idle(name, reason);
+            scenario.allow_idle.insert(name.to_owned(), reason.to_owned());
         }
         if let Some(trial) = trial.program {
             self.fit_program(&mut scenario, trial, &|field| chaos.names(field));
         }
 
-        let mut checks = scenario.checks().expect("a drawn scenario has checks");
+        let mut checks = scenario.option_checks().cloned().expect("a drawn scenario has checks");
         // The first version does not draw this check, and a user's own faults may replace those that ruled it out.
         let may_lack_promises = self.generator == Generator::Chaos1 || self.given.is_some();
         if may_lack_promises && !checks.require.contains(&Check::Promises) && !may_lose_synced_data(&scenario)
@@ -228,7 +228,7 @@ impl<'a> Runner<'a> {
             let experiment = (self.prepare)(&scenario, &scenario.variants[0])?;
             checks.outside_fault_model = find_excess(&self.mode, &experiment, seed, trial.is_persistent);
         }
-        scenario.set_checks(Some(checks));
+        scenario.checks = Some(checks);
 
         self.cache.notes.get_or_init(|| {
             let restrictions = trial.program.filter(|_| !chaos.has_named_faults()).map(ProgramTrial::notes);
@@ -406,11 +406,8 @@ mod tests {
             let runner = Runner::new(entry, mode, None, Generator::Swarm).unwrap();
             let cause = |faults_end| {
                 let mut stated = scenario.clone();
-                stated.set_checks(Some(Checks::of_mode(
-                    mode.name,
-                    faults_end,
-                    vec![Check::Probes, Check::Promises],
-                )));
+                stated.checks =
+                    Some(Checks::of_mode(mode.name, faults_end, vec![Check::Probes, Check::Promises]));
                 let case = runner.prepare_case(stated, scenario.variants[0].seed).unwrap();
                 runner.run(&case, Limits::default(), &AtomicBool::new(false)).cause
             };

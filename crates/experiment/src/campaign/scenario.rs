@@ -174,7 +174,7 @@ pub(super) fn parse(text: &str) -> Result<Scenario, ExperimentError> {
 pub(super) fn parse_template(text: &str, mode: &Mode) -> Result<Scenario, ExperimentError> {
     let mut scenario = parse(text)?;
     let require = vec![Check::Linearizable, Check::Probes, Check::Promises];
-    scenario.set_checks(Some(Checks::of_mode(mode.name, None, require)));
+    scenario.checks = Some(Checks::of_mode(mode.name, None, require));
     Ok(scenario)
 }
 
@@ -462,7 +462,7 @@ fn clients(
             client
         })
         .collect();
-    if model == Model::Mutex {
+    if model.is_lock() {
         // A client that crashed may still hold the lock, so no later request is certain to succeed.
         return clients;
     }

@@ -148,7 +148,7 @@ fn set_keys(scenario: &mut Scenario, count: usize, rng: &mut Rng) -> Vec<(u32, K
 
 fn sample_mix(model: Model, rng: &mut Rng) -> Vec<(u32, OperationKind)> {
     match model {
-        Model::Mutex => vec![(1, OperationKind::Lock)],
+        Model::Mutex | Model::FencingLock => vec![(1, OperationKind::Lock)],
         Model::Transactions => vec![(1, OperationKind::Transaction)],
         _ => {
             let kinds = Operations::Of(model).kinds();

@@ -58,9 +58,7 @@ pub fn declare_outcomes(
 ) -> Result<Declarations, ExperimentError> {
     let original = scenario.clone();
     let declarer = Declarer { prepare, limits, interrupted };
-    let mut known = scenario.known_failures();
-    known.retain(|name, _| scenario.variant(name).is_some());
-    scenario.set_known_failures(known);
+    scenario.known_failures.retain(|name, _| scenario.variants.iter().any(|variant| variant.name == *name));
     for index in 0..scenario.variants.len() {
         declarer.declare_own_seed(scenario, index)?;
     }
@@ -86,8 +84,8 @@ pub fn declare_outcomes(
     }
 
     for part in idle_parts(&verifications.iter().collect::<Vec<_>>()).into_iter().flatten() {
-        if !scenario.allowed_idle().contains_key(&part.name) {
-            scenario.allow_idle(&part.name, IDLE_REASON);
+        if !scenario.allow_idle.contains_key(&part.name) {
+            scenario.allow_idle.insert(part.name.clone(), IDLE_REASON.to_owned());
             declarations.idle_parts.push(part);
         }
     }
@@ -101,7 +99,7 @@ pub fn declare_idle_parts(prepare: Prepare<'_>, scenario: &mut Scenario, limits:
         let Ok(experiment) = prepare(scenario, variant) else { continue };
         let (_, coverage) = experiment.run_accounted(variant.seed, limits, &AtomicBool::new(false));
         for warning in coverage.warnings() {
-            scenario.allow_idle(&warning.name, reason);
+            scenario.allow_idle.insert(warning.name.clone(), reason.to_owned());
         }
     }
 }
@@ -129,9 +127,7 @@ pub fn declare_failure(scenario: &mut Scenario, index: usize, assessment: &Asses
     }
 
     let name = variant.name.clone();
-    let mut known = scenario.known_failures();
-    known.insert(name, rules);
-    scenario.set_known_failures(known);
+    scenario.known_failures.insert(name, rules);
 }
 
 /// The settings of the runs of [`declare_outcomes`].
@@ -156,9 +152,7 @@ impl Declarer<'_> {
         if self.passes_own_seed(scenario, index)? {
             return Ok(());
         }
-        let mut known = scenario.known_failures();
-        known.remove(&scenario.variants[index].name);
-        scenario.set_known_failures(known);
+        scenario.known_failures.remove(&scenario.variants[index].name);
         scenario.variants[index].expect = Expectation::new(ExpectedVerdict::Linearizable);
 
         let Case { variant, experiment } = self.case(scenario, index)?;
@@ -227,10 +221,10 @@ fn changes(original: &Scenario, declared: &Scenario) -> Result<Vec<Change>, Expe
             changes.push(change(format!("variants.{index}.expect"), &expect));
         }
     }
-    if original.known_failures() != declared.known_failures() {
+    if original.known_failures != declared.known_failures {
         changes.push(change("known_failures".to_owned(), &file["known_failures"]));
     }
-    if original.allowed_idle() != declared.allowed_idle() {
+    if original.allow_idle != declared.allow_idle {
         changes.push(change("allow_idle".to_owned(), &file["allow_idle"]));
     }
     Ok(changes)

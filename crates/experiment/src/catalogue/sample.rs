@@ -1,7 +1,7 @@
 //! Chooses the seeds of a random variant that expects to pass, because one seed could pass by luck.
 
 use anachron_scenario::Expectation;
-use anachron_sim::{Distribution, Environment, Fault, FaultView, Link, UnsyncedTail, Workload};
+use anachron_sim::{Distribution, Environment, Fault, Link, UnsyncedTail, Workload};
 use anachron_vocabulary::Ratio;
 
 use super::Case;
@@ -33,7 +33,9 @@ fn needs_sample(Case { variant, experiment }: &Case<'_>) -> bool {
     let world = &experiment.world;
     let has_workload = world.clients.iter().any(|client| matches!(client.workload, Workload::Generated(_)));
     // The fixed times of a shrunk scenario fit only the delays of the seed that it names.
-    has_workload || experiment.fault_plan.is_some() || has_random_timing(world) && !variant.has_chosen_seed()
+    has_workload
+        || !experiment.fault_plan.is_empty()
+        || has_random_timing(world) && !variant.has_chosen_seed()
 }
 
 fn expects_failure(expect: &Expectation) -> bool {
@@ -53,25 +55,21 @@ fn is_random_link(link: &Link) -> bool {
 }
 
 fn is_random_fault(fault: &Fault) -> bool {
-    let has_random_effect = |view: FaultView<'_>| match view {
-        FaultView::Plain(
-            Fault::Slow { extra: delay, .. }
-            | Fault::SlowMessages { extra: delay, .. }
-            | Fault::SlowDisk { extra: delay, .. }
-            | Fault::Busy { each: delay, .. },
-        ) => is_random_delay(delay),
-        FaultView::Plain(
-            Fault::Lossy { drop: ratio, .. }
-            | Fault::Duplicating { duplicate: ratio, .. }
-            | Fault::DelayedDuplicates { duplicate: ratio, .. }
-            | Fault::Reordering { reorder: ratio, .. },
-        ) => is_chance(*ratio),
-        FaultView::Plain(
-            Fault::Crash { tail, .. } | Fault::CrashWriting { tail, .. } | Fault::CrashSyncing { tail, .. },
-        ) => !matches!(tail, UnsyncedTail::Lose | UnsyncedTail::Keep | UnsyncedTail::AllButLast),
+    let has_random_effect = |part: &Fault| match part {
+        Fault::Slow { extra: delay, .. }
+        | Fault::SlowMessages { extra: delay, .. }
+        | Fault::SlowDisk { extra: delay, .. }
+        | Fault::Busy { each: delay, .. } => is_random_delay(delay),
+        Fault::Lossy { drop: ratio, .. }
+        | Fault::Duplicating { duplicate: ratio, .. }
+        | Fault::DelayedDuplicates { duplicate: ratio, .. }
+        | Fault::Reordering { reorder: ratio, .. } => is_chance(*ratio),
+        Fault::Crash { tail, .. } | Fault::CrashWriting { tail, .. } | Fault::CrashSyncing { tail, .. } => {
+            !matches!(tail, UnsyncedTail::Lose | UnsyncedTail::Keep | UnsyncedTail::AllButLast)
+        }
         _ => false,
     };
-    matches!(fault, Fault::AtRandom { .. }) || fault.any_view(&has_random_effect)
+    matches!(fault, Fault::AtRandom { .. }) || fault.any_part(&has_random_effect)
 }
 
 fn is_random_delay(delay: &Distribution) -> bool {

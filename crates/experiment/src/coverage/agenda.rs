@@ -84,7 +84,7 @@ fn heals(scenario: &Scenario) -> bool {
 }
 
 fn requires(scenario: &Scenario, check: Check) -> bool {
-    scenario.checks().is_some_and(|checks| checks.require.contains(&check))
+    scenario.option_checks().is_some_and(|checks| checks.require.contains(&check))
 }
 
 impl Agenda {

@@ -7,7 +7,7 @@ use std::sync::Arc;
 use anachron_checker::VerdictKind;
 use anachron_history::Record;
 use anachron_scenario::{
-    Check, Checks, Completes, Endpoint, Model, OperatorAction, Scenario, ScheduledFault, Variant,
+    Check, Checks, Completes, Endpoint, OperatorAction, Scenario, ScheduledFault, Variant,
 };
 use anachron_sim::plan::{RandomEntry, RandomSchedule};
 use anachron_sim::{Fault, OperationKind, Workload};
@@ -110,13 +110,13 @@ fn excuse_of_drawn(checks: &Checks, kind: Kind) -> Option<String> {
 
 impl Checklist {
     pub(crate) fn new(declared: Declared, scenario: &Scenario, variant: &Variant) -> Self {
-        let allowed = scenario.allowed_idle();
-        let checks = scenario.checks();
+        let allowed = scenario.allow_idle.clone();
+        let checks = scenario.option_checks();
         let subject = |kind, name: &str| Subject {
             kind,
             name: name.to_owned(),
             engine: scenario.engine_version(),
-            can_read_keys: scenario.afterwards.heal && scenario.model != Model::Mutex,
+            can_read_keys: scenario.afterwards.heal && !scenario.model.is_lock(),
             allowed: allowed.get(name).cloned().or_else(|| excuse_of_drawn(checks.as_ref()?, kind)),
             ..Subject::default()
         };
@@ -128,7 +128,7 @@ impl Checklist {
             let fault = Subject { at_ns, is_random, defect, ..subject(Kind::Fault, label) };
             entries.push((fault, Evidence::Fault(index)));
         }
-        for (index, entry) in scenario.random_faults().entries.iter().enumerate() {
+        for (index, entry) in scenario.fault_plan.entries.iter().enumerate() {
             let defect = shortfall::unreachable_rate(entry);
             let is_random = matches!(entry, RandomEntry::Recurring(_));
             let fault = Subject { is_random, defect, ..subject(Kind::RandomFault, &entry.name()) };
@@ -163,7 +163,7 @@ impl Checklist {
             }
             entries.push((operation, Evidence::Operation(name)));
         }
-        if scenario.model == Model::Mutex {
+        if scenario.model.is_lock() {
             entries.push((subject(Kind::Lock, "lock"), Evidence::Locks));
         } else if scenario.simulation_settings().final_reads && scenario.afterwards.heal {
             entries.push((subject(Kind::FinalReads, "final_reads"), Evidence::FinalReads));

@@ -31,7 +31,10 @@ impl FaultClasses {
             Fault::Partition { .. } | Fault::Isolate { .. } | Fault::Cut { .. } | Fault::Flapping { .. } => {
                 Self::PARTITIONS
             }
-            Fault::Crash { .. } | Fault::CrashWriting { .. } | Fault::CrashSyncing { .. } => Self::CRASHES,
+            Fault::Crash { .. }
+            | Fault::Kill { .. }
+            | Fault::CrashWriting { .. }
+            | Fault::CrashSyncing { .. } => Self::CRASHES,
             Fault::Pause { .. } => Self::PAUSES,
             Fault::ClockStep { .. } => Self::CLOCK_JUMPS,
             Fault::Together(parts) | Fault::AtLeader(parts) => Self::of(parts),

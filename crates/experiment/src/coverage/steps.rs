@@ -83,7 +83,11 @@ pub(super) fn adapt_subjects<T>(entries: &mut Vec<(Subject, T)>) {
 
 impl StepChecklist {
     pub(super) fn new(scenario: &Scenario) -> Option<Self> {
-        Some(Self { script: scenario.script()?, allowed: scenario.allowed_idle(), has_own_strategy: true })
+        Some(Self {
+            script: scenario.script()?,
+            allowed: scenario.allow_idle.clone(),
+            has_own_strategy: true,
+        })
     }
 
     pub(super) fn account(&self, findings: Vec<StepFinding>) -> StepCoverage {

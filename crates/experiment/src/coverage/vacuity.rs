@@ -2,7 +2,7 @@
 
 use anachron_history::Record;
 use anachron_scenario::{Scenario, Variant};
-use anachron_sim::{FaultView, OperationKind, Workload};
+use anachron_sim::{Fault, OperationKind, Workload};
 use anachron_vocabulary::{Operation, Outcome, Reply};
 
 use super::warnings::{NEVER_SWAPPED, SAW_NO_UPDATE, UNCONTENDED};
@@ -25,8 +25,8 @@ impl WorkloadShape {
         let has_workers =
             declared.roles(scenario, variant).is_none_or(|roles| matches!(roles, Roles::LockServers(_)));
         let polls = scenario.clients.iter().any(|client| client.retry.ask_again_for_lock.is_some());
-        let mut faults = scenario.faults.iter().flat_map(|scheduled| scheduled.fault.views());
-        let pauses_client = faults.any(|view| matches!(view, FaultView::PauseClient(_)));
+        let mut faults = scenario.faults.iter().flat_map(|scheduled| scheduled.fault.parts());
+        let pauses_client = faults.any(|part| matches!(part, Fault::PauseClient { .. }));
         Self {
             clients: scenario.clients.len(),
             is_scripted: scenario.clients.iter().all(|client| matches!(client.workload, Workload::Script(_))),

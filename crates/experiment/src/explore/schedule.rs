@@ -9,6 +9,7 @@
 
 use anachron_explore::{Clocks, Input, MessageId, Nodes, PathStep};
 use anachron_scenario::{Recovery, Regions, Scenario, Variant};
+use anachron_sim::plan::FaultPlan;
 use anachron_sim::{
     AfterTimeout, ClientPlan, DiskSettings, Distribution, Fault, Link, NodeChoice, OperatorAction, Retry,
     ScheduledFault, ScriptedOperation, Workload,
@@ -128,7 +129,7 @@ impl Path<'_> {
         for (clock, &offset) in scenario.cluster.clocks.iter_mut().zip(self.clock_offsets) {
             *clock = anachron_sim::ClockSettings { offset, drift_ppm: 0 };
         }
-        scenario.fault_plan = None;
+        scenario.fault_plan = FaultPlan::default();
         scenario.duration = duration;
         scenario.afterwards = Recovery { heal: false, ..Recovery::default() };
         scenario.clients = self.clients(end, times, duration);
@@ -165,6 +166,8 @@ impl Path<'_> {
             client.retry = Retry {
                 attempts: 1,
                 backoff: Distribution::ZERO,
+                backoff_multiplier: None,
+                max_backoff: None,
                 after_timeout: AfterTimeout::GiveUp,
                 ask_again_for_lock: None,
                 deadline: None,

@@ -11,7 +11,7 @@ use crate::strategy::{Declared, Purpose};
 /// With `clock_skew`, each node in turn is as far ahead of all others as possible, and as far behind.
 pub(super) fn clock_offsets(scenario: &Scenario) -> Vec<Vec<i64>> {
     let clocks = &scenario.cluster.clocks;
-    let skew = scenario.random_faults().clock_skew();
+    let skew = scenario.fault_plan.clock_skew();
     let skew = skew.map_or(0, |max| i64::try_from(max.0).unwrap_or(i64::MAX));
     let mut searches = Vec::new();
     for shift in [skew, -skew, 0] {
@@ -64,8 +64,8 @@ pub(super) fn ignored(scenario: &Scenario) -> Vec<&'static str> {
     let network = &scenario.cluster.network;
     let mut links = network.exceptions.values().chain([&network.between_nodes]);
     let simulation = scenario.simulation_settings();
-    let random_faults = scenario.random_faults();
-    let is_lock = scenario.model == anachron_scenario::Model::Mutex;
+    let random_faults = &scenario.fault_plan;
+    let is_lock = scenario.model.is_lock();
     let settings = [
         ("timings", true),
         ("faults", !scenario.faults.is_empty()),

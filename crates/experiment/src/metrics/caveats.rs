@@ -89,7 +89,7 @@ pub(super) fn context_for<'a>(
             (count > 0).then_some(MetricValue::Ratio { total: count, of: 1 })
         });
     }
-    if experiment.measurement.has_rate() {
+    if experiment.world.clients.iter().any(|client| client.workload.rate().is_some()) {
         add("", "queued", built_in("queued"));
         add("", "growing-backlog", clients::growing_backlog);
     }

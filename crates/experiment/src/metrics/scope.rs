@@ -136,10 +136,11 @@ fn expand(experiment: &Experiment, name: &str) -> Vec<String> {
     let duration = experiment.world.duration.0;
     let mut groups: Vec<String> = match (prefix, window_length(name)) {
         ("clients", _) => {
-            let settings = &experiment.measurement.settings.clients;
-            let has_rate = |name: &str| settings.get(name).is_some_and(|client| client.rate.is_some());
-            let names = experiment.world.clients.iter().map(|client| &*client.name);
-            names.map(|name| if has_rate(name) { without_stream(name) } else { name }.to_owned()).collect()
+            let clients = experiment.world.clients.iter();
+            let names = clients.map(|client| {
+                if client.workload.rate().is_some() { without_stream(&client.name) } else { &client.name }
+            });
+            names.map(str::to_owned).collect()
         }
         ("nodes", _) => experiment.nodes.clone(),
         ("regions", _) => experiment.regions.keys().cloned().collect(),

@@ -18,7 +18,7 @@ pub fn with_stated_checks<'s>(
     scenario: &'s Scenario,
     variant: &Variant,
 ) -> Cow<'s, Scenario> {
-    let checks = match scenario.stated_checks() {
+    let checks = match scenario.checks.clone() {
         Some(checks) if checks.is_complete() => None,
         Some(checks) => Some(add_implied_promises(checks, scenario)),
         None => implied_checks(entry, scenario, variant),
@@ -26,7 +26,7 @@ pub fn with_stated_checks<'s>(
     let Some(checks) = checks else { return Cow::Borrowed(scenario) };
 
     let mut stated = scenario.clone();
-    stated.set_checks(Some(checks));
+    stated.checks = Some(checks);
     Cow::Owned(stated)
 }
 
@@ -73,7 +73,7 @@ impl CaseId<'_> {
             return None;
         }
 
-        let mut checks = case.scenario.stated_checks()?;
+        let mut checks = case.scenario.checks.clone()?;
         if self.is_reduced || self.generator == Generator::Full {
             checks.require.retain(|&check| check != Check::Linearizable);
         }

@@ -39,9 +39,9 @@ pub(crate) struct Review {
 
 impl Review {
     pub(crate) fn new(declared: Declared, scenario: &Scenario, variant: &Variant) -> Self {
-        let checks = scenario.checks();
+        let checks = scenario.option_checks().cloned();
         let is_outside = checks.as_ref().is_some_and(|checks| checks.outside_fault_model.is_some());
-        let accepts_excess = is_outside && scenario.allowed_idle().contains_key(FAULT_MODEL);
+        let accepts_excess = is_outside && scenario.allow_idle.contains_key(FAULT_MODEL);
         let may_stall = checks.is_some()
             && declared.promises(scenario, variant).is_some_and(|promises| !promises.recovers);
         let includes_obligations = includes_obligations(scenario);

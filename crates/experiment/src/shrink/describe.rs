@@ -8,7 +8,7 @@ use anachron_scenario::{
     Against, Available, Checks, Completes, Endpoint, Expectation, ExpectedVerdict, OperatorAction, Scenario,
     Variant,
 };
-use anachron_sim::{Fault, FaultView, ScheduledFault, Workload};
+use anachron_sim::{Fault, ScheduledFault, Workload};
 use anachron_vocabulary::{ClientId, Operation, OperationId, OperatorCommand, VirtualDuration, VirtualTime};
 
 use super::search::Search;
@@ -159,7 +159,7 @@ pub(crate) fn describe_scenario(
     let run = |scenario: &Scenario, variant: &Variant| run_variant(prepare, scenario, variant, limits);
     if failing.checked_against() != Against::Expect {
         // The guarantees of a mode would replace the new expectations.
-        failing.set_checks(Some(Checks::of_expect(false)));
+        failing.checks = Some(Checks::of_expect(false));
     }
     failing.story = summarize(&failing);
     let variant = failing.variants.remove(0);
@@ -374,7 +374,7 @@ fn describe_action(scenario: &Scenario, action: &OperatorAction) -> String {
 fn describe_fault(scenario: &Scenario, fault: &Fault) -> String {
     let names: Vec<&str> =
         fault.endpoints().into_iter().map(|endpoint| scenario.endpoint_name(endpoint)).collect();
-    format!("{} of {}", fault.views().find_map(FaultView::name).unwrap_or("fault"), names.join(" "))
+    format!("{} of {}", fault.parts().iter().find_map(Fault::name).unwrap_or("fault"), names.join(" "))
 }
 
 fn describe_operation(operation: &Operation) -> String {

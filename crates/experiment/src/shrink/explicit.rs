@@ -7,7 +7,8 @@
 use std::sync::atomic::AtomicBool;
 
 use anachron_scenario::{Scenario, ScheduledFault, ScriptedOperation, Variant};
-use anachron_sim::{Fault, FaultView, Run, Workload};
+use anachron_sim::plan::FaultPlan;
+use anachron_sim::{Fault, Run, Workload};
 use anachron_vocabulary::{Clause, Interactive, Operation, VirtualTime};
 
 use super::edit;
@@ -40,8 +41,8 @@ pub(crate) fn from_run(
     explicit.clients = scenario.clients_for(variant);
     explicit.operator = scenario.operator_for(variant).to_vec();
     explicit.variants = vec![Variant { seed, node_choices: Vec::new(), operator: None, ..variant.clone() }];
-    explicit.set_known_failures([].into());
-    explicit.fault_plan = None;
+    explicit.known_failures.clear();
+    explicit.fault_plan = FaultPlan::default();
     let faults = run.settled_faults.clone().unwrap_or_else(|| experiment.environment(seed).faults);
     explicit.faults = effective_faults(faults, scenario);
     for (index, client) in explicit.clients.iter_mut().enumerate() {
@@ -95,10 +96,9 @@ pub(crate) fn effective_faults(faults: Vec<ScheduledFault>, scenario: &Scenario)
         }
         // Split the fault by node: each node may have its own parameters, but a fault in a scenario file has
         // only one set.
-        let is_separable =
-            |view: FaultView<'_>| !matches!(view, FaultView::Kill(_)) && view.endpoints().len() == 1;
-        if fault.views().count() > 1 && fault.views().all(is_separable) {
-            let parts = fault.views().map(FaultView::to_fault);
+        let is_separable = |part: &Fault| !matches!(part, Fault::Kill { .. }) && part.endpoints().len() == 1;
+        if fault.parts().iter().count() > 1 && fault.parts().iter().all(is_separable) {
+            let parts = fault.parts().iter().map(Fault::clone);
             effective.extend(parts.map(|fault| ScheduledFault {
                 at,
                 until,

@@ -4,7 +4,7 @@ use std::num::NonZeroUsize;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use anachron_checker::VerdictKind;
-use anachron_scenario::{Against, Check, Checks, Model, Scenario, Variant};
+use anachron_scenario::{Against, Check, Checks, Scenario, Variant};
 use anachron_sim::{Ending, Fault, catch_panic};
 
 use super::search::Search;
@@ -206,7 +206,7 @@ impl Shrinker<'_> {
         let is_generated = requirements.is_some();
         // Some invariants, such as the durability of promises, apply only under a scenario's `checks`.
         let needs_checks = || {
-            scenario.checks().is_some()
+            scenario.option_checks().is_some()
                 && result.invariant_violations().next().is_some()
                 && self
                     .assess_without_checks(scenario, variant, seed)
@@ -382,7 +382,7 @@ fn delete_or_restart(search: &mut Search<'_>, start: &Scenario) {
 fn needs_final_read(assessment: &Assessment, scenario: &Scenario) -> bool {
     let mut operations = assessment.symptoms().flat_map(|finding| &finding.operations);
     // The added operations of a lock are its expiries.
-    scenario.model != Model::Mutex && operations.any(|&(client, _)| client >= scenario.clients.len())
+    !scenario.model.is_lock() && operations.any(|&(client, _)| client >= scenario.clients.len())
 }
 
 /// Fails unless a run has a failure that a shorter one could also have.
@@ -397,7 +397,7 @@ fn require_shrinkable(assessment: &Assessment, run: &anachron_sim::Run) -> Resul
 
 /// Returns a copy that is checked against the guarantees of its mode if the failure needs those, and otherwise against its `expect`.
 fn with_needed_checks(scenario: &Scenario, is_needed: bool) -> Scenario {
-    let mut checks = scenario.stated_checks().unwrap_or_else(|| Checks::of_expect(false));
+    let mut checks = scenario.checks.clone().unwrap_or_else(|| Checks::of_expect(false));
     if is_needed {
         checks.require.retain(|&check| !matches!(check, Check::Linearizable | Check::FaultsAct));
     } else {
@@ -407,7 +407,7 @@ fn with_needed_checks(scenario: &Scenario, is_needed: bool) -> Scenario {
     }
 
     let mut copy = scenario.clone();
-    copy.set_checks(Some(checks));
+    copy.checks = Some(checks);
     copy
 }
 

@@ -4,14 +4,14 @@
 //! correct node.
 
 use anachron_scenario::{Against, Check, Expectation, Scenario};
-use anachron_sim::plan::{FaultKind, RandomKind};
-use anachron_sim::{Fault, FaultView, OBLIGATIONS};
+use anachron_sim::plan::FaultKind;
+use anachron_sim::{Fault, OBLIGATIONS};
 
 use crate::watch::invariant_title;
 
 /// Returns whether a scenario's runs check the obligations that replicas declare.
 pub(crate) fn includes_obligations(scenario: &Scenario) -> bool {
-    let is_required = scenario.stated_checks().is_some_and(|checks| {
+    let is_required = scenario.checks.clone().is_some_and(|checks| {
         // A chaos run lists the check only if its faults allow it. The others leave that to be decided here.
         checks.require.contains(&Check::Promises)
             && (checks.against() == Against::Options || !may_lose_synced_data(scenario))
@@ -28,18 +28,15 @@ pub(crate) fn lists_invariant(expect: &Expectation, invariant: &str) -> bool {
 
 /// Returns whether a scheduled or random fault may lose synced data, which excuses a broken promise.
 pub(crate) fn may_lose_synced_data(scenario: &Scenario) -> bool {
-    let is_lossy = |kind: &RandomKind| {
-        matches!(kind, RandomKind::Wipe | RandomKind::UnnoticedRot | RandomKind::Plain(FaultKind::LyingSync))
-    };
-    scenario.faults.iter().any(|scheduled| scheduled.fault.any_view(&loses_synced_data))
-        || scenario.random_faults().recurring().any(|fault| is_lossy(&fault.kind))
+    let is_lossy =
+        |kind: &FaultKind| matches!(kind, FaultKind::Wipe | FaultKind::UnnoticedRot | FaultKind::LyingSync);
+    scenario.faults.iter().any(|scheduled| scheduled.fault.any_part(&loses_synced_data))
+        || scenario.fault_plan.recurring().any(|fault| is_lossy(&fault.kind))
 }
 
-pub(crate) fn loses_synced_data(view: FaultView<'_>) -> bool {
+pub(crate) fn loses_synced_data(part: &Fault) -> bool {
     matches!(
-        view,
-        FaultView::Plain(
-            Fault::Crash { wipe: true, .. } | Fault::Rot { unnoticed: true, .. } | Fault::LyingSync { .. }
-        )
+        part,
+        Fault::Crash { wipe: true, .. } | Fault::Rot { unnoticed: true, .. } | Fault::LyingSync { .. }
     )
 }

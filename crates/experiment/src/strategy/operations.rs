@@ -46,7 +46,7 @@ pub(super) fn ensure_supported(
 ) -> Result<(), OptionError> {
     let Some(description) = declared.protocol else { return Ok(()) };
     // A search and its saved cases have the operations that the trial chose, which may exceed the described ones.
-    if declared.built_in_name().is_none() && scenario.stated_checks().is_some() {
+    if declared.built_in_name().is_none() && scenario.checks.clone().is_some() {
         return Ok(());
     }
     let own = (description.data_type)(spec);

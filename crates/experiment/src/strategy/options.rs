@@ -123,7 +123,11 @@ impl<'s> Options<'s> {
     /// For the `fencing-lock` model, it is the token that precedes the first grant.
     pub fn initial(&self) -> Value {
         // In a saved history, the tokens 0 and 1 could be read as booleans. Kleppmann's example starts at 33.
-        if self.scenario.has_fencing_tokens() { Value::Integer(32) } else { self.scenario.initial.clone() }
+        if self.scenario.model == anachron_scenario::Model::FencingLock {
+            Value::Integer(32)
+        } else {
+            self.scenario.initial.clone()
+        }
     }
 
     /// Returns the initial value of every object.

@@ -152,7 +152,7 @@ impl Kind {
     /// Returns whether a fault has an effect of this kind.
     #[doc(hidden)]
     pub fn matches(self, fault: &Fault) -> bool {
-        fault.any_view(&|view| view.name().is_some_and(|name| self.faults().contains(&name)))
+        fault.any_part(&|part| part.name().is_some_and(|name| self.faults().contains(&name)))
     }
 
     /// Samples one of the `allowed` kinds, with a probability proportional to its weight. `allowed` must not be

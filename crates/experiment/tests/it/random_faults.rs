@@ -79,7 +79,7 @@ fn entries_do_not_change_each_other_and_can_be_saved_as_a_script() {
     let random = scenario("20s", &groups);
     let saved =
         Scenario::parse(&make_explicit(&random, &random.variants[0], 1).unwrap().to_json().unwrap()).unwrap();
-    assert!(saved.random_faults().entries.is_empty());
+    assert!(saved.fault_plan.entries.is_empty());
     let history = |scenario| experiment(scenario).run_unobserved(1, &AtomicBool::new(false)).history.records;
     assert_eq!(history(&saved), history(&random));
 }
@@ -106,7 +106,7 @@ fn a_limit_that_defeats_a_fault_is_reported() {
 fn a_rate_that_cannot_be_reached_is_reported() {
     // The larger of two equal exponential times has 1.5 times their mean.
     let plan = json!({"kinds": {"crash": {"every": "1s", "lasting": "1s"}}});
-    let rate = scenario("1s", &plan).random_faults().recurring().next().unwrap().reachable_rate();
+    let rate = scenario("1s", &plan).fault_plan.recurring().next().unwrap().reachable_rate();
     assert!((rate - 2.0 / 3.0).abs() < 0.01, "{rate}");
     assert!(account(&plan).warnings()[0].hint.contains("`per_node`"));
     assert_eq!(account(&json!({"per_node": {"crash": {"uptime": "1s", "lasting": "1s"}}})).warnings(), []);

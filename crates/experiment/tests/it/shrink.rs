@@ -34,7 +34,7 @@ fn making_a_run_explicit_preserves_it() {
         let experiment = Experiment::new(&scenario, variant).expect("the mode is valid");
         for seed in 0..20 {
             let explicit = make_explicit(&scenario, variant, seed).expect("the mode is valid");
-            assert!(explicit.fault_plan.is_none());
+            assert!(explicit.fault_plan.is_empty());
             let text = explicit.to_json().expect("the scenario can be serialized");
             assert_eq!(Scenario::parse(&text).as_ref(), Ok(&explicit));
             let replay = Experiment::new(&explicit, &explicit.variants[0]).expect("the same strategy");

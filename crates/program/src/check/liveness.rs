@@ -16,7 +16,7 @@
 use std::collections::BTreeSet;
 
 use anachron_history::{History, Record, Timestamp};
-use anachron_sim::{Environment, Fault, FaultView, NodeChoice, Run, ScheduledFault};
+use anachron_sim::{Environment, Fault, NodeChoice, Run, ScheduledFault};
 use anachron_sorted::SortedMap;
 use anachron_vocabulary::{
     ClientId, Endpoint, NodeId, Operation, OperationId, Outcome, Reply, Value, VirtualTime,
@@ -141,12 +141,10 @@ fn is_client(endpoint: Endpoint) -> bool {
 
 /// Returns whether `fault` can keep a client from getting a response that requires no other node. `node` is the client's
 /// node, or `None` if it may use any.
-fn is_outage(fault: FaultView<'_>, node: Option<NodeId>) -> bool {
+fn is_outage(fault: &Fault, node: Option<NodeId>) -> bool {
     match (fault, stopped_node(fault)) {
         (_, Some(stopped)) => node.is_none_or(|node| node == stopped),
-        (FaultView::Plain(Fault::Partition { .. } | Fault::Cut { .. }), _) => {
-            fault.endpoints().into_iter().any(is_client)
-        }
+        (Fault::Partition { .. } | Fault::Cut { .. }, _) => fault.endpoints().into_iter().any(is_client),
         _ => is_disruptive(fault),
     }
 }
@@ -205,7 +203,7 @@ impl Checker<'_> {
     }
 
     /// Returns the faults that were active during an operation.
-    fn faults_during(&self, record: &Record) -> impl Iterator<Item = FaultView<'_>> {
+    fn faults_during(&self, record: &Record) -> impl Iterator<Item = &Fault> {
         let (call, end) = (record.call, self.end(record));
         let overlaps = move |fault: &&ScheduledFault| {
             let is_over = match fault.until {
@@ -214,7 +212,7 @@ impl Checker<'_> {
             };
             timestamp(fault.at.0) <= end && !is_over
         };
-        self.faults.iter().filter(overlaps).flat_map(|fault| fault.fault.views())
+        self.faults.iter().filter(overlaps).flat_map(|fault| fault.fault.parts())
     }
 
     fn failing_kinds(&self, workload: Workload, is_generated: bool) -> Vec<Finding> {

@@ -137,7 +137,7 @@ impl Startup {
         let first_fault = environment.faults.iter().map(|fault| fault.at).min();
         let mut unbooted: SortedSet<NodeId> = (0..environment.nodes).map(NodeId).collect();
         let initial_faults = environment.faults.iter().filter(|fault| fault.at == VirtualTime::ZERO);
-        for node in initial_faults.flat_map(|fault| fault.fault.views()).filter_map(stopped_node) {
+        for node in initial_faults.flat_map(|fault| fault.fault.parts()).filter_map(stopped_node) {
             unbooted.remove(&node);
         }
         Self {

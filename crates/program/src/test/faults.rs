@@ -25,7 +25,8 @@
 //!   - Anachron: Heals at `--time-limit`.
 
 use anachron_node::Random;
-use anachron_scenario::{FaultPlan, PlannedFault, Scenario};
+use anachron_scenario::{FaultPlan, Scenario};
+use anachron_sim::plan::{RandomEntry, RecurringFault};
 use anachron_vocabulary::{Endpoint, NodeId, Ratio, VirtualDuration};
 use anachron_world::{Fault, FaultKind, ScheduledFault};
 
@@ -93,8 +94,8 @@ fn partition(nodes: usize, random: &mut Random) -> Fault {
     Fault::Partition { groups: vec![left, right] }
 }
 
-/// Returns the plan for every nemesis but partitions, or `None` if there is no such nemesis.
-fn fault_plan(test: &Test, interval: VirtualDuration) -> Option<FaultPlan> {
+/// Returns the plan for every nemesis but partitions.
+fn fault_plan(test: &Test, interval: VirtualDuration) -> FaultPlan {
     let mut kinds = Vec::new();
     for nemesis in &test.nemeses {
         let choices = match nemesis {
@@ -111,16 +112,23 @@ fn fault_plan(test: &Test, interval: VirtualDuration) -> Option<FaultPlan> {
         let mean_interval = interval.saturating_mul(choices.len() as u64);
         let mean_duration =
             if *nemesis == Nemesis::Restart { interval.min(RESTART_DOWNTIME) } else { interval };
-        kinds.extend(choices.into_iter().map(|kind| PlannedFault { kind, mean_interval, mean_duration }));
+        kinds.extend(
+            choices
+                .into_iter()
+                .map(|kind| RandomEntry::Recurring(RecurringFault::new(kind, mean_interval, mean_duration))),
+        );
     }
     let minority = u16::try_from(test.nodes.len().saturating_sub(1) / 2).unwrap_or(u16::MAX).max(1);
-    (!kinds.is_empty()).then_some(FaultPlan {
-        kinds,
+    if kinds.is_empty() {
+        return FaultPlan::default();
+    }
+    FaultPlan {
+        entries: kinds,
         from: CLIENT_START,
         until: CLIENT_START + test.time,
-        max_nodes_down: minority,
-        max_nodes_crashed: u16::MAX,
-    })
+        max_down: Some(minority),
+        max_crashed: u16::MAX,
+    }
 }
 
 #[cfg(test)]

@@ -5,7 +5,7 @@ use std::ops::RangeInclusive;
 
 use anachron_trace::{Endpoint, Loss};
 use anachron_vocabulary::{ClientId, NodeId, OperationId, VirtualTime};
-use anachron_world::{Fault, FaultView};
+use anachron_world::Fault;
 
 use super::Priority;
 use super::chain::{Chain, Clause};
@@ -19,14 +19,12 @@ pub(super) type Faults = BTreeSet<usize>;
 type Period = RangeInclusive<VirtualTime>;
 
 /// Returns whether a fault can take a node down, or keep it down.
-fn stops(view: FaultView<'_>, node: NodeId) -> bool {
-    view.crash_target() == Some(node)
-        || matches!(view, FaultView::Plain(Fault::Rot { node: target, .. }) if *target == node)
+fn stops(part: &Fault, node: NodeId) -> bool {
+    part.crash_target() == Some(node) || matches!(part, Fault::Rot { node: target, .. } if *target == node)
 }
 
 /// Returns how a fault loses the messages on a link, if it does.
-fn loss_on(view: FaultView<'_>, link: (Endpoint, Endpoint)) -> Option<Loss> {
-    let FaultView::Plain(fault) = view else { return None };
+fn loss_on(fault: &Fault, link: (Endpoint, Endpoint)) -> Option<Loss> {
     let loss = match fault {
         Fault::Lossy { .. } => Loss::Dropped,
         Fault::Partition { .. } | Fault::Isolate { .. } | Fault::Cut { .. } | Fault::Flapping { .. } => {
@@ -46,16 +44,16 @@ pub(super) fn loss_reasons(messages: &[&Message<'_>], until: VirtualTime) -> Vec
 }
 
 impl<'a> Chain<'a> {
-    /// Like [`find_views`](Self::find_views), for faults other than kills and client pauses, which only the environment shows.
+    /// Returns the faults in a period that have a matching part, which only the environment shows.
     fn find(&self, period: &Period, acts: impl Fn(&Fault) -> bool) -> Faults {
-        self.find_views(period, |view| matches!(view, FaultView::Plain(fault) if acts(fault)), |_| false)
+        self.find_or_infer(period, acts, |_| false)
     }
 
-    /// Returns the faults in a period that have a matching effect or, without the environment, that the trace shows to match.
-    fn find_views(
+    /// Returns the faults in a period that have a matching part or, without the environment, that the trace shows to match.
+    fn find_or_infer(
         &self,
         period: &Period,
-        acts: impl Fn(FaultView<'_>) -> bool,
+        acts: impl Fn(&Fault) -> bool,
         shows: impl Fn(&FaultSpan<'_>) -> bool,
     ) -> Faults {
         let is_match = |span: &FaultSpan<'_>| {
@@ -64,9 +62,10 @@ impl<'a> Chain<'a> {
             is_active
                 && match (span.number, self.environment) {
                     (None, _) => false,
-                    (Some(number), Some(environment)) => {
-                        environment.faults.get(number).is_some_and(|fault| fault.fault.views().any(&acts))
-                    }
+                    (Some(number), Some(environment)) => environment
+                        .faults
+                        .get(number)
+                        .is_some_and(|fault| fault.fault.parts().iter().any(&acts)),
                     (Some(_), None) => shows(span),
                 }
         };
@@ -79,7 +78,7 @@ impl<'a> Chain<'a> {
 
     /// Returns the faults that kept a node down at some time in a period.
     pub(super) fn crash_faults(&self, node: NodeId, period: &Period) -> Faults {
-        self.find_views(period, |view| stops(view, node), |span| span.crashed.contains(&node))
+        self.find_or_infer(period, |part| stops(part, node), |span| span.crashed.contains(&node))
     }
 
     /// Returns the faults that kept a node's writes from becoming or staying durable in a period.
@@ -152,9 +151,9 @@ impl<'a> Chain<'a> {
             (Delivery::Lost { reason, .. }, _) => {
                 let nodes = message.sender().zip(message.receiving_peer());
                 let cuts = |span: &FaultSpan<'_>| nodes.is_some_and(|link| span.down_links.contains(&link));
-                faults.extend(self.find_views(
+                faults.extend(self.find_or_infer(
                     &(end..=end),
-                    |view| loss_on(view, link) == Some(reason),
+                    |part| loss_on(part, link) == Some(reason),
                     cuts,
                 ));
                 if reason == Loss::Dropped {
@@ -212,9 +211,8 @@ impl<'a> Chain<'a> {
 
     /// Says that a client was paused or down in a period, if it was.
     pub(super) fn client_outage(&self, client: ClientId, period: &Period) -> Option<Clause<'a>> {
-        let crash = Fault::ClientCrash { client };
-        let outages = [FaultView::PauseClient(&client), FaultView::Plain(&crash)];
-        let faults = self.find_views(period, |view| outages.contains(&view), |_| false);
+        let outages = [Fault::PauseClient { client }, Fault::ClientCrash { client }];
+        let faults = self.find(period, |part| outages.contains(part));
         (!faults.is_empty()).then(|| Clause::new(Hindrance::Unresponsive(client), faults))
     }
 

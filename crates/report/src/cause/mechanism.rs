@@ -3,7 +3,7 @@
 use std::fmt;
 
 use anachron_sorted::SortedSet;
-use anachron_world::{Fault, FaultView};
+use anachron_world::Fault;
 
 use super::chain::Chain;
 use super::faults::Faults;
@@ -31,7 +31,7 @@ impl Mechanism {
             } else if let Some((environment, number)) =
                 chain.environment.zip(chain.trace.faults[index].number)
             {
-                faults.extend(environment.faults[number].fault.views().map(kind));
+                faults.extend(environment.faults[number].fault.parts().iter().map(kind));
             }
         }
         Self { effects, faults }
@@ -62,23 +62,19 @@ fn effect(fate: Fate) -> Option<&'static str> {
     })
 }
 
-fn kind(view: FaultView<'_>) -> &'static str {
-    match view {
-        FaultView::Kill(_) => "a crash",
-        FaultView::PauseClient(_) => "a pause",
-        FaultView::Plain(fault) => match fault {
-            _ if view.crash_target().is_some() => "a crash",
-            Fault::ClientCrash { .. } => "a client's crash",
-            Fault::Pause { .. } | Fault::Busy { .. } => "a pause",
-            Fault::Partition { .. } | Fault::Isolate { .. } | Fault::Cut { .. } | Fault::Flapping { .. } => {
-                "a partition"
-            }
-            Fault::Lossy { .. } => Setting::Loss.noun(),
-            Fault::ClockStep { .. } => Setting::ClockOffsets.noun(),
-            Fault::ClockDrift { .. } | Fault::ClockFreeze { .. } => Setting::ClockDrift.noun(),
-            _ if fault.links().is_some() => "a delay",
-            _ => "a disk fault",
-        },
+fn kind(part: &Fault) -> &'static str {
+    match part {
+        _ if part.crash_target().is_some() => "a crash",
+        Fault::ClientCrash { .. } => "a client's crash",
+        Fault::Pause { .. } | Fault::PauseClient { .. } | Fault::Busy { .. } => "a pause",
+        Fault::Partition { .. } | Fault::Isolate { .. } | Fault::Cut { .. } | Fault::Flapping { .. } => {
+            "a partition"
+        }
+        Fault::Lossy { .. } => Setting::Loss.noun(),
+        Fault::ClockStep { .. } => Setting::ClockOffsets.noun(),
+        Fault::ClockDrift { .. } | Fault::ClockFreeze { .. } => Setting::ClockDrift.noun(),
+        _ if part.links().is_some() => "a delay",
+        _ => "a disk fault",
     }
 }
 

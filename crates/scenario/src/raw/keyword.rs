@@ -8,7 +8,6 @@ use serde::de::{self, Deserialize, Deserializer, Visitor};
 
 use crate::Model;
 use crate::json::excerpt;
-use crate::model::FENCING_LOCK;
 use crate::resolve::MODELS;
 use crate::suggest::{join_or, suggestion};
 
@@ -43,15 +42,11 @@ impl Keywords for OperationKind {
     }
 }
 
-/// A model, with its name in the file if that differs from its own.
-pub(crate) type NamedModel = (Model, Option<&'static str>);
-
-impl Keywords for NamedModel {
+impl Keywords for Model {
     fn keywords() -> Vec<(&'static str, Self)> {
         let mut models = MODELS;
         anachron_sorted::ascending(&mut models);
-        let fencing_lock = (FENCING_LOCK, (Model::Mutex, Some(FENCING_LOCK)));
-        models.into_iter().map(|model| (model.name(), (model, None))).chain([fencing_lock]).collect()
+        models.into_iter().chain([Self::FencingLock]).map(|model| (model.name(), model)).collect()
     }
 }
 

@@ -22,9 +22,8 @@ use std::collections::BTreeMap;
 use serde::Deserialize;
 use serde::de::IgnoredAny;
 
-use crate::extension::{Measurement, Simulation};
 use crate::quantity::DurationText;
-use crate::{Claims, InPractice};
+use crate::{Claims, InPractice, Model, SimulationOverrides};
 
 /// The top-level object of a scenario file.
 #[derive(Deserialize)]
@@ -36,7 +35,7 @@ pub(crate) struct File {
     pub(crate) id: Option<String>,
     pub(crate) engine: Option<u32>,
     #[serde(default)]
-    pub(crate) simulation: Simulation,
+    pub(crate) simulation: SimulationOverrides,
     #[serde(default)]
     pub(crate) measurement: Measurement,
     #[serde(default)]
@@ -63,7 +62,7 @@ pub(crate) struct File {
     pub(crate) question: Option<String>,
     pub(crate) answer: Option<String>,
     pub(crate) source: Option<String>,
-    pub(crate) model: Option<Keyword<keyword::NamedModel>>,
+    pub(crate) model: Option<Keyword<Model>>,
     pub(crate) initial: Option<Initial>,
     #[serde(default)]
     pub(crate) keys: Vec<String>,
@@ -96,6 +95,13 @@ pub(crate) struct File {
     pub(crate) variants: Option<Vec<Variant>>,
     #[serde(default)]
     pub(crate) settings: serde_json::Map<String, serde_json::Value>,
+}
+
+#[derive(Deserialize, Default)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct Measurement {
+    pub(crate) warm_up: Option<DurationText>,
+    pub(crate) max_wait: Option<DurationText>,
 }
 
 #[derive(Deserialize, Default)]

@@ -12,7 +12,6 @@ use super::context::Context;
 use super::names::{Names, expand};
 use super::{latency, load, transaction};
 use crate::Model;
-use crate::extension::ClientFields;
 use crate::json::excerpt;
 use crate::path::Path;
 use crate::quantity::DurationText;
@@ -86,13 +85,12 @@ pub(crate) fn resolve(
     keys: &mut Keys,
     duration: VirtualDuration,
     raw: Vec<raw::Client>,
-) -> (Vec<ClientPlan>, BTreeMap<String, ClientFields>) {
-    let mut fields_by_name = BTreeMap::new();
+) -> Vec<ClientPlan> {
     let mut sharing = load::KeySharing::default();
     let mut clients: Vec<ClientPlan> = Vec::new();
     for (index, mut entry) in raw.into_iter().enumerate() {
         let path = path.index(index);
-        let fields = load::resolve(cx, &path, keys.model, duration, &mut entry);
+        let rate = load::resolve(cx, &path, keys.model, duration, &mut entry);
         let count_or_one =
             |specified: Option<u32>| specified.map_or(1, |count| usize::try_from(count).unwrap_or(0));
         let (count, streams) = (count_or_one(entry.count), count_or_one(entry.streams));
@@ -113,7 +111,8 @@ pub(crate) fn resolve(
             }
             (None, Some(generated)) => {
                 let mut generated = resolve_workload(cx, &path.field("workload"), keys, duration, generated);
-                if fields.rate.is_some() {
+                generated.rate = rate;
+                if rate.is_some() {
                     // The streams share the arrivals.
                     generated.operations = generated.operations.div_ceil(entry.streams.unwrap_or(1).max(1));
                 }
@@ -142,14 +141,11 @@ pub(crate) fn resolve(
         let client_names = names.client_names_from(clients.len(), count.saturating_mul(streams));
         for (position, name) in client_names.into_iter().enumerate() {
             sharing.share(&mut template.workload);
-            if fields != ClientFields::default() {
-                fields_by_name.insert(name.clone(), fields);
-            }
             let workload = stream_workload(&template.workload, position % streams, streams);
             clients.push(ClientPlan { name, workload, ..template.clone() });
         }
     }
-    (clients, fields_by_name)
+    clients
 }
 
 /// Returns the workload of one of a client's streams. Scripted operations are distributed round-robin.
@@ -216,11 +212,13 @@ fn resolve_retry(cx: &mut Context<'_>, path: &Path, model: Model, raw: &raw::Ret
     };
     let deadline = resolve_positive("deadline", raw.deadline);
     let lock_retry_interval = resolve_positive("ask_again_for_lock", raw.ask_again_for_lock);
-    if lock_retry_interval.is_some() && model != Model::Mutex {
+    if lock_retry_interval.is_some() && !model.is_lock() {
         let message = format!("a lock retry interval requires the `mutex` model, but the model is `{model}`");
         cx.error(&path.field("ask_again_for_lock"), message);
     }
     Retry {
+        backoff_multiplier: raw.backoff_multiplier,
+        max_backoff: raw.max_backoff.map(|max| max.0),
         attempts,
         backoff,
         after_timeout: raw.after_timeout.map_or(AfterTimeout::GiveUp, |Keyword(policy)| policy),
@@ -369,7 +367,8 @@ fn resolve_workload(
     }
     let start = raw.start.map_or(VirtualTime::ZERO, |start| VirtualTime(start.0.0));
     cx.check_before_end(&path.field("start"), start, duration);
-    let is_mutex = keys.model == Model::Mutex;
+    let repeats_mix = raw.sequence.is_some();
+    let is_mutex = keys.model.is_lock();
     let mut mix = match &raw.mix {
         _ if is_mutex => {
             for (is_specified, field) in [(raw.mix.is_some(), "mix"), (raw.values.is_some(), "values")] {
@@ -413,7 +412,7 @@ fn resolve_workload(
     }
     let think_time = raw.think_time.map_or(DEFAULT_THINK_TIME, |LatencyText(think_time)| think_time);
     latency::validate(cx, &path.field("think_time"), &think_time);
-    Generated { start, operations, mix, keys, values, think_time }
+    Generated { start, operations, mix, keys, values, think_time, rate: None, repeats_mix }
 }
 
 fn resolve_mix(cx: &mut Context<'_>, path: &Path, model: Model, raw: &raw::Mix) -> Vec<(u32, OperationKind)> {
@@ -442,7 +441,7 @@ fn resolve_sequence(
     if sequence.is_empty() {
         cx.schema_error(path, "expected at least one operation");
     }
-    if matches!(model, Model::Mutex | Model::Transactions) {
+    if matches!(model, Model::Mutex | Model::FencingLock | Model::Transactions) {
         cx.error(
             path,
             format!(

@@ -1,7 +1,7 @@
 //! Resolves scheduled faults.
 
 use anachron_vocabulary::{NodeId, VirtualDuration, VirtualTime};
-use anachron_world::{Distribution, FAULTS, Fault, FaultType, FaultView, ScheduledFault, TargetType};
+use anachron_world::{Distribution, FAULTS, Fault, FaultType, ScheduledFault, TargetType};
 use serde::Deserialize;
 
 use super::context::Context;
@@ -271,9 +271,8 @@ fn kind_names() -> impl Iterator<Item = &'static str> {
 /// compared. A node whose process is killed can still lose power.
 fn check_overlapping_crashes(cx: &mut Context<'_>, faults: &[(Path, ScheduledFault)]) {
     let crashed_nodes = |fault: &Fault| -> Vec<NodeId> {
-        let node =
-            |view| if let FaultView::Plain(&Fault::Crash { node, .. }) = view { Some(node) } else { None };
-        fault.views().filter_map(node).collect()
+        let node = |part| if let &Fault::Crash { node, .. } = part { Some(node) } else { None };
+        fault.parts().iter().filter_map(node).collect()
     };
     let mut by_time: Vec<&(Path, ScheduledFault)> = faults.iter().collect();
     anachron_sorted::by_key(&mut by_time, |(_, scheduled)| scheduled.at);

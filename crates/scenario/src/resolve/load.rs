@@ -3,10 +3,9 @@
 use std::ops::RangeInclusive;
 
 use anachron_vocabulary::{Key, VirtualDuration};
-use anachron_world::Workload;
+use anachron_world::{Rate, Workload};
 
 use super::context::Context;
-use crate::extension::ClientFields;
 use crate::path::Path;
 use crate::{Model, raw};
 
@@ -36,26 +35,23 @@ pub(super) fn check_range(cx: &mut Context<'_>, path: &Path, number: f64, range:
     }
 }
 
-/// Validates a client's rate and backoff. If it has a rate but no `operations`, sets them to the expected number.
+/// Validates a client's rate and backoff, and returns the rate. If it has a rate but no `operations`, sets them to the expected number.
 pub(super) fn resolve(
     cx: &mut Context<'_>,
     path: &Path,
     model: Model,
     duration: VirtualDuration,
     client: &mut raw::Client,
-) -> ClientFields {
-    let raw::Retry { backoff_multiplier, max_backoff, .. } = client.retry;
-    if let Some(multiplier) = backoff_multiplier {
+) -> Option<Rate> {
+    if let Some(multiplier) = client.retry.backoff_multiplier {
         check_range(cx, &path.field("retry").field("backoff_multiplier"), multiplier, 1.0..=100.0);
     }
-    let repeats_mix = client.workload.as_ref().is_some_and(|workload| workload.sequence.is_some());
-    let fields = ClientFields { backoff_multiplier, max_backoff, repeats_mix, ..ClientFields::default() };
     let Some(raw::Workload { rate: Some(rate), operations, start, .. }) = &mut client.workload else {
-        return fields;
+        return None;
     };
     let path = path.field("workload").field("rate");
     check_range(cx, &path, *rate, 0.001..=1e7);
-    if model == Model::Mutex {
+    if model.is_lock() {
         cx.error(&path, "clients of a lock alternate `acquire` and `release`, so they have no `rate`\nhint: use `think_time`");
     }
     let arrivals = *operations;
@@ -77,7 +73,7 @@ pub(super) fn resolve(
         }
         *operations = Some(expected.clamp(1.0, MAX_ARRIVALS) as u32);
     }
-    ClientFields { rate: Some(*rate), arrivals, ..fields }
+    Some(Rate { per_second: *rate, arrivals })
 }
 
 /// Empties the lists of keys that repeat the previous one, once the lists have become large.

@@ -12,7 +12,7 @@ mod fields;
 mod latency;
 pub(crate) mod load;
 mod names;
-pub(crate) mod plan;
+mod plan;
 mod regions;
 mod settings;
 mod transaction;
@@ -34,11 +34,12 @@ pub(crate) use self::names::{FOLLOWERS, LEADER, REST};
 pub(crate) use self::variant::DEFAULT_SEED;
 use crate::canonical::{VARIANT_FIELDS, canonicalize};
 use crate::caption::split_caption;
-use crate::extension::{Extension, StoredSupplement};
 use crate::json::{self, Node};
 use crate::path::Path;
 use crate::raw::{self, File};
-use crate::{InPractice, LATEST_ENGINE, Model, Recovery, Scenario, ScenarioError, ScenarioErrors};
+use crate::{
+    InPractice, LATEST_ENGINE, Measurement, Model, Recovery, Scenario, ScenarioError, ScenarioErrors,
+};
 
 /// Parses and validates the text of a scenario file. `name` is the file stem, which provides the default ID.
 pub(crate) fn parse(text: &str, name: &str) -> Result<Scenario, ScenarioErrors> {
@@ -169,12 +170,10 @@ fn resolve_scenario(cx: &mut Context<'_>, file: File, name: &str) -> Scenario {
     if has_clients && clients.is_empty() && file.steps.is_none() {
         cx.schema_error(&root.field("clients"), "expected at least one client");
     }
-    let (model, model_name) =
-        file.model.map_or_else(|| (defaults::infer_model(cx, &clients), None), |named| named.0);
+    let model = file.model.map_or_else(|| defaults::infer_model(cx, &clients), |named| named.0);
 
     let is_scripted_counter = model == Model::Counter && file.steps.is_some();
     if file.initial.is_some() && !model.has_initial() && !is_scripted_counter {
-        let model = model_name.unwrap_or(model.name());
         let message = format!("the `{model}` model has a fixed initial state\nhint: remove `initial`");
         cx.schema_error(&root.field("initial"), message);
     }
@@ -188,15 +187,13 @@ fn resolve_scenario(cx: &mut Context<'_>, file: File, name: &str) -> Scenario {
     let regions = regions::resolve(cx, &root.field("cluster"), &mut names, &file.cluster);
     let cluster = cluster::resolve(cx, &root.field("cluster"), &names, nodes, regions, &file.cluster);
     let mut keys = Keys::new(cx, &root.field("keys"), model, &file.keys);
-    let (clients, client_fields) =
-        client::resolve(cx, &root.field("clients"), &names, &mut keys, duration, clients);
+    let clients = client::resolve(cx, &root.field("clients"), &names, &mut keys, duration, clients);
     let (initial, initial_by_key) = resolve_initial(cx, &root.field("initial"), model, &keys, file.initial);
     let mut faults = fault::resolve(cx, &root.field("faults"), &names, duration);
     if !file.keep_fault_order {
         anachron_sorted::by_key(&mut faults, |fault| fault.at);
     }
-    let random_faults = plan::resolve(cx, &names, &file.cluster, duration);
-    let (fault_plan, supplement) = StoredSupplement::split(&random_faults, &cluster.nodes);
+    let fault_plan = plan::resolve(cx, &names, &file.cluster, duration);
     let operator = variant::resolve_operator(cx, &root.field("operator"), &names, duration, &file.operator);
     let recovery = resolve_recovery(cx, &root.field("afterwards"), &file.afterwards);
     check_total_duration(cx, &root, duration, &recovery);
@@ -237,22 +234,20 @@ fn resolve_scenario(cx: &mut Context<'_>, file: File, name: &str) -> Scenario {
         duration,
         afterwards: recovery,
         variants,
-        settings: Extension {
-            model: model_name.map(str::to_owned),
-            simulation: file.simulation,
-            allow_idle: file.allow_idle,
-            known_failures: file
-                .known_failures
-                .into_iter()
-                .map(|(variant, rules)| (variant, rules.names.into()))
-                .collect(),
-            measurement: file.measurement,
-            checks: file.checks,
-            steps: file.steps,
-            clients: client_fields,
-            random_faults: supplement,
-        }
-        .store(file.settings),
+        presets: file.settings,
+        simulation: file.simulation,
+        measurement: Measurement {
+            warm_up: file.measurement.warm_up.map(|time| time.0),
+            max_wait: file.measurement.max_wait.map(|time| time.0),
+        },
+        allow_idle: file.allow_idle,
+        known_failures: file
+            .known_failures
+            .into_iter()
+            .map(|(variant, checks)| (variant, checks.names))
+            .collect(),
+        checks: file.checks,
+        steps: file.steps,
     }
 }
 

@@ -2,16 +2,16 @@
 
 use anachron_vocabulary::{NodeId, Ratio, VirtualDuration, VirtualTime};
 use anachron_world::{
-    Distribution, FAULTS, FaultType, Fields as _, Interval, RandomEntry, RandomFaults, RecurringFault, Scope,
+    Distribution, FAULTS, FaultPlan, FaultType, Fields as _, Interval, RandomEntry, RecurringFault, Scope,
 };
 
 use super::context::Context;
 use super::fields::FieldReader;
 use super::names::Names;
-use crate::json::{self, Kind, Node};
+use crate::json::{Kind, Node};
 use crate::path::Path;
 use crate::quantity::{DurationText, RatioText};
-use crate::raw::{self, CountOrNames};
+use crate::raw;
 
 /// Resolves `fault_plan`, and the fields of `cluster` that give each seed other clocks.
 pub(crate) fn resolve(
@@ -19,12 +19,11 @@ pub(crate) fn resolve(
     names: &Names,
     cluster: &raw::Cluster,
     duration: VirtualDuration,
-) -> RandomFaults {
+) -> FaultPlan {
     let root = Path::default();
     let path = root.field("fault_plan");
-    // Without a plan, the limits are those of `FaultPlan::default`.
     let mut faults = resolve_plan(cx, &path, names, duration)
-        .unwrap_or(RandomFaults { max_down: Some(0), ..RandomFaults::default() });
+        .unwrap_or(FaultPlan { max_down: Some(0), ..FaultPlan::default() });
     if cluster.regions.is_empty() && faults.recurring().any(|fault| fault.scope == Scope::PerRegion) {
         let message = "the cluster has no regions\nhint: define them in `cluster.regions`";
         cx.error(&path.field(Scope::PerRegion.field()), message);
@@ -36,6 +35,7 @@ pub(crate) fn resolve(
         cx.check_range(&root.field("cluster").field("clock_drift_ppm"), max_ppm, 0, 999_999);
         faults.entries.push(RandomEntry::ClockDrift { max_ppm: max_ppm.unsigned_abs() });
     }
+    faults.normalize(u16::try_from(names.all_nodes().len()).unwrap_or(u16::MAX));
     faults
 }
 
@@ -44,7 +44,7 @@ fn resolve_plan(
     path: &Path,
     names: &Names,
     duration: VirtualDuration,
-) -> Option<RandomFaults> {
+) -> Option<FaultPlan> {
     let raw = cx.root_field("fault_plan")?;
     if !expect_object(cx, path, raw) {
         return None;
@@ -70,17 +70,7 @@ fn resolve_plan(
         cx.check_end_time(&path.field("until"), from, until, duration);
     }
     let until = until.unwrap_or(VirtualTime(duration.0));
-    Some(RandomFaults { entries, from, until, max_down, max_crashed: max_crashed.unwrap_or(node_count) })
-}
-
-/// Reads the groups of a plan that the serializer has written. Ignores any node that is not in the cluster.
-pub(crate) fn read_groups(text: &str, nodes: &[String]) -> Vec<RandomEntry> {
-    let Ok(tree) = json::parse(text) else { unreachable!("the serializer writes JSON") };
-    let mut cx = Context::new(text, &tree);
-    let mut names = Names::default();
-    let path = Path::default();
-    names.add_nodes(&mut cx, &path, Some(&CountOrNames::Named(nodes.to_vec())));
-    resolve_groups(FieldReader::new(&mut cx, &names, path.clone(), &tree), &path, &names)
+    Some(FaultPlan { entries, from, until, max_down, max_crashed: max_crashed.unwrap_or(node_count) })
 }
 
 /// Resolves the entries of all groups, in the order of `Scope::ALL` and `FAULTS`, regardless of their order in the file.

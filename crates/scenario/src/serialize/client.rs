@@ -10,7 +10,6 @@ use serde_json::{Value as Json, json};
 use super::Object;
 use super::names::Names;
 use super::quantity::{distribution, duration, scalar, time};
-use crate::extension::{ClientFields, Extension};
 use crate::raw::Keywords as _;
 use crate::resolve::client::{
     DEFAULT_ATTEMPTS, DEFAULT_BACKOFF, DEFAULT_THINK_TIME, DEFAULT_TIMEOUT, can_generate, workload_key,
@@ -25,7 +24,6 @@ struct Entry {
 }
 
 pub(crate) fn to_json(scenario: &Scenario, names: &Names<'_>) -> Vec<Json> {
-    let extension = Extension::of(scenario);
     let mut keys = KeyFields::default();
     let entries = scenario.clients.iter().map(|client| {
         if let Workload::Generated(generated) = &client.workload
@@ -33,8 +31,7 @@ pub(crate) fn to_json(scenario: &Scenario, names: &Names<'_>) -> Vec<Json> {
         {
             keys = key_fields(&generated.keys, scenario);
         }
-        let extra = extension.clients.get(&client.name).copied().unwrap_or_default();
-        Entry { name: client.name.clone(), fields: client_fields(client, extra, &keys, scenario, names) }
+        Entry { name: client.name.clone(), fields: client_fields(client, &keys, scenario, names) }
     });
     let is_taken = |name: &str| {
         let mut taken =
@@ -92,18 +89,12 @@ fn merge_groups(
     groups
 }
 
-fn client_fields(
-    client: &ClientPlan,
-    extra: ClientFields,
-    keys: &KeyFields,
-    scenario: &Scenario,
-    names: &Names<'_>,
-) -> Object {
+fn client_fields(client: &ClientPlan, keys: &KeyFields, scenario: &Scenario, names: &Names<'_>) -> Object {
     let ClientPlan { name: _, workload, choice, timeout, retry } = client;
     let all: Vec<NodeId> = scenario.node_ids().collect();
     let retry = self::retry(retry)
-        .with_some("backoff_multiplier", extra.backoff_multiplier)
-        .with_some("max_backoff", extra.max_backoff.map(|max| duration(max.0)));
+        .with_some("backoff_multiplier", retry.backoff_multiplier)
+        .with_some("max_backoff", retry.max_backoff.map(duration));
     let object = Object::default()
         .with_unless(*choice == NodeChoice::Leader(all), "node", node_choice(choice, names))
         .with_unless(*timeout == DEFAULT_TIMEOUT, "timeout", duration(*timeout))
@@ -114,9 +105,7 @@ fn client_fields(
                 operations.iter().map(|operation| scripted(operation, scenario, names)).collect();
             object.with("operations", operations)
         }
-        Workload::Generated(generated) => {
-            object.with("workload", self::generated(generated, extra, keys, scenario))
-        }
+        Workload::Generated(generated) => object.with("workload", self::generated(generated, keys, scenario)),
     }
 }
 
@@ -136,7 +125,7 @@ pub(crate) fn node_choice(choice: &NodeChoice, names: &Names<'_>) -> Json {
 }
 
 fn retry(retry: &Retry) -> Object {
-    let Retry { attempts, backoff, after_timeout, ask_again_for_lock, deadline } = retry;
+    let Retry { attempts, backoff, after_timeout, ask_again_for_lock, deadline, .. } = retry;
 
     Object::default()
         .with_unless(*attempts == DEFAULT_ATTEMPTS, "attempts", *attempts)
@@ -198,8 +187,8 @@ fn key_fields(keys: &[(u32, Key)], scenario: &Scenario) -> KeyFields {
     KeyFields { list: key_list, choice }
 }
 
-fn generated(generated: &Generated, extra: ClientFields, keys: &KeyFields, scenario: &Scenario) -> Json {
-    let Generated { start, operations, think_time, keys: _, mix, values } = generated;
+fn generated(generated: &Generated, keys: &KeyFields, scenario: &Scenario) -> Json {
+    let Generated { start, operations, think_time, keys: _, mix, values, rate, repeats_mix } = generated;
     let model = scenario.model;
     let default_mix: Vec<(u32, OperationKind)> =
         model.operations().iter().filter(|&&kind| can_generate(model, kind)).map(|&kind| (1, kind)).collect();
@@ -208,11 +197,11 @@ fn generated(generated: &Generated, extra: ClientFields, keys: &KeyFields, scena
         mix.iter().fold(Object::default(), |object, (weight, kind)| object.with(kind.name(), *weight));
     let sequence = mix.iter().flat_map(|&(weight, kind)| (0..weight).map(move |_| kind.name()));
     Object::default()
-        .with_some("operations", if extra.rate.is_some() { extra.arrivals } else { Some(*operations) })
-        .with_some("rate", extra.rate)
+        .with_some("operations", rate.map_or(Some(*operations), |rate| rate.arrivals))
+        .with_some("rate", rate.map(|rate| rate.per_second))
         .with_unless(start.0 == 0, "start", time(*start))
-        .with_unless(is_default_mix || extra.repeats_mix, "mix", mix_fields)
-        .with_some("sequence", extra.repeats_mix.then(|| sequence.collect::<Json>()))
+        .with_unless(is_default_mix || *repeats_mix, "mix", mix_fields)
+        .with_some("sequence", repeats_mix.then(|| sequence.collect::<Json>()))
         .with_some("keys", keys.list.clone())
         .with_some("key_choice", keys.choice.clone())
         .with_some("values", if let Values::Below(count) = values { Some(*count) } else { None })

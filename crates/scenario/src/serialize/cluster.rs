@@ -2,7 +2,7 @@
 
 use anachron_sorted::SortedMap;
 use anachron_vocabulary::Endpoint;
-use anachron_world::{ClockSettings, DiskSettings, Link, RandomFaults};
+use anachron_world::{ClockSettings, DiskSettings, FaultPlan, Link};
 use serde_json::{Value as Json, json};
 
 use super::Object;
@@ -11,7 +11,7 @@ use super::quantity::{distribution, duration, ratio, signed};
 use crate::cluster::defaults;
 use crate::{Cluster, Network, Regions};
 
-pub(crate) fn to_json(cluster: &Cluster, random_faults: &RandomFaults, names: &Names<'_>) -> Json {
+pub(crate) fn to_json(cluster: &Cluster, random_faults: &FaultPlan, names: &Names<'_>) -> Json {
     let is_numbered =
         cluster.nodes.iter().enumerate().all(|(index, name)| *name == format!("n{}", index + 1));
     let nodes = if is_numbered { json!(cluster.nodes.len()) } else { json!(cluster.nodes) };

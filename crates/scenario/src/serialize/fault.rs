@@ -3,7 +3,7 @@
 use std::cell::Cell;
 
 use anachron_vocabulary::{Endpoint, NodeId, VirtualTime};
-use anachron_world::{Fault, FaultView, Field, ScheduledFault};
+use anachron_world::{Fault, Field, ScheduledFault};
 use serde_json::{Value as Json, json};
 
 use super::names::{FIRST_FOLLOWER_ID, LEADER_ID, Names, REST_ID};
@@ -81,19 +81,15 @@ enum Targets {
 
 fn action(fault: &Fault, names: &Names<'_>) -> Result<Action, WriteError> {
     let first =
-        fault.views().next().ok_or_else(|| WriteError::new("cannot write a fault that has no target"))?;
+        fault.parts().first().ok_or_else(|| WriteError::new("cannot write a fault that has no target"))?;
     let (kind, fields) = kind_and_fields(first)?;
-    if fault.views().any(|part| {
+    if fault.parts().iter().any(|part| {
         kind_and_fields(part)
             .map_or(true, |(other_kind, other_fields)| other_kind != kind || other_fields.0 != fields.0)
     }) {
         return Err(WriteError::new("cannot write a fault whose parts differ in type or parameters"));
     }
     let end_field = matches!(kind, "crash" | "crash-writing" | "crash-syncing" | "kill").then_some("restart");
-    let FaultView::Plain(first) = first else {
-        let targets: Vec<Endpoint> = fault.views().flat_map(FaultView::endpoints).collect();
-        return Ok(Action { kind, fields, end_field, targets: Targets::Nodes(names.endpoints(&targets)) });
-    };
     let targets = match first {
         Fault::Partition { groups } => {
             let group = |group: &Vec<Endpoint>| {
@@ -125,7 +121,7 @@ fn action(fault: &Fault, names: &Names<'_>) -> Result<Action, WriteError> {
 }
 
 /// Returns the type of a single fault and its fields other than the targets.
-fn kind_and_fields(fault: FaultView<'_>) -> Result<(&'static str, Object), WriteError> {
+fn kind_and_fields(fault: &Fault) -> Result<(&'static str, Object), WriteError> {
     let details = fault
         .details()
         .ok_or_else(|| WriteError::new("cannot write a fault that is nested in another fault"))?;

@@ -19,7 +19,7 @@ mod cluster;
 mod fault;
 pub(crate) mod layout;
 mod names;
-pub(crate) mod plan;
+mod plan;
 pub(crate) mod quantity;
 mod variant;
 
@@ -28,10 +28,9 @@ use serde_json::{Map, Value as Json, json};
 
 use self::names::Names;
 use self::quantity::{duration, scalar};
-use crate::extension::Extension;
 use crate::quantity::DurationText;
 use crate::resolve::load::KeySharing;
-use crate::{Recovery, Scenario};
+use crate::{Recovery, Scenario, SimulationOverrides};
 
 /// An error for a scenario that the file format cannot represent.
 #[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
@@ -104,7 +103,7 @@ pub(crate) fn write(scenario: &Scenario) -> Result<String, WriteError> {
 /// Returns an equivalent scenario, in the form that parsing gives it.
 fn normalize(scenario: &Scenario) -> Scenario {
     let mut normal = scenario.clone();
-    normal.settings = Extension::of(scenario).store(scenario.presets());
+    normal.fault_plan.normalize(u16::try_from(scenario.cluster.nodes.len()).unwrap_or(u16::MAX));
     let mut sharing = KeySharing::default();
     for client in &mut normal.clients {
         sharing.share(&mut client.workload);
@@ -122,7 +121,7 @@ impl serde::Serialize for DurationText {
 fn first_difference(scenario: &Scenario, parsed: &Scenario) -> &'static str {
     match () {
         () if scenario.faults != parsed.faults => "faults",
-        () if scenario.random_faults() != parsed.random_faults() => "fault plan",
+        () if scenario.fault_plan != parsed.fault_plan => "fault plan",
         () if scenario.cluster != parsed.cluster => "links, clocks or disks",
         () if scenario.clients != parsed.clients => "clients",
         () if scenario.keys != parsed.keys => "keys",
@@ -140,14 +139,12 @@ fn to_json(scenario: &Scenario, with_keys: bool) -> Result<Json, WriteError> {
     let text = |text: &Option<String>| text.clone();
     let faults: Vec<Json> =
         scenario.faults.iter().map(|fault| fault::to_json(fault, &names)).collect::<Result<_, _>>()?;
-    let random_faults = scenario.random_faults();
     let fault_plan =
-        random_faults.has_recurring().then(|| plan::to_json(&random_faults, scenario)).transpose()?;
+        scenario.fault_plan.has_recurring().then(|| plan::to_json(&scenario.fault_plan, scenario));
     let variants: Vec<Json> =
         scenario.variants.iter().map(|variant| variant::to_json(variant, scenario, &names)).collect();
 
     let operator = variant::operator(&scenario.operator, &names);
-    let presets = scenario.presets();
     let mut file = Object::default()
         .with("id", &*scenario.id)
         .with_some("engine", scenario.engine)
@@ -168,7 +165,7 @@ fn to_json(scenario: &Scenario, with_keys: bool) -> Result<Json, WriteError> {
         .with("model", scenario.model.name())
         .with_some("initial", initial(scenario))
         .with_unless(!with_keys, "keys", scenario.keys.clone())
-        .with("cluster", cluster::to_json(&scenario.cluster, &random_faults, &names))
+        .with("cluster", cluster::to_json(&scenario.cluster, &scenario.fault_plan, &names))
         .with("clients", client::to_json(scenario, &names))
         .with_unless(faults.is_empty(), "faults", faults)
         // A fault's position selects its random numbers and is part of the fingerprint, so sorting would change the run.
@@ -178,12 +175,35 @@ fn to_json(scenario: &Scenario, with_keys: bool) -> Result<Json, WriteError> {
         .with("duration", duration(scenario.duration))
         .with_unless(scenario.afterwards == Recovery::default(), "afterwards", recovery(&scenario.afterwards))
         .with("variants", variants)
-        .with_unless(presets.is_empty(), "settings", presets);
+        .with_unless(scenario.presets.is_empty(), "settings", scenario.presets.clone());
     if scenario.has_steps() {
         file.0.retain(|field, _| !crate::steps::REPLACED_FIELDS.contains(&field.as_str()));
     }
-    file.0.extend(Extension::of(scenario).top_level_fields());
-    Ok(file.into())
+
+    let simulation = simulation(scenario.simulation);
+    let measurement = Object::default()
+        .with_some("warm_up", scenario.measurement.warm_up.map(duration))
+        .with_some("max_wait", scenario.measurement.max_wait.map(duration));
+    Ok(file
+        .with_unless(simulation.is_empty(), "simulation", simulation)
+        .with_unless(scenario.allow_idle.is_empty(), "allow_idle", json!(scenario.allow_idle))
+        .with_unless(scenario.known_failures.is_empty(), "known_failures", known_failures(scenario))
+        .with_unless(measurement.is_empty(), "measurement", measurement)
+        .with_some("checks", scenario.checks.as_ref().map(|checks| json!(checks)))
+        .with_some("steps", scenario.steps.clone())
+        .into())
+}
+
+fn simulation(overrides: SimulationOverrides) -> Object {
+    let Json::Object(mut fields) = json!(overrides) else { unreachable!("a struct is an object") };
+    fields.retain(|_, value| !value.is_null());
+    Object(fields)
+}
+
+/// Serializes the known failures, with a single check as a string.
+fn known_failures(scenario: &Scenario) -> Json {
+    let checks = |checks: &[String]| if let [check] = checks { json!(check) } else { json!(checks) };
+    scenario.known_failures.iter().map(|(variant, names)| (variant.clone(), checks(names))).collect()
 }
 
 fn initial(scenario: &Scenario) -> Option<Json> {

@@ -1,38 +1,32 @@
 //! Serializes the fault plan.
 
 use anachron_vocabulary::VirtualTime;
-use anachron_world::{Distribution, Interval, RandomEntry, RandomFaults, Scope};
+use anachron_world::{Distribution, FaultPlan, Interval, RandomEntry, Scope};
 use serde_json::{Map, Value as Json, json};
 
+use super::Object;
 use super::fault::fields;
 use super::quantity::{distribution, duration, ratio, time};
-use super::{Object, WriteError};
 use crate::Scenario;
 
-pub(crate) fn to_json(plan: &RandomFaults, scenario: &Scenario) -> Result<Json, WriteError> {
+pub(crate) fn to_json(plan: &FaultPlan, scenario: &Scenario) -> Json {
     let node_count = u16::try_from(scenario.cluster.nodes.len()).unwrap_or(u16::MAX);
     let mut object = Object::default()
         .with_unless(plan.from == VirtualTime::ZERO, "from", time(plan.from))
         .with_unless(plan.until.0 == scenario.duration.0, "until", time(plan.until))
         .with_some("max_down", plan.max_down.filter(|&limit| !plan.is_default_max_down(limit, node_count)))
         .with_unless(plan.max_crashed == node_count, "max_crashed", plan.max_crashed);
-    object.0.extend(write_groups(&plan.entries, &scenario.cluster.nodes)?);
-    Ok(object.into())
+    object.0.extend(write_groups(&plan.entries, &scenario.cluster.nodes));
+    object.into()
 }
 
 /// Returns the groups of the recurring faults among `entries`, and their probability of being omitted.
-pub(crate) fn write_groups(
-    entries: &[RandomEntry],
-    node_names: &[String],
-) -> Result<Map<String, Json>, WriteError> {
+fn write_groups(entries: &[RandomEntry], node_names: &[String]) -> Map<String, Json> {
     let mut groups = Scope::ALL.map(|_| Object::default());
     let mut omit = None;
     for entry in entries {
         let RandomEntry::Recurring(fault) = entry else { continue };
-        let (name, parameters) = fault
-            .kind
-            .details()
-            .ok_or_else(|| WriteError::new("cannot write a random fault that is nested in another one"))?;
+        let (name, parameters) = fault.kind.details();
         let object = match &fault.interval {
             Interval::Every(every) => Object::default().with("every", random_time(every)),
             Interval::Uptime(uptime) => Object::default().with("uptime", random_time(uptime)),
@@ -50,7 +44,7 @@ pub(crate) fn write_groups(
     for (scope, group) in Scope::ALL.into_iter().zip(groups) {
         object = object.with_unless(group.is_empty(), scope.field(), group);
     }
-    Ok(object.0)
+    object.0
 }
 
 /// Serializes a time of a plan, in which a plain duration is the mean of an exponential distribution.

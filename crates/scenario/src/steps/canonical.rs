@@ -23,7 +23,7 @@ impl Scenario {
     #[doc(hidden)]
     pub fn canonical_script(&self, steps: &[String], receivers: Vec<Option<NodeId>>) -> Option<Script> {
         let own = self.script()?;
-        let mut setup = self.step_lines()?;
+        let mut setup = self.steps.clone()?;
         for line in own.steps.iter().map(|step| step.line).chain(own.expectations.iter().map(|it| it.line)) {
             setup[line].clear();
         }

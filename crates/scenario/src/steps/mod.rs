@@ -34,7 +34,6 @@ use serde_json::{Value as Json, json};
 
 use self::compile::{Compiler, Element};
 use self::words::Words;
-use crate::extension::Extension;
 use crate::json::{self, Kind, Member, Node};
 use crate::path::{Path, Segment};
 use crate::{Cluster, Scenario};
@@ -318,26 +317,22 @@ fn to_node(value: &Json, start: usize) -> Node {
 }
 
 impl Scenario {
-    fn step_lines(&self) -> Option<Vec<String>> {
-        Extension::field(self, "steps")
-    }
-
     /// Returns whether the scenario is a script of steps, as opposed to a timed one.
     pub fn has_steps(&self) -> bool {
-        Extension::has_field(self, "steps")
+        self.steps.is_some()
     }
 
     /// Returns the steps, if the scenario is a script.
     #[doc(hidden)]
     pub fn script(&self) -> Option<Script> {
-        let lines = self.step_lines()?;
+        let lines = self.steps.as_ref()?;
         Some(Compiler::run(lines.iter().map(String::as_str), &self.cluster.nodes).script)
     }
 
     /// Returns the lines of a script, and the indices of those that choose its strategy or inject its bugs.
     #[doc(hidden)]
     pub fn script_lines(&self) -> (Vec<String>, Vec<usize>) {
-        let lines = self.step_lines().unwrap_or_default();
+        let lines = self.steps.clone().unwrap_or_default();
         let indices = (0..lines.len()).filter(|&index| {
             let keyword = Words::new(&lines[index]).map(|mut words| sentence::read_setup_keyword(&mut words));
             matches!(keyword, Ok(Some("strategy" | "inject")))
@@ -370,7 +365,7 @@ impl Scenario {
     /// Returns a message if the steps no longer describe the scenario.
     #[doc(hidden)]
     pub fn validate_steps(&self) -> Result<(), String> {
-        let Some(lines) = self.step_lines() else { return Ok(()) };
+        let Some(lines) = &self.steps else { return Ok(()) };
         let compiler = Compiler::run(lines.iter().map(String::as_str), &self.cluster.nodes);
 
         let operations = self.clients.iter().map(|client| client.workload.operations());
@@ -378,7 +373,7 @@ impl Scenario {
             && operations.eq(compiler.clients.iter().map(|client| client.operations.len()))
             && (self.faults.len(), self.operator.len()) == (compiler.faults.len(), compiler.operator.len())
             && self.duration.0 == compiler.now().0
-            && !self.random_faults().has_recurring()
+            && !self.fault_plan.has_recurring()
             && !self.afterwards.heal;
         if is_intact {
             return Ok(());

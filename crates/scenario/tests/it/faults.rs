@@ -2,7 +2,7 @@
 
 use anachron_scenario::{Scenario, ScheduledFault};
 use anachron_vocabulary::{NodeId, VirtualDuration, VirtualTime};
-use anachron_world::{Distribution, Fault, FaultKind};
+use anachron_world::{Distribution, Fault, FaultKind, Scope};
 
 /// Parses a scenario with these faults and extra fields. Returns the first error message on failure.
 fn parse(faults: &str, extra_fields: &str) -> Result<Scenario, String> {
@@ -83,19 +83,10 @@ fn fault_plan_can_target_leader_and_clients() {
     let timing = r#"{"every": "100ms", "lasting": "50ms"}"#;
     let result =
         plan(&format!(r#"{{"at_clients": {{"cut": {timing}}}, "at_leader": {{"deaf": {timing}}}}}"#));
-    let kinds: Vec<FaultKind> = result
-        .expect("a plan")
-        .fault_plan
-        .expect("a plan")
-        .kinds
-        .into_iter()
-        .map(|planned| planned.kind)
-        .collect();
-    let boxed = Box::new;
-    assert_eq!(
-        kinds,
-        [FaultKind::AtLeader(boxed(FaultKind::Deaf)), FaultKind::AtClients(boxed(FaultKind::OneWay))]
-    );
+    let scenario = result.expect("a plan");
+    let kinds: Vec<_> =
+        scenario.fault_plan.recurring().map(|fault| (fault.scope, fault.kind.clone())).collect();
+    assert_eq!(kinds, [(Scope::Leader, FaultKind::Deaf), (Scope::Clients, FaultKind::OneWay)]);
     assert!(plan("{}").expect_err("no kinds").contains("missing field `kinds`"));
     let error = plan(&format!(r#"{{"at_clients": {{"crash": {timing}}}}}"#))
         .expect_err("`at_clients` does not allow `crash`");

@@ -2,9 +2,9 @@
 
 use std::fs;
 
-use anachron_scenario::{FaultPlan, Scenario};
+use anachron_scenario::{ClientPlan, Scenario};
 use anachron_vocabulary::{Endpoint, VirtualDuration, VirtualTime};
-use anachron_world::{Distribution, Fault, FaultKind, PlannedFault, RandomFaults};
+use anachron_world::{Distribution, Fault, FaultKind, RandomEntry, RecurringFault, Scope, Topology};
 
 use crate::catalogue::catalogue_dir;
 
@@ -70,28 +70,24 @@ fn output_resembles_handwritten_file() {
 fn random_faults_round_trip() {
     let (_, mut scenario) =
         load_scenarios().into_iter().find(|(name, _)| name.ends_with("everything.json")).expect("the sample");
-    let plan = scenario.fault_plan.take().expect("the sample has a fault plan");
-    scenario.set_random_faults(&RandomFaults::default());
+    let mut plan = std::mem::take(&mut scenario.fault_plan);
     let extra = Distribution::Uniform { low: VirtualDuration(1), high: VirtualDuration(12_345_678) };
     let extra_kinds = [FaultKind::Deaf, FaultKind::Rot, FaultKind::Busy(extra), FaultKind::Narrow(1_000)];
-    let plan_kind = |kind| PlannedFault {
-        kind,
-        mean_interval: VirtualDuration::millis(100),
-        mean_duration: VirtualDuration::micros(33_333),
-    };
-    let kinds = plan
-        .kinds
-        .into_iter()
-        .chain(extra_kinds.map(plan_kind))
-        .filter(|planned| !is_composite(&planned.kind));
-    let plan = FaultPlan { kinds: kinds.collect(), from: VirtualTime::ZERO, ..plan };
+    let recurring =
+        |kind| RecurringFault::new(kind, VirtualDuration::millis(100), VirtualDuration::micros(33_333));
+    let faults = plan.recurring().cloned().chain(extra_kinds.map(recurring));
+    plan.entries = faults.filter(|fault| !is_composite(fault)).map(RandomEntry::Recurring).collect();
+    plan.from = VirtualTime::ZERO;
+    let clients = ClientPlan::group_by_process(&scenario.clients);
     let mut fault_count = 0;
     for seed in 0..20 {
         let name = |endpoint| match endpoint {
             Endpoint::Node(node) => scenario.node_name(node).to_owned(),
             Endpoint::Client(client) => scenario.client_name(client).to_owned(),
         };
-        let faults = plan.generate_with_clients(seed, 3, scenario.clients.len(), &name);
+        let faults = plan
+            .generate(seed, &Topology { nodes: 3, clients: &clients, regions: Vec::new(), name: &name })
+            .faults;
         scenario.faults = faults;
         fault_count += scenario.faults.len();
         assert_round_trip(&format!("seed {seed}"), &scenario);
@@ -99,13 +95,11 @@ fn random_faults_round_trip() {
     assert!(fault_count > 500, "{fault_count} faults are too few to cover every kind");
 }
 
-/// Returns whether the kind combines different faults or depends on which node is the leader.
-fn is_composite(kind: &FaultKind) -> bool {
-    match kind {
-        FaultKind::Sometimes(_, kind) => is_composite(kind),
-        FaultKind::AtLeader(_) | FaultKind::CrashAll(_) => true,
-        _ => false,
-    }
+/// Returns whether the entry combines different faults or depends on which node is the leader.
+fn is_composite(fault: &RecurringFault) -> bool {
+    fault.scope == Scope::Leader
+        || fault.scope.is_independent()
+        || matches!(fault.kind, FaultKind::CrashAll(_))
 }
 
 #[test]

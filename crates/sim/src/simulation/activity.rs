@@ -9,7 +9,7 @@ use anachron_vocabulary::{ClientId, Endpoint, NodeId, VirtualTime};
 
 use super::Simulation;
 use crate::replicas::Replicas;
-use crate::{Distribution, Environment, Fault, FaultView};
+use crate::{Distribution, Environment, Fault};
 
 /// An event that a fault may have caused or changed.
 #[derive(Clone, Copy)]
@@ -104,18 +104,17 @@ impl Simulation<'_> {
         if self.compare(index, Occasion::Start) {
             return;
         }
-        for view in self.faults[index].fault.views() {
-            match view {
+        for part in self.faults[index].fault.parts() {
+            match part {
                 // The final probes restart such a node, but its reads then come too late.
-                FaultView::Plain(
-                    Fault::ClockStep { node, .. }
-                    | Fault::ClockDrift { node, .. }
-                    | Fault::ClockFreeze { node },
-                ) if self.is_down_for_good(*node) => {}
-                FaultView::Plain(&Fault::ClockStep { node, .. }) => {
+                Fault::ClockStep { node, .. }
+                | Fault::ClockDrift { node, .. }
+                | Fault::ClockFreeze { node }
+                    if self.is_down_for_good(*node) => {}
+                &Fault::ClockStep { node, .. } => {
                     self.activity.unread_steps.push(UnreadClock { fault: index, node });
                 }
-                FaultView::Plain(&(Fault::ClockDrift { node, .. } | Fault::ClockFreeze { node })) => {
+                &(Fault::ClockDrift { node, .. } | Fault::ClockFreeze { node }) => {
                     self.activity.unread_rates.push(UnreadClock { fault: index, node });
                 }
                 _ if self.activity.watched.last() == Some(&index) => {}
@@ -173,13 +172,12 @@ impl Simulation<'_> {
 
     /// Updates the status of the fault at `index`, and returns whether it has acted.
     fn compare(&mut self, index: usize, occasion: Occasion<'_>) -> bool {
-        for view in self.faults[index].fault.views() {
-            let effect = match (view, occasion) {
-                (FaultView::Kill(_), _) => Ok(()),
-                (FaultView::PauseClient(&paused), Occasion::HeldBack(client)) if paused == client => Ok(()),
-                (FaultView::PauseClient(_), _) => Err(Idle::NoInput),
-                (FaultView::Plain(part), Occasion::Start) => self.effect_at_start(part),
-                (FaultView::Plain(part), _) => effect(part, occasion),
+        for part in self.faults[index].fault.parts() {
+            let effect = match (part, occasion) {
+                (Fault::PauseClient { client }, Occasion::HeldBack(held)) if *client == held => Ok(()),
+                (Fault::PauseClient { .. }, _) => Err(Idle::NoInput),
+                (_, Occasion::Start) => self.effect_at_start(part),
+                _ => effect(part, occasion),
             };
             let status = &mut self.activity.faults[index];
             match effect {
@@ -230,12 +228,12 @@ impl Simulation<'_> {
 
     /// Returns whether a node stays down for the rest of the history.
     fn is_down_for_good(&self, node: NodeId) -> bool {
-        let is_crash = |view: FaultView<'_>| view.downed_node() == Some(node);
+        let is_crash = |part: &Fault| part.downed_node() == Some(node);
         let mut faults = self.faults.iter().zip(&self.active_faults);
         !self.processes[node.index()].is_up
             && !self.settings.final_reads
             && faults.any(|(other, &is_active)| {
-                is_active && other.until.is_none() && other.fault.views().any(is_crash)
+                is_active && other.until.is_none() && other.fault.parts().iter().any(is_crash)
             })
     }
 
@@ -259,7 +257,7 @@ impl Simulation<'_> {
             Err(Idle::NoLeader) if is_leaderless => Some(Idle::Leaderless),
             Err(reason) => Some(reason),
         };
-        let is_unnoticed = |view: FaultView<'_>| matches!(view, FaultView::Plain(Fault::LyingSync { node }) if self.processes[node.index()].incarnation == 1);
+        let is_unnoticed = |part: &Fault| matches!(part, Fault::LyingSync { node } if self.processes[node.index()].incarnation == 1);
         let mut activity = Activity::default();
         activity.faults.reserve_exact(self.faults.len());
         for (&status, scheduled) in self.activity.faults.iter().zip(self.faults.iter()) {
@@ -270,7 +268,7 @@ impl Simulation<'_> {
                 Err(_) if scheduled.at > end && scheduled.at.0 < self.env.duration.0 => {
                     Some(Idle::StartedLate)
                 }
-                Ok(_) if scheduled.fault.views().all(is_unnoticed) => Some(Idle::NoRestart),
+                Ok(_) if scheduled.fault.parts().iter().all(is_unnoticed) => Some(Idle::NoRestart),
                 _ => conclude(status),
             };
             activity.late_faults += u64::from(idle.is_none() && status.is_ok_and(|time| time > end));

@@ -12,7 +12,7 @@ use crate::journal::Corruption;
 use crate::process::AfterSync;
 use crate::replicas::Replicas;
 use crate::timers::Timers;
-use crate::{DiskEvent, Fault, FaultView, UnsyncedTail};
+use crate::{DiskEvent, Fault, UnsyncedTail};
 
 /// Returns whether a fault is implemented by [`Network::apply_faults`](crate::network::Network::apply_faults).
 fn is_network_fault(fault: &Fault) -> bool {
@@ -52,7 +52,8 @@ impl Simulation<'_> {
         if is_observed {
             let event = if begins {
                 // Timelines omit a fault if the rows of its nodes show it, but those do not show a client.
-                let pauses_client = fault.views().any(|view| matches!(view, FaultView::PauseClient(_)));
+                let pauses_client =
+                    fault.parts().iter().any(|part| matches!(part, Fault::PauseClient { .. }));
                 EventKind::FaultBegins {
                     fault: index,
                     label: self.faults[index].label.clone(),
@@ -66,16 +67,11 @@ impl Simulation<'_> {
             self.observe_at(TraceLevel::Invariants, || event);
         }
         let mut is_network_updated = false;
-        for view in fault.views() {
-            match view {
-                FaultView::Kill(node) => self.set_crashed(replicas, node, None, false, begins),
-                FaultView::PauseClient(&client) => self.set_client_paused(client, begins),
-                // One update of the network covers all parts, such as both directions of a link.
-                FaultView::Plain(part) if is_network_updated && is_network_fault(part) => {}
-                FaultView::Plain(part) => {
-                    self.apply_fault(replicas, part, begins);
-                    is_network_updated |= is_network_fault(part);
-                }
+        for part in fault.parts() {
+            // One update of the network covers all parts, such as both directions of a link.
+            if !(is_network_updated && is_network_fault(part)) {
+                self.apply_fault(replicas, part, begins);
+                is_network_updated |= is_network_fault(part);
             }
         }
         if begins && fault.is_instantaneous() {
@@ -153,6 +149,7 @@ impl Simulation<'_> {
             Fault::Crash { node, tail, wipe } => {
                 self.set_crashed(replicas, *node, Some(*tail), *wipe, begins);
             }
+            Fault::Kill { node } => self.set_crashed(replicas, *node, None, false, begins),
             Fault::CrashWriting { node, tail } | Fault::CrashSyncing { node, tail } => {
                 let process = &mut self.processes[node.index()];
                 let armed = if matches!(fault, Fault::CrashWriting { .. }) {
@@ -195,6 +192,7 @@ impl Simulation<'_> {
                 }
             }
             Fault::Pause { node } => self.set_paused(replicas, *node, begins),
+            Fault::PauseClient { client } => self.set_client_paused(*client, begins),
             Fault::Narrow { from, to, bytes_per_second } => {
                 self.throttle(from, to, *bytes_per_second, begins);
             }

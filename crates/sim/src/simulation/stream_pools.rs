@@ -19,7 +19,7 @@ pub(super) struct StreamPool {
 impl Simulation<'_> {
     /// Schedules the first call of every client.
     pub(super) fn start_clients(&mut self) {
-        for (mut idle, arrivals) in Arrivals::of_clients(&self.env.clients, self.settings, self.env.seed) {
+        for (mut idle, arrivals) in Arrivals::of_clients(&self.env.clients, self.env.seed) {
             for stream in &idle {
                 self.clients[stream.index()].pool = Some(self.pools.len());
             }

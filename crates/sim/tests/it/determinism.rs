@@ -1,6 +1,6 @@
 //! An environment always produces the same run, with or without an observer, and on any thread.
 
-use anachron_sim::plan::{FaultKind, FaultPlan, PlannedFault};
+use anachron_sim::plan::{FaultKind, FaultPlan};
 use anachron_sim::{
     AfterTimeout, ClientPlan, ClockSettings, DiskSettings, Distribution, Environment, FinalProbes, Generated,
     Link, NodeChoice, OperationKind, Retry, Run, Values, Workload, simulate,
@@ -12,7 +12,9 @@ use crate::common::broadcaster::{Traffic, broadcast_untraced};
 use crate::common::scripted::{Do, On, run_rules};
 use crate::common::store::{Settings, Store};
 use crate::common::trace::Trace;
-use crate::common::{KEY, at, client, cluster, constant, disk, fault, ms, n, no_retry, ratio, uniform};
+use crate::common::{
+    KEY, at, client, cluster, constant, disk, draw_faults, fault, ms, n, no_retry, ratio, recurring, uniform,
+};
 
 /// Returns an environment with random latencies, message faults, clock drift, generated workloads and a fault
 /// plan.
@@ -36,6 +38,8 @@ fn faulty_cluster(seed: u64) -> Environment {
     ];
     env.disks = vec![DiskSettings { write: uniform(0, 1), sync: uniform(1, 6) }; 3];
     let workload = Workload::Generated(Generated {
+        rate: None,
+        repeats_mix: false,
         start: at(0),
         operations: 20,
         think_time: Distribution::Exponential { mean: ms(5) },
@@ -63,15 +67,15 @@ fn faulty_cluster(seed: u64) -> Environment {
         FaultKind::ClockDrift(100_000),
         FaultKind::Slow(uniform(1, 30)),
     ];
-    let planned = |kind| PlannedFault { kind, mean_interval: ms(150), mean_duration: ms(40) };
+    let planned = |kind| recurring(kind, ms(150), ms(40));
     let plan = FaultPlan {
-        kinds: kinds.map(planned).to_vec(),
+        entries: kinds.map(planned).to_vec(),
         from: at(0),
         until: at(500),
-        max_nodes_down: 2,
-        max_nodes_crashed: u16::MAX,
+        max_down: Some(2),
+        max_crashed: u16::MAX,
     };
-    env.faults = plan.generate(seed, 3);
+    env.faults = draw_faults(&plan, seed, 3);
     env.afterwards = Some(FinalProbes { settle: ms(300), probe: (KEY, Operation::Read), within: ms(300) });
     env
 }

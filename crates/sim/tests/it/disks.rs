@@ -372,8 +372,9 @@ fn corrupt_record_blocks_restart_until_repaired() {
 
 #[test]
 fn killed_node_keeps_unsynced_records_until_it_loses_power() {
-    assert_eq!(recovered_state(1, 100, Fault::kill(N1)), "[1, 2, 3, 4, 5] appended 5");
-    let faults = vec![fault(100, 500, Fault::kill(N1)), fault(200, 300, crash(UnsyncedTail::Lose, false))];
+    assert_eq!(recovered_state(1, 100, Fault::Kill { node: N1 }), "[1, 2, 3, 4, 5] appended 5");
+    let faults =
+        vec![fault(100, 500, Fault::Kill { node: N1 }), fault(200, 300, crash(UnsyncedTail::Lose, false))];
     let (_, trace) = run_rules(&Environment { faults, ..with_sync_latency(10) }, &writer_rules());
     assert!(trace.inputs(0).iter().any(|line| line == "500 boot [1, 2] appended 5"));
 }

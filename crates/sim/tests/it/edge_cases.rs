@@ -17,7 +17,7 @@ use crate::common::broadcaster::{Broadcaster, Traffic};
 use crate::common::scripted::{Do, On, Rules, run_rules};
 use crate::common::store::Settings;
 use crate::common::{
-    KEY, at, c, client, cluster, constant, disk, fault, ms, n, permanent, ratio, script, write,
+    KEY, at, c, client, cluster, constant, disk, draw_faults, fault, ms, n, permanent, ratio, script, write,
 };
 
 /// Returns the message with which the simulator rejects `env`. The panic also appears in the test's output.
@@ -105,6 +105,8 @@ fn rejects_invalid_clients() {
         env.clients[0].workload = Workload::Script(vec![unknown_node]);
     });
     let generated = Generated {
+        rate: None,
+        repeats_mix: false,
         start: at(0),
         operations: 3,
         think_time: constant(1),
@@ -194,7 +196,7 @@ fn rejects_durations_that_overflow_timestamps() {
 #[test]
 #[should_panic(expected = "at least one node")]
 fn fault_plan_for_empty_cluster_panics() {
-    FaultPlan::default().generate(1, 0);
+    draw_faults(&FaultPlan::default(), 1, 0);
 }
 
 #[test]

@@ -2,14 +2,17 @@
 
 use std::collections::BTreeSet;
 
-use anachron_sim::plan::{FaultKind, FaultPlan, PlannedFault};
+use anachron_sim::ClientPlan;
+use anachron_sim::plan::{FaultKind, FaultPlan, RandomEntry, RecurringFault, Scope, Topology};
 use anachron_sim::{Fault, ScheduledFault, UnsyncedTail, simulate};
 use anachron_trace::{Endpoint, Recorder};
 use anachron_vocabulary::{NodeId, Ratio, VirtualDuration, VirtualTime};
 
 use crate::common::broadcaster::{Broadcaster, Traffic};
 use crate::common::trace::Trace;
-use crate::common::{at, client, cluster, constant, ms, ratio, script, uniform, write};
+use crate::common::{
+    at, client, cluster, constant, draw_faults, ms, ratio, recurring, script, uniform, write,
+};
 
 fn non_client_kinds() -> Vec<FaultKind> {
     vec![
@@ -40,38 +43,50 @@ fn non_client_kinds() -> Vec<FaultKind> {
         FaultKind::Crash(Some(UnsyncedTail::Any)),
         FaultKind::Narrow(10_000),
         FaultKind::Busy(constant(2)),
-        FaultKind::AtLeader(Box::new(FaultKind::Isolate)),
-        FaultKind::AtLeader(Box::new(FaultKind::Crash(None))),
+        FaultKind::Kill,
     ]
 }
 
+fn with_scope(kind: FaultKind, scope: Scope) -> RandomEntry {
+    RandomEntry::Recurring(RecurringFault { scope, ..RecurringFault::new(kind, ms(200), ms(60)) })
+}
+
+/// Returns a plan with every kind that needs no client, and with faults on the leader.
+fn full_plan() -> FaultPlan {
+    let mut plan = plan(non_client_kinds());
+    plan.entries
+        .extend([FaultKind::Isolate, FaultKind::Crash(None)].map(|kind| with_scope(kind, Scope::Leader)));
+    plan
+}
+
 fn plan(kinds: Vec<FaultKind>) -> FaultPlan {
-    let planned = |kind| PlannedFault { kind, mean_interval: ms(200), mean_duration: ms(60) };
+    let planned = |kind| recurring(kind, ms(200), ms(60));
     FaultPlan {
-        kinds: kinds.into_iter().map(planned).collect(),
+        entries: kinds.into_iter().map(planned).collect(),
         from: at(100),
         until: at(900),
-        max_nodes_down: 1,
-        max_nodes_crashed: u16::MAX,
+        max_down: Some(1),
+        max_crashed: u16::MAX,
     }
 }
 
 #[test]
 fn every_kind_is_valid_for_every_cluster_size() {
     for nodes in 1..=7 {
-        for kind in non_client_kinds() {
+        for entry in full_plan().entries {
             let mut fault_count = 0;
             for seed in 0..15 {
                 let mut env = cluster(nodes);
                 env.seed = seed;
-                env.faults = plan(vec![kind.clone()]).generate(seed, nodes);
+                env.faults =
+                    draw_faults(&FaultPlan { entries: vec![entry.clone()], ..full_plan() }, seed, nodes);
                 fault_count += env.faults.len();
                 let mut recorder = Recorder::default();
                 let run = simulate::<Broadcaster>(&env, &Traffic::default(), &mut recorder);
                 Trace::new(recorder.events);
                 assert!(!run.step_limit_reached);
             }
-            assert!(fault_count > 15, "{kind:?} for {nodes} nodes: {fault_count} faults");
+            assert!(fault_count > 15, "{entry:?} for {nodes} nodes: {fault_count} faults");
         }
     }
 }
@@ -81,7 +96,7 @@ fn all_kinds_can_be_combined() {
     for seed in 0..100 {
         let mut env = cluster(5);
         env.seed = seed;
-        env.faults = plan(non_client_kinds()).generate(seed, 5);
+        env.faults = draw_faults(&full_plan(), seed, 5);
         let mut recorder = Recorder::default();
         let run = simulate::<Broadcaster>(&env, &Traffic::default(), &mut recorder);
         let trace = Trace::new(recorder.events);
@@ -99,7 +114,7 @@ fn node_set(group: &[Endpoint]) -> BTreeSet<u16> {
 }
 
 fn sample_faults(kind: &FaultKind, nodes: u16) -> Vec<ScheduledFault> {
-    (0..200).flat_map(|seed| plan(vec![kind.clone()]).generate(seed, nodes)).collect()
+    (0..200).flat_map(|seed| draw_faults(&plan(vec![kind.clone()]), seed, nodes)).collect()
 }
 
 #[test]
@@ -140,8 +155,8 @@ fn partitions_have_expected_shape() {
 
 #[test]
 fn power_failure_crashes_all_nodes_with_distinct_tails() {
-    let plan = FaultPlan { max_nodes_down: 4, ..plan(vec![FaultKind::CrashAll(None)]) };
-    let failures: Vec<ScheduledFault> = (0..50).flat_map(|seed| plan.generate(seed, 4)).collect();
+    let plan = FaultPlan { max_down: Some(4), ..plan(vec![FaultKind::CrashAll(None)]) };
+    let failures: Vec<ScheduledFault> = (0..50).flat_map(|seed| draw_faults(&plan, seed, 4)).collect();
     assert!(failures.len() > 50);
     for failure in failures {
         assert_eq!(failure.fault.nodes().len(), 4);
@@ -178,29 +193,26 @@ fn clock_steps_and_drifts_stay_within_bounds() {
 #[test]
 fn generation_terminates_with_extreme_parameters() {
     let extreme = |mean_interval, mean_duration, until| FaultPlan {
-        kinds: non_client_kinds()
+        entries: non_client_kinds()
             .into_iter()
-            .map(|kind| PlannedFault { kind, mean_interval, mean_duration })
+            .map(|kind| recurring(kind, mean_interval, mean_duration))
             .collect(),
         from: VirtualTime::ZERO,
         until,
-        max_nodes_down: 9,
-        max_nodes_crashed: u16::MAX,
+        max_down: Some(9),
+        max_crashed: u16::MAX,
     };
     let never = VirtualDuration(u64::MAX);
-    assert!(extreme(never, never, at(1_000)).generate(1, 3).is_empty());
-    assert!(extreme(ms(1), ms(1), VirtualTime::ZERO).generate(1, 3).is_empty());
-    let frequent = extreme(VirtualDuration::ZERO, VirtualDuration::ZERO, VirtualTime(1_000)).generate(1, 3);
+    assert!(draw_faults(&extreme(never, never, at(1_000)), 1, 3).is_empty());
+    assert!(draw_faults(&extreme(ms(1), ms(1), VirtualTime::ZERO), 1, 3).is_empty());
+    let frequent =
+        draw_faults(&extreme(VirtualDuration::ZERO, VirtualDuration::ZERO, VirtualTime(1_000)), 1, 3);
     assert!(frequent.len() > 1_000);
-    let long = extreme(ms(100), ms(100), VirtualTime::MAX).generate(1, 3);
+    let long = draw_faults(&extreme(ms(100), ms(100), VirtualTime::MAX), 1, 3);
     assert!(long.len() <= 100_000 && !long.is_empty());
     let mut endless = extreme(VirtualDuration::ZERO, never, at(1_000));
-    endless.kinds = vec![PlannedFault {
-        kind: FaultKind::Lossy(Ratio::ONE),
-        mean_interval: VirtualDuration::ZERO,
-        mean_duration: never,
-    }];
-    let [only] = endless.generate(1, 1).try_into().expect("one fault that never ends by itself");
+    endless.entries = vec![recurring(FaultKind::Lossy(Ratio::ONE), VirtualDuration::ZERO, never)];
+    let [only] = draw_faults(&endless, 1, 1).try_into().expect("one fault that never ends by itself");
     assert_eq!(only.until, Some(at(1_000)));
 }
 
@@ -219,13 +231,16 @@ fn client_faults_require_clients() {
         FaultKind::SessionExpiry,
     ];
     for kind in kinds {
-        let plan = plan(vec![FaultKind::Lossy(Ratio::ONE), FaultKind::AtClients(Box::new(kind.clone()))]);
+        let mut plan = plan(vec![FaultKind::Lossy(Ratio::ONE)]);
+        plan.entries.push(with_scope(kind.clone(), Scope::Clients));
         let name = |endpoint: Endpoint| endpoint.to_string();
-        let without_clients = plan.generate(3, 4);
+        let without_clients = draw_faults(&plan, 3, 4);
         assert!(without_clients.iter().all(|fault| matches!(fault.fault, Fault::Lossy { .. })));
         let mut targets = BTreeSet::new();
         for seed in 0..60 {
-            let faults = plan.generate_with_clients(seed, 4, 3, &name);
+            let processes = ClientPlan::group_by_process(&clients(3));
+            let topology = Topology { nodes: 4, clients: &processes, regions: Vec::new(), name: &name };
+            let faults = plan.generate(seed, &topology).faults;
             let env = anachron_sim::Environment { clients: clients(3), seed, faults, ..cluster(4) };
             assert_eq!(env.validate(), Ok(()));
             let is_client = |endpoint: &Endpoint| matches!(endpoint, Endpoint::Client(_));
@@ -240,14 +255,16 @@ fn clients(count: usize) -> Vec<anachron_sim::ClientPlan> {
 }
 
 #[test]
-fn leader_crashes_respect_max_nodes_crashed() {
-    let crash = FaultKind::AtLeader(Box::new(FaultKind::Crash(None)));
-    for (max_nodes_crashed, kinds) in [(0, vec![crash.clone()]), (2, vec![FaultKind::Crash(None), crash])] {
-        let plan = FaultPlan { max_nodes_crashed, ..plan(kinds) };
+fn leader_crashes_respect_max_crashed() {
+    let crash = with_scope(FaultKind::Crash(None), Scope::Leader);
+    for (max_crashed, entries) in
+        [(0, vec![crash.clone()]), (2, vec![with_scope(FaultKind::Crash(None), Scope::Any), crash])]
+    {
+        let plan = FaultPlan { entries, max_crashed, ..full_plan() };
         for seed in 0..30 {
-            let schedule = plan.generate(seed, 5);
+            let schedule = draw_faults(&plan, seed, 5);
             let nodes: BTreeSet<_> = schedule.iter().flat_map(|fault| fault.fault.nodes()).collect();
-            assert_eq!(nodes.len(), usize::from(max_nodes_crashed), "seed {seed}: {schedule:?}");
+            assert_eq!(nodes.len(), usize::from(max_crashed), "seed {seed}: {schedule:?}");
         }
     }
 }

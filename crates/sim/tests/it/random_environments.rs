@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use anachron_sim::plan::{FaultKind, FaultPlan, PlannedFault};
+use anachron_sim::plan::{FaultKind, FaultPlan};
 use anachron_sim::{
     AfterTimeout, ClientPlan, ClockSettings, DiskSettings, Distribution, Environment, Fault, FinalProbes,
     Generated, Link, NodeChoice, OperationKind, Retry, Run, ScheduledFault, UnsyncedTail, Values, Workload,
@@ -14,7 +14,7 @@ use proptest::prelude::*;
 
 use crate::common::store::{Settings, Store};
 use crate::common::trace::{MessageRecord, Trace};
-use crate::common::{KEY, at, c, client, cluster, ms, n, ratio};
+use crate::common::{KEY, at, c, client, cluster, draw_faults, ms, n, ratio, recurring};
 
 fn micros(range: std::ops::Range<u64>) -> impl Strategy<Value = VirtualDuration> {
     range.prop_map(VirtualDuration::micros)
@@ -192,6 +192,8 @@ fn any_client(nodes: u16) -> impl Strategy<Value = ClientPlan> {
         )| {
             let lock_only = mix[0].1 == OperationKind::Lock;
             let workload = Workload::Generated(Generated {
+                rate: None,
+                repeats_mix: false,
                 start: at(0),
                 operations,
                 think_time,
@@ -201,8 +203,15 @@ fn any_client(nodes: u16) -> impl Strategy<Value = ClientPlan> {
                 values: if unique { Values::Unique } else { Values::Below(3) },
             });
             let ask_again_for_lock = lock_retry_ms.map(ms);
-            let retry =
-                Retry { attempts, backoff, after_timeout, ask_again_for_lock, deadline: deadline.map(ms) };
+            let retry = Retry {
+                backoff_multiplier: None,
+                max_backoff: None,
+                attempts,
+                backoff,
+                after_timeout,
+                ask_again_for_lock,
+                deadline: deadline.map(ms),
+            };
             ClientPlan { choice, timeout: ms(timeout), retry, ..client("", workload) }
         },
     )
@@ -402,9 +411,9 @@ proptest! {
             FaultKind::Split, FaultKind::Isolate, FaultKind::OneWay, FaultKind::Bridge, FaultKind::Crash(None),
             FaultKind::Pause, FaultKind::ClockFreeze, FaultKind::ClockDrift(900_000), FaultKind::LyingSync,
         ];
-        let planned = |kind| PlannedFault { kind, mean_interval: ms(mean), mean_duration: ms(mean) };
-        let plan = FaultPlan { kinds: kinds.map(planned).to_vec(), from: at(0), until: at(190), max_nodes_down: max_down, max_nodes_crashed: u16::MAX };
-        let faults = plan.generate(seed, nodes);
+        let planned = |kind| recurring(kind, ms(mean), ms(mean));
+        let plan = FaultPlan { entries: kinds.map(planned).to_vec(), from: at(0), until: at(190), max_down: Some(max_down), max_crashed: u16::MAX };
+        let faults = draw_faults(&plan, seed, nodes);
         let probes = Some(FinalProbes { settle: ms(100), probe: (KEY, Operation::Read), within: ms(100) });
         let env = Environment { seed, duration: ms(200), faults, afterwards: probes, ..cluster(nodes) };
         let (run, events) = run_traced(&env);

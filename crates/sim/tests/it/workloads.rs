@@ -16,6 +16,8 @@ use OperationKind::{Append, CompareAndSet, Lock, Read, Write};
 
 fn generated(operations: u32, mix: &[(u32, OperationKind)], values: Values) -> Generated {
     Generated {
+        rate: None,
+        repeats_mix: false,
         start: at(5),
         operations,
         think_time: uniform(0, 2),

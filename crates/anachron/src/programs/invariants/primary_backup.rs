@@ -6,7 +6,7 @@
 
 use anachron_sorted::SortedMap;
 use anachron_vocabulary::{Endpoint, NodeId, VirtualTime};
-use anachron_world::{Fault, FaultView, ScheduledFault};
+use anachron_world::{Fault, ScheduledFault};
 use serde_json::Value as Json;
 
 use super::replicas::{Access, Breach, Observations, Rule, Snapshot, abbreviate};
@@ -40,10 +40,8 @@ pub(super) fn check(observations: &Observations<'_>) -> Result<Option<Breach>, &
 fn is_up(observations: &Observations<'_>, node: NodeId, time: VirtualTime) -> bool {
     let run = observations.run;
     let stops_node = |scheduled: &ScheduledFault| {
-        scheduled.fault.views().any(|fault| match fault {
-            FaultView::Plain(Fault::Isolate { alone }) => {
-                scheduled.until.is_none() && alone.contains(&Endpoint::Node(node))
-            }
+        scheduled.fault.parts().iter().any(|fault| match fault {
+            Fault::Isolate { alone } => scheduled.until.is_none() && alone.contains(&Endpoint::Node(node)),
             _ => fault.downed_node() == Some(node),
         })
     };

@@ -1,7 +1,6 @@
 //! The edits of faults and operator commands.
 
 use anachron_experiment::strategy::description::Purpose;
-use anachron_scenario::Model;
 use anachron_vocabulary::Outcome;
 use serde_json::{Value as Json, json};
 
@@ -220,7 +219,7 @@ impl Script {
                     add(format!("{node}'s clock is 10s ahead"), fault);
                 }
             }
-            if self.strategy.tolerates_delays && self.scenario.model == Model::Mutex {
+            if self.strategy.tolerates_delays && self.scenario.model.is_lock() {
                 add(format!("{client} pauses at {after}"), json!({"at": after, "pause": client}));
             }
         }

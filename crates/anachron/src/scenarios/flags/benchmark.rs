@@ -12,7 +12,7 @@
 //! The setting `simulation.benchmark` does the rest, which depends on each variant's strategy.
 
 use anachron_experiment::strategy::mode::Cluster;
-use anachron_scenario::{Change, Model};
+use anachron_scenario::Change;
 use serde_json::{Value as Json, json};
 
 use super::{Flags, change, duration_text, is_lock_model, micros, possible_modes};
@@ -78,7 +78,7 @@ pub(super) fn changes(source: &Source, flags: &Flags, duration: u64) -> Result<V
 /// Returns a workload that keeps its pace until the run ends.
 fn paced(workload: &Json, source: &Source, flags: &Flags, duration: u64) -> Json {
     let mut fields = workload.as_object().cloned().unwrap_or_default();
-    if flags.model_name().map_or(source.scenario.model == Model::Mutex, is_lock_model) {
+    if flags.model_name().map_or(source.scenario.model.is_lock(), is_lock_model) {
         // A client must release a lock before it acquires it again, so its operations cannot arrive at a rate.
         fields.insert("operations".to_owned(), json!(duration.div_ceil(SHORTEST_LOCK_OPERATION)));
     } else if !fields.contains_key("rate") || flags.operations.is_some() {

@@ -97,7 +97,7 @@ impl Source {
         if !errors.is_empty() {
             return Err(scenarios::Error::Invalid { name: self.name.clone(), errors });
         }
-        match self.scenario.known_failures().keys().find(|name| self.scenario.variant(name).is_none()) {
+        match self.scenario.known_failures.keys().find(|name| self.scenario.variant(name).is_none()) {
             Some(name) => {
                 let names: Vec<&str> = self.scenario.variants.iter().map(|variant| &*variant.name).collect();
                 Err(scenarios::Error::Flag(format!(
@@ -232,7 +232,7 @@ impl Evaluator<'_> {
 
     fn test_fix(&self, source: &Source, variant: &Variant, depth: Depth) -> Result<Finding, Error> {
         let Depth { plan, max_states } = depth;
-        if !variant.expect.is_passing() || source.scenario.known_failures().contains_key(&variant.name) {
+        if !variant.expect.is_passing() || source.scenario.known_failures.contains_key(&variant.name) {
             return Ok(Finding::new(Status::Violation, "the variant is expected to fail"));
         }
         let delayed = source.with_changes(&[Change::new("cluster.network.latency", RANDOM_LATENCY)], &[])?;

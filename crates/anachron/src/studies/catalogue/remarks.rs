@@ -87,7 +87,7 @@ impl VariantResult<'_> {
         // A built-in scenario says nothing about a node program, and its user cannot add to its `allow_idle`.
         let is_replaced = source.path.is_none() && Source::has_default_expectation(variant);
         // A campaign draws the parts of a case without knowing which will act. The checks of `--chaos` name those that must.
-        let is_drawn = self.campaign_mode.is_some() && source.scenario.checks().is_none();
+        let is_drawn = self.campaign_mode.is_some() && source.scenario.option_checks().is_none();
         if is_replaced || is_drawn {
             return Notice::note(verification.coverage.code_of(part), &*part.text);
         }
@@ -165,7 +165,7 @@ impl VariantResult<'_> {
             }
             _ => ("progresses", None),
         };
-        let known = self.source.scenario.known_failures().remove(&self.variant.name);
+        let known = self.source.scenario.known_failures.get(&self.variant.name).cloned();
         let hint = match known {
             Some(mut rules) => {
                 rules.push(warning.finding().rule.to_owned());

@@ -52,7 +52,10 @@ pub(super) fn header(
 /// Returns a line with the options of a generated run, which the reader has not chosen.
 fn drawn_options(scenario: &Scenario, variant: &Variant, style: Style) -> String {
     let strategy = &variant.strategy;
-    if scenario.checks().is_none() || strategy.options.is_empty() || strategy.name == crate::program::NAME {
+    if scenario.option_checks().is_none()
+        || strategy.options.is_empty()
+        || strategy.name == crate::program::NAME
+    {
         return String::new();
     }
     let options =

@@ -218,7 +218,7 @@ impl<'a> Commands<'a> {
         let missed = result["missed"].as_array().unwrap();
         let misses_verdict = missed.iter().any(|mismatch| mismatch["field"] == "verdict");
         // The `checks` of a drawn scenario take the place of its expected verdict, unless they require linearizability.
-        let checks = self.case.scenario.checks();
+        let checks = self.case.scenario.option_checks();
         let uses_verdict =
             checks.is_none_or(|checks| checks.require.contains(&anachron::strategy::Check::Linearizable));
         let expects_anomaly = variant.expect.verdict == ExpectedVerdict::NotLinearizable && uses_verdict;

@@ -17,7 +17,13 @@ impl Entry {
     /// Returns how long to watch the servers after this fault, or `None` if it needs no recovery.
     fn watch_time(&self) -> Option<VirtualDuration> {
         let may_restart = |part: &Fault| {
-            matches!(part, Fault::Crash { .. } | Fault::DiskFull { .. } | Fault::FailingWrite { .. })
+            matches!(
+                part,
+                Fault::Crash { .. }
+                    | Fault::Kill { .. }
+                    | Fault::DiskFull { .. }
+                    | Fault::FailingWrite { .. }
+            )
         };
         match self.effect {
             Some(Effect::Stall(_) | Effect::ShortSends) => None,

@@ -34,7 +34,7 @@ impl Promised {
     ) -> Option<Finding> {
         let promises = self.operations?;
         let keeps_disks =
-            !environment.faults.iter().any(|scheduled| scheduled.fault.any_view(&loses_synced_data));
+            !environment.faults.iter().any(|scheduled| scheduled.fault.any_part(&loses_synced_data));
         let settled = run.rest.as_ref().filter(|state| state.convergence() == Some(true) && state.progressed);
         let mut nodes = (0..environment.nodes).map(NodeId);
         let reads_only_replicas = promises.reads_only_replicas

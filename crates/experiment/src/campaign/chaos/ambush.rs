@@ -152,11 +152,11 @@ impl Chaos<'_> {
         let scenario = &mut draft.scenario;
         scenario.faults.retain(|scheduled| scheduled.label != PLACEHOLDER);
         anachron_sorted::by_key(&mut scenario.faults, |fault| fault.at);
-        scenario.keep_fault_times();
+        scenario.simulation.wait_for_leader = Some(false);
         // The user's settings have replaced the template's checks. Without any, the rehearsal would derive them from the
         // template's ID, which costs more than the run.
-        if scenario.stated_checks().is_none() {
-            scenario.set_checks(Some(Checks::of_mode(self.full.mode.name, None, Vec::new())));
+        if scenario.checks.clone().is_none() {
+            scenario.checks = Some(Checks::of_mode(self.full.mode.name, None, Vec::new()));
         }
 
         let median = scenario.cluster.network.between_nodes.latency.sample([u64::MAX / 2; 2]);

@@ -1,6 +1,6 @@
 //! Compares the faults that the user has named with those that a mode tolerates.
 
-use anachron_sim::{Fault, FaultView};
+use anachron_sim::Fault;
 use anachron_vocabulary::{NodeId, VirtualTime};
 
 use crate::Experiment;
@@ -22,11 +22,11 @@ pub(in crate::campaign) fn find_excess(
         let mut faults = environment.faults.iter().filter(|scheduled| scheduled.at > VirtualTime::ZERO);
         faults.any(|scheduled| {
             !matches!(scheduled.fault, Fault::AtLeader(_))
-                && scheduled.fault.any_view(&|view| view.crash_target() == Some(node))
+                && scheduled.fault.any_part(&|part| part.crash_target() == Some(node))
         })
     };
-    let has_fault = |is_match: &dyn Fn(FaultView<'_>) -> bool| {
-        environment.faults.iter().any(|scheduled| scheduled.fault.any_view(is_match))
+    let has_fault = |is_match: &dyn Fn(&Fault) -> bool| {
+        environment.faults.iter().any(|scheduled| scheduled.fault.any_part(is_match))
     };
 
     let servers = usize::from(environment.nodes).saturating_sub(mode.cluster.names(0).len());
@@ -38,21 +38,19 @@ pub(in crate::campaign) fn find_excess(
         return Some("a node restarts, but the program keeps nothing in `ANACHRON_DISK`".to_owned());
     }
 
-    if has_fault(&|view| {
-        matches!(view, FaultView::Plain(Fault::LyingSync { .. } | Fault::Rot { unnoticed: true, .. }))
-    }) {
+    if has_fault(&|part| matches!(part, Fault::LyingSync { .. } | Fault::Rot { unnoticed: true, .. })) {
         return Some("a disk loses synced data".to_owned());
     }
 
-    let erases_disk = has_fault(&|view| matches!(view, FaultView::Plain(Fault::Crash { wipe: true, .. })));
+    let erases_disk = has_fault(&|part| matches!(part, Fault::Crash { wipe: true, .. }));
     if erases_disk && !experiment.strategy.tolerates_disk_loss() {
         return Some("a disk is erased".to_owned());
     }
 
     let Clocks::DriftWithin(bound) = mode.clocks else { return None };
-    has_fault(&|view| match view {
-        FaultView::Plain(Fault::ClockDrift { ppm, .. }) => ppm.unsigned_abs() > bound,
-        _ => matches!(view, FaultView::Plain(Fault::ClockFreeze { .. })),
+    has_fault(&|part| match part {
+        Fault::ClockDrift { ppm, .. } => ppm.unsigned_abs() > bound,
+        _ => matches!(part, Fault::ClockFreeze { .. }),
     })
     .then(|| format!("a clock drifts by more than the {bound} ppm that the mode tolerates"))
 }

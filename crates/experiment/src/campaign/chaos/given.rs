@@ -3,7 +3,7 @@
 mod assumptions;
 
 use anachron_scenario::{Model, Scenario, Variant, parse_duration};
-use anachron_sim::plan::{Interval, RandomEntry, RandomFaults, Topology};
+use anachron_sim::plan::{FaultPlan, Interval, RandomEntry, Topology};
 use anachron_sim::{ClientPlan, Distribution, Workload};
 use anachron_vocabulary::{VirtualDuration, VirtualTime};
 use serde_json::Value as Json;
@@ -125,8 +125,12 @@ impl Given {
             }
         }
         named.extend(variant.node_choices.first().map(|_| "clients.node".to_owned()));
-        // A sequence is a mix that a client, which is known by its name, repeats in order.
-        if scenario.simulation_settings().clients.values().any(|client| client.repeats_mix) {
+        // A sequence is a mix that each of the user's clients repeats in order.
+        if scenario
+            .clients
+            .iter()
+            .any(|client| matches!(&client.workload, Workload::Generated(workload) if workload.repeats_mix))
+        {
             named.extend(["clients.name", "clients.workload.mix"].map(str::to_owned));
         }
         let promotes_standby = version.promotes_standby && !named.iter().any(|name| name == WITHOUT_STANDBY);
@@ -337,10 +341,13 @@ impl Given {
         variant.name.clone_from(&given.variants[0].name);
         variant.strategy.weakenings.clone_from(&given.variants[0].strategy.weakenings);
         scenario.engine = given.engine;
-        // The settings also hold some of the user's random faults, which must not join a drawn plan.
-        let drawn_faults = scenario.random_faults();
-        scenario.settings.clone_from(&given.settings);
-        scenario.set_random_faults(&drawn_faults);
+        scenario.simulation = given.simulation;
+        scenario.measurement = given.measurement;
+        scenario.presets.clone_from(&given.presets);
+        scenario.allow_idle.clone_from(&given.allow_idle);
+        scenario.known_failures.clone_from(&given.known_failures);
+        scenario.checks.clone_from(&given.checks);
+        scenario.steps.clone_from(&given.steps);
         let variant = &mut scenario.variants[0];
         // The template already has the size, and nothing else is named.
         if self.allows_scripted_probes() {
@@ -400,8 +407,7 @@ impl Given {
         self.apply_clients(scenario, divide(draft.window.end.since(VirtualTime::ZERO), 2), 1);
         scenario.clients.extend(probes);
 
-        let mut plan = scenario.random_faults();
-        plan.entries.retain(|entry| match entry {
+        scenario.fault_plan.entries.retain(|entry| match entry {
             RandomEntry::Recurring(fault) => match fault.kind.name() {
                 "clock-step" => self.allows(Kind::ClockStep),
                 "clock-drift" | "clock-freeze" => self.allows(Kind::ClockDrift),
@@ -409,7 +415,6 @@ impl Given {
             },
             _ => true,
         });
-        scenario.set_random_faults(&plan);
         if self.omits_commands {
             scenario.operator.clear();
         }
@@ -506,6 +511,7 @@ impl Given {
             workload.values = own.values;
             workload.start = own.start;
         }
+        workload.repeats_mix = own.repeats_mix;
     }
 
     /// Returns the number of nodes that may lose their memory in a drawn scenario.
@@ -591,24 +597,23 @@ impl Given {
             scenario.faults.clone_from(&given.faults);
         }
         if self.fixes_schedule() {
-            scenario.set_random_faults(&given.random_faults());
+            scenario.fault_plan.clone_from(&given.fault_plan);
             draft.window.end = VirtualTime::ZERO + scenario.duration;
         } else {
-            self.apply_plan(given.random_faults(), draft, rng);
+            self.apply_plan(given.fault_plan.clone(), draft, rng);
         }
     }
 
     /// Keeps the clock skew and drift of a plan and, if the user has named them, its kinds of fault at a drawn pace.
-    fn apply_plan(&self, plan: RandomFaults, draft: &mut Draft, rng: &mut Rng) {
+    fn apply_plan(&self, plan: FaultPlan, draft: &mut Draft, rng: &mut Rng) {
         let scenario = &mut draft.scenario;
         let nodes = u16::try_from(scenario.cluster.nodes.len()).expect("nodes are numbered with 16 bits");
         let (mut kinds, lasting): (Vec<_>, Vec<_>) =
             plan.entries.into_iter().partition(|entry| matches!(entry, RandomEntry::Recurring(_)));
         let name = |endpoint| scenario.endpoint_name(endpoint).to_owned();
         let topology = Topology { nodes, clients: &[], regions: Vec::new(), name: &name };
-        let offsets = RandomFaults { entries: lasting, ..RandomFaults::default() }
-            .generate(draft.seed, &topology)
-            .faults;
+        let offsets =
+            FaultPlan { entries: lasting, ..FaultPlan::default() }.generate(draft.seed, &topology).faults;
         let offsets = crate::shrink::effective_faults(offsets, scenario);
         scenario.faults.splice(0..0, offsets);
         if !self.fixes_faults() || kinds.is_empty() || draft.window.is_empty() {
@@ -624,12 +629,13 @@ impl Given {
         }
         let max_crashed = self.max_crashed(scenario).min(nodes);
         let window = &draft.window;
-        scenario.set_random_faults(&RandomFaults {
+        scenario.fault_plan = FaultPlan {
             entries: kinds,
             from: window.start,
             until: window.end,
             max_down: Some(nodes),
             max_crashed,
-        });
+        };
+        scenario.fault_plan.normalize(nodes);
     }
 }

@@ -127,7 +127,7 @@ impl Scale {
             self.fault(&mut scheduled.fault);
         }
 
-        let mut plan = scenario.random_faults();
+        let plan = &mut scenario.fault_plan;
         if !plan.has_recurring() {
             return;
         }
@@ -140,7 +140,6 @@ impl Scale {
                 self.distribution(&mut fault.lasting);
             }
         }
-        scenario.set_random_faults(&plan);
     }
 
     fn fault(self, fault: &mut Fault) {

@@ -165,7 +165,7 @@ impl ProgramTrial {
             let environment = Environment { faults: faults.collect(), ..environment.clone() };
             runs.until_success(environment, restarted, &Operation::Read)
         };
-        let second = read_back(Fault::kill);
+        let second = read_back(|node| Fault::Kill { node });
         let acknowledged =
             second.records.iter().filter(|record| !record.operation.is_read() && has_succeeded(record));
         let responses: Vec<(VirtualDuration, NodeId)> =

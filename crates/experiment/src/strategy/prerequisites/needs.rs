@@ -2,8 +2,8 @@
 
 use anachron_node::OperatorCommand;
 use anachron_scenario::{Cluster, Scenario};
-use anachron_sim::plan::RandomKind;
-use anachron_sim::{AfterTimeout, Fault, FaultView, Link, ScheduledFault, Workload};
+use anachron_sim::plan::FaultKind;
+use anachron_sim::{AfterTimeout, Fault, Link, ScheduledFault, Workload};
 
 use super::{Need, Remedy, Subject};
 
@@ -122,7 +122,7 @@ impl Subject<'_> {
     pub fn loses_memory(self) -> bool {
         let faults = match &self.scenario.faults[..] {
             [first, rest @ ..]
-                if first.at.0 == 0 && first.fault.views().all(|view| view.downed_node().is_some()) =>
+                if first.at.0 == 0 && first.fault.parts().iter().all(|part| part.downed_node().is_some()) =>
             {
                 rest
             }
@@ -133,10 +133,10 @@ impl Subject<'_> {
 
     /// Returns whether a node may lose data that it has synced.
     pub fn loses_synced_data(self) -> bool {
-        let wipes = |view: FaultView<'_>| matches!(view, FaultView::Plain(Fault::Crash { wipe: true, .. }));
+        let wipes = |part: &Fault| matches!(part, Fault::Crash { wipe: true, .. });
         self.has_fault(&["lying-sync", "rot"])
-            || self.scenario.faults.iter().any(|scheduled| scheduled.fault.any_view(&wipes))
-            || self.scenario.random_faults().recurring().any(|fault| fault.kind == RandomKind::Wipe)
+            || self.scenario.faults.iter().any(|scheduled| scheduled.fault.any_part(&wipes))
+            || self.scenario.fault_plan.recurring().any(|fault| fault.kind == FaultKind::Wipe)
     }
 
     /// Returns whether a scheduled or random fault is of one of these kinds.
@@ -145,9 +145,9 @@ impl Subject<'_> {
     }
 
     fn has_fault_among(self, faults: &[ScheduledFault], kinds: &[&str]) -> bool {
-        let is_match = |view: FaultView<'_>| view.name().is_some_and(|name| kinds.contains(&name));
-        self.scenario.random_faults().recurring().any(|fault| kinds.contains(&fault.kind.name()))
-            || faults.iter().any(|scheduled| scheduled.fault.any_view(&is_match))
+        let is_match = |part: &Fault| part.name().is_some_and(|name| kinds.contains(&name));
+        self.scenario.fault_plan.recurring().any(|fault| kinds.contains(&fault.kind.name()))
+            || faults.iter().any(|scheduled| scheduled.fault.any_part(&is_match))
     }
 
     /// Returns the arguments that inject a fault about four times per run. `size` names its other field.

@@ -2,7 +2,7 @@
 //!
 //! Every fault has a form that a scenario file can express. For example, a suspension is two faults, a cut and a pause.
 
-use anachron_sim::{ClientPlan, Distribution, Fault, FaultView, ScheduledFault, UnsyncedTail, Workload};
+use anachron_sim::{ClientPlan, Distribution, Fault, ScheduledFault, UnsyncedTail, Workload};
 use anachron_vocabulary::{Endpoint, NodeId, OperatorCommand, VirtualDuration, VirtualTime};
 
 use super::{BRIDGE_PERCENT, Schedule, Target};
@@ -213,15 +213,15 @@ impl Schedule<'_> {
     /// Returns whether a fault can be added. It must not crash a node that is already crashed, which a
     /// scenario file does not allow, or exceed the limit on nodes that are down.
     pub(super) fn is_within_limits(&self, fault: &Fault, [at, until]: Span) -> bool {
-        let stopped_node = |view: FaultView<'_>| match view {
-            FaultView::Plain(Fault::Pause { node }) => Some((*node, false)),
-            _ => Some((view.crash_target()?, view.downed_node().is_some())),
+        let stopped_node = |part: &Fault| match part {
+            Fault::Pause { node } => Some((*node, false)),
+            _ => Some((part.crash_target()?, part.downed_node().is_some())),
         };
-        let Some((node, is_crash)) = fault.views().find_map(stopped_node) else { return true };
+        let Some((node, is_crash)) = fault.parts().iter().find_map(stopped_node) else { return true };
         let overlaps = |other: &&ScheduledFault| other.at < until && other.until.is_none_or(|end| at < end);
         let others = self.scenario.faults.iter().filter(overlaps);
         let mut down = vec![node];
-        for (other, is_other_crash) in others.flat_map(|other| other.fault.views()).filter_map(stopped_node) {
+        for (other, is_other_crash) in others.flat_map(|other| other.fault.parts()).filter_map(stopped_node) {
             if other == node && is_crash && is_other_crash {
                 return false;
             }

@@ -5,6 +5,7 @@ pub(crate) mod scripted;
 pub(crate) mod store;
 pub(crate) mod trace;
 
+use anachron_sim::plan::{FaultKind, FaultPlan, RandomEntry, RecurringFault, Topology};
 use anachron_sim::{
     AfterTimeout, ClientPlan, DiskSettings, Distribution, Environment, Fault, Link, NodeChoice, Retry,
     ScheduledFault, ScriptedOperation, Workload,
@@ -78,6 +79,8 @@ pub(crate) fn no_retry() -> Retry {
     Retry {
         attempts: 1,
         backoff: constant(5),
+        backoff_multiplier: None,
+        max_backoff: None,
         after_timeout: AfterTimeout::GiveUp,
         ask_again_for_lock: None,
         deadline: None,
@@ -116,4 +119,19 @@ pub(crate) fn write(value: i64) -> Operation {
 /// Returns a disk with instant writes and a constant sync latency.
 pub(crate) fn disk(sync_millis: u64) -> DiskSettings {
     DiskSettings { write: Distribution::ZERO, sync: constant(sync_millis) }
+}
+
+/// Returns an entry of a fault plan, with the mean interval and duration of its faults.
+pub(crate) fn recurring(
+    kind: FaultKind,
+    interval: VirtualDuration,
+    duration: VirtualDuration,
+) -> RandomEntry {
+    RandomEntry::Recurring(RecurringFault::new(kind, interval, duration))
+}
+
+/// Returns the faults that a plan gives a cluster without clients.
+pub(crate) fn draw_faults(plan: &FaultPlan, seed: u64, nodes: u16) -> Vec<ScheduledFault> {
+    let topology = Topology { nodes, clients: &[], regions: Vec::new(), name: &|node| node.to_string() };
+    plan.generate(seed, &topology).faults
 }

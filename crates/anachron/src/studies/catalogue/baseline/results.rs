@@ -24,7 +24,7 @@ pub(super) fn add_results(lines: &mut Lines, result: &VariantResult<'_>) {
 
     // Only the variant's own seed is checked for responses. A known failure says itself what is wrong with the run.
     let unanswered = &result.verification.unanswered;
-    if !unanswered.is_empty() && !result.source.scenario.known_failures().contains_key(&result.variant.name) {
+    if !unanswered.is_empty() && !result.source.scenario.known_failures.contains_key(&result.variant.name) {
         lines.add("unanswered", &json!(unanswered.clients));
     }
 

@@ -1,6 +1,7 @@
 //! Turns the steps of a drill into the faults, commands and clients of a simulation.
 
 use anachron_scenario::{Checks, Model, Recovery, Regions, Scenario, Variant};
+use anachron_sim::plan::FaultPlan;
 use anachron_sim::{
     AfterTimeout, ClientPlan, DiskSettings, Distribution, Environment, Fault, Link, NodeChoice,
     OperatorAction, Retry, ScheduledFault, ScriptedOperation, UnsyncedTail, Workload,
@@ -57,7 +58,7 @@ pub(super) fn to_scenario(environment: Environment, original: &Scenario, variant
         keys: original.keys[..1].to_vec(),
         clients,
         faults,
-        fault_plan: None,
+        fault_plan: FaultPlan::default(),
         operator,
         duration,
         afterwards: Recovery { heal: false, ..Recovery::default() },
@@ -70,9 +71,9 @@ pub(super) fn to_scenario(environment: Environment, original: &Scenario, variant
     scenario.cluster.network.regions = Regions::default();
     scenario.cluster.clocks.fill(anachron_sim::ClockSettings { offset: 0, drift_ppm: 0 });
     scenario.cluster.disks = disks;
-    scenario.set_checks(
-        original.checks().map(|checks| Checks::new(&checks.mode, VirtualTime::ZERO + duration, Vec::new())),
-    );
+    scenario.checks = original
+        .option_checks()
+        .map(|checks| Checks::new(&checks.mode, VirtualTime::ZERO + duration, Vec::new()));
     scenario
 }
 
@@ -175,6 +176,8 @@ fn add_client(
         retry: Retry {
             attempts: ATTEMPTS,
             backoff: Distribution::Constant(VirtualDuration(period.0 / u64::from(ATTEMPTS))),
+            backoff_multiplier: None,
+            max_backoff: None,
             after_timeout: AfterTimeout::GiveUp,
             ask_again_for_lock: None,
             deadline: None,

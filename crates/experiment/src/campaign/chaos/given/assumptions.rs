@@ -75,7 +75,7 @@ impl Given {
         let network = &self.scenario.cluster.network;
         let is_slower_than = |limit: VirtualDuration| self.longest_delay() > limit.saturating_mul(time_scale);
         let max_operations = if self.mode.cluster == Cluster::Locks { 0 } else { MAX_OPERATIONS };
-        let drifts = self.scenario.random_faults().clock_drift_ppm().is_some_and(|ppm| ppm > 10_000)
+        let drifts = self.scenario.fault_plan.clock_drift_ppm().is_some_and(|ppm| ppm > 10_000)
             || self.names("cluster.clocks");
 
         let conflicts: &[(bool, &'static str)] = match assumption {
@@ -93,7 +93,7 @@ impl Given {
                 (self.has_unusual_timeout(), "a timeout that is shorter or far longer than usual"),
                 (self.named_options().any(|(_, value)| is_list_of_nodes(value)), "the roles of nodes"),
                 (drifts, "the clock drift"),
-                (self.fixes_data() && self.scenario.model == Model::Mutex, "a lock that a client may keep"),
+                (self.fixes_data() && self.scenario.model.is_lock(), "a lock that a client may keep"),
             ],
             Assumption::Steadiness => &[
                 (self.has_loss() || !network.between_nodes.reorder.is_zero(), "message loss or reordering"),
@@ -227,6 +227,7 @@ impl Given {
     /// Returns whether the probes of the classic scenarios, which write and read the first key, suit the user's data.
     fn suits_probes(&self) -> bool {
         let model = self.scenario.model;
+        let model = if model.is_lock() { Model::Mutex } else { model };
         let is_same = model.name() == self.mode.object.model();
         let is_register = self.mode.object.model() == Model::Register.name();
         (is_same || is_register && model == Model::CasRegister)

@@ -6,22 +6,22 @@
 use anachron_vocabulary::{ClientId, Endpoint, NodeId, VirtualDuration, VirtualTime};
 
 use super::instantiate::Unit;
-use super::{Interval, RandomEntry, RandomFaults, RandomKind, RecurringFault, Scope, limits};
+use super::{FaultPlan, Interval, RandomEntry, RecurringFault, Scope, limits};
 use crate::sampling::{FaultRng, SampledClients, SampledTargets};
 use crate::{Distribution, FAULTS, Fault, FaultFamily, ScheduledFault};
 
 /// The limit on a schedule's length, which bounds time and memory if the intervals are very short.
 pub const MAX_FAULTS: usize = 100_000;
 
-/// The first stream index of the entries that a `FaultPlan` cannot hold. Those that it holds use their positions.
-const FIRST_SUPPLEMENT_INDEX: usize = 1 << 22;
+/// The first stream index of the entries that are not [positional](RandomEntry::is_positional).
+const FIRST_TYPE_INDEX: usize = 1 << 22;
 
 /// The stream index of the first family, which is higher than that of any entry.
 const FIRST_FAMILY_INDEX: usize = 1 << 23;
 
 /// What random faults can target.
-#[doc(hidden)]
 pub struct Topology<'a> {
+    /// The number of nodes.
     pub nodes: u16,
     /// The streams of each client. See [`ClientPlan::group_by_process`](crate::ClientPlan::group_by_process).
     pub clients: &'a [Vec<ClientId>],
@@ -32,7 +32,6 @@ pub struct Topology<'a> {
 }
 
 /// The random faults of one run.
-#[doc(hidden)]
 #[derive(Default)]
 pub struct RandomSchedule {
     /// The faults, sorted by start time.
@@ -44,7 +43,6 @@ pub struct RandomSchedule {
 }
 
 /// The faults that an entry asks for, but a run does not get.
-#[doc(hidden)]
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub struct Shortfall {
     /// The number of faults that `max_down` or `max_crashed` has removed, in whole or in part.
@@ -60,7 +58,7 @@ pub(super) struct Candidate {
     pub(super) is_limited: bool,
 }
 
-impl RandomFaults {
+impl FaultPlan {
     /// Generates the schedule for a seed.
     ///
     /// # Panics
@@ -95,7 +93,7 @@ impl RandomFaults {
 }
 
 struct Generator<'a> {
-    plan: &'a RandomFaults,
+    plan: &'a FaultPlan,
     seed: u64,
     topology: &'a Topology<'a>,
     candidates: Vec<Candidate>,
@@ -118,7 +116,11 @@ impl Generator<'_> {
                 });
             }
             RandomEntry::Recurring(fault) => {
-                let stream = if entry.to_planned().is_some() { origin } else { fault.supplement_stream() };
+                let stream = if entry.is_positional() {
+                    self.plan.entries[..origin].iter().filter(|entry| entry.is_positional()).count()
+                } else {
+                    fault.type_stream()
+                };
                 if !fault.is_omitted(self.seed, stream) {
                     for unit in fault.units(self.topology) {
                         self.draw_process(origin, stream, fault, unit);
@@ -192,22 +194,17 @@ fn sample(distribution: &Distribution, rng: &mut FaultRng) -> VirtualDuration {
 
 impl RecurringFault {
     /// Returns a stream index that does not depend on the plan's other entries.
-    fn supplement_stream(&self) -> usize {
+    fn type_stream(&self) -> usize {
         const STREAMS_PER_TYPE: usize = 16;
         let name = self.kind.name();
         let row = FAULTS.iter().position(|fault_type| fault_type.name == name).unwrap_or_default();
-        FIRST_SUPPLEMENT_INDEX + row * STREAMS_PER_TYPE + self.scope as usize
+        FIRST_TYPE_INDEX + row * STREAMS_PER_TYPE + self.scope as usize
     }
 
     /// Returns whether a run omits this entry or its whole family.
     fn is_omitted(&self, seed: u64, stream: usize) -> bool {
         let Some(probability) = self.omit else { return false };
-        let family = match &self.kind {
-            _ if self.scope == Scope::Clients => FaultFamily::Clients,
-            RandomKind::Plain(kind) => kind.family(),
-            RandomKind::Kill | RandomKind::Wipe | RandomKind::UnnoticedRot => FaultFamily::Crashes,
-            RandomKind::SlowMessages { .. } => FaultFamily::Links,
-        };
+        let family = if self.scope == Scope::Clients { FaultFamily::Clients } else { self.kind.family() };
         [stream, FIRST_FAMILY_INDEX + family as usize]
             .iter()
             .any(|&stream| probability.happens(FaultRng::for_omission(seed, stream).bits()))

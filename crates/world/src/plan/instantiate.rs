@@ -2,10 +2,10 @@
 
 use anachron_vocabulary::{Endpoint, NodeId};
 
-use super::{RandomKind, RecurringFault, Scope, Topology};
+use super::{RecurringFault, Scope, Topology};
 use crate::sampling::SampledTargets;
 use crate::targets::TargetsMut;
-use crate::{Fault, FaultKind, UnsyncedTail};
+use crate::{Fault, FaultKind};
 
 /// Something that has at most one fault of an entry at a time.
 #[derive(Clone, Copy)]
@@ -65,34 +65,14 @@ impl RecurringFault {
             Unit::Region(index) => {
                 let members = topology.regions[index as usize];
                 match self.kind {
-                    RandomKind::Plain(FaultKind::Isolate) => Fault::Isolate { alone: members.to_vec() },
+                    FaultKind::Isolate => Fault::Isolate { alone: members.to_vec() },
                     _ => Fault::together(nodes_among(members).map(on_node)),
                 }
             }
-            Unit::Cluster => match (self.scope, &self.kind) {
-                (Scope::Leader, _) => {
-                    Fault::AtLeader(targets.sorted_nodes().into_iter().map(on_node).collect())
-                }
-                (Scope::Clients, RandomKind::Plain(kind)) => kind.instantiate_on_clients(targets),
+            Unit::Cluster => match self.scope {
+                Scope::Leader => Fault::AtLeader(targets.sorted_nodes().into_iter().map(on_node).collect()),
+                Scope::Clients => self.kind.instantiate_on_clients(targets),
                 _ => targets.find(|node| self.may_target(node)).map_or(Fault::Together(Vec::new()), on_node),
-            },
-        }
-    }
-}
-
-impl RandomKind {
-    fn instantiate(&self, targets: &SampledTargets) -> Fault {
-        let node = targets.first();
-        match self {
-            Self::Plain(kind) => kind.instantiate(targets),
-            Self::Kill => Fault::kill(node),
-            Self::Wipe => Fault::Crash { node, tail: UnsyncedTail::Lose, wipe: true },
-            Self::UnnoticedRot => Fault::Rot { node, unnoticed: true },
-            Self::SlowMessages { messages, extra } => Fault::SlowMessages {
-                from: vec![Endpoint::Node(node)],
-                to: vec![Endpoint::Node(targets.last())],
-                messages: messages.clone(),
-                extra: extra.clone(),
             },
         }
     }

@@ -3,24 +3,24 @@
 use anachron_vocabulary::{NodeId, VirtualTime};
 
 use super::generate::Candidate;
-use super::{RandomEntry, RandomFaults, RandomKind};
-use crate::{Fault, FaultView, ScheduledFault};
+use super::{FaultPlan, RandomEntry};
+use crate::{Fault, FaultKind, ScheduledFault};
 
-/// Removes the effects of a fault for which `keep` returns `false`.
-fn retain_views(fault: &mut Fault, mut keep: impl FnMut(FaultView<'_>) -> bool) {
-    let retained: Vec<FaultView<'_>> = fault.views().filter(|&view| keep(view)).collect();
-    if retained.len() < fault.views().count() {
-        *fault = Fault::together(retained.into_iter().map(FaultView::to_fault));
+/// Removes the parts of a fault for which `keep` returns `false`.
+fn retain_parts(fault: &mut Fault, mut keep: impl FnMut(&Fault) -> bool) {
+    let retained: Vec<&Fault> = fault.parts().iter().filter(|part| keep(part)).collect();
+    if retained.len() < fault.parts().len() {
+        *fault = Fault::together(retained.into_iter().cloned());
     }
 }
 
 /// Removes crashes of all but the first `max_crashed` nodes that crash.
-pub(super) fn limit_nodes_crashed(plan: &RandomFaults, nodes: u16, candidates: &mut [Candidate]) {
+pub(super) fn limit_nodes_crashed(plan: &FaultPlan, nodes: u16, candidates: &mut [Candidate]) {
     let limit = usize::from(plan.max_crashed);
     let mut crashed: Vec<NodeId> = Vec::new();
     for Candidate { scheduled, is_limited, .. } in &mut *candidates {
-        retain_views(&mut scheduled.fault, |view| {
-            let Some(node) = view.crash_target() else { return true };
+        retain_parts(&mut scheduled.fault, |part| {
+            let Some(node) = part.crash_target() else { return true };
             if !crashed.contains(&node) && crashed.len() < limit {
                 crashed.push(node);
             }
@@ -35,7 +35,7 @@ pub(super) fn limit_nodes_crashed(plan: &RandomFaults, nodes: u16, candidates: &
     for candidate in candidates {
         let Fault::AtLeader(by_leader) = &mut candidate.scheduled.fault else { continue };
         for fault in by_leader {
-            retain_views(fault, |view| view.crash_target().is_none_or(|node| crashed.contains(&node)));
+            retain_parts(fault, |part| part.crash_target().is_none_or(|node| crashed.contains(&node)));
         }
     }
 }
@@ -50,13 +50,11 @@ struct Outage {
 }
 
 /// Removes crashes and pauses that would exceed `max_down`, or that cannot strike a node which is already down.
-pub(super) fn limit_nodes_down(plan: &RandomFaults, nodes: u16, candidates: &mut [Candidate]) {
+pub(super) fn limit_nodes_down(plan: &FaultPlan, nodes: u16, candidates: &mut [Candidate]) {
     let corruptions: Vec<ScheduledFault> = candidates
         .iter()
         .map(|candidate| &candidate.scheduled)
-        .filter(|scheduled| {
-            scheduled.fault.any_view(&|view| matches!(view, FaultView::Plain(Fault::Rot { .. })))
-        })
+        .filter(|scheduled| scheduled.fault.any_part(&|part| matches!(part, Fault::Rot { .. })))
         .cloned()
         .collect();
     let mut outages: Vec<Outage> = Vec::new();
@@ -67,20 +65,16 @@ pub(super) fn limit_nodes_down(plan: &RandomFaults, nodes: u16, candidates: &mut
         let is_unlimited =
             entry.is_unbounded() && limit >= nodes && (entry.omit.is_none() || plan.max_down.is_none());
         // A saved schedule merges the overlapping crashes of a node, which would lose a wipe.
-        let may_overlap = entry.scope.is_independent() && entry.kind != RandomKind::Wipe;
+        let may_overlap = entry.scope.is_independent() && entry.kind != FaultKind::Wipe;
         outages.retain(|outage| outage.until > scheduled.at);
         let end = scheduled.until.unwrap_or(VirtualTime::MAX);
-        retain_views(&mut scheduled.fault, |view| {
-            let node = match view {
-                FaultView::Plain(fault @ Fault::AtLeader(_))
-                    if fault.any_view(&|view| stopped_node(view).is_some()) =>
-                {
-                    None
-                }
-                _ if stopped_node(view).is_none() => return true,
-                _ => stopped_node(view),
+        retain_parts(&mut scheduled.fault, |part| {
+            let node = match part {
+                Fault::AtLeader(_) if part.any_part(&|part| stopped_node(part).is_some()) => None,
+                _ if stopped_node(part).is_none() => return true,
+                _ => stopped_node(part),
             };
-            let is_crash = matches!(view, FaultView::Plain(Fault::Crash { .. }));
+            let is_crash = matches!(part, Fault::Crash { .. });
             let powerless_until = if is_crash { end } else { VirtualTime::ZERO };
             let until = recovery_time(&corruptions, node, end);
             if let Some(outage) = outages.iter_mut().find(|outage| node.is_some() && outage.node == node) {
@@ -102,10 +96,10 @@ pub(super) fn limit_nodes_down(plan: &RandomFaults, nodes: u16, candidates: &mut
     }
 }
 
-fn stopped_node(view: FaultView<'_>) -> Option<NodeId> {
-    match view {
-        FaultView::Plain(Fault::Pause { node }) => Some(*node),
-        _ => view.crash_target(),
+fn stopped_node(part: &Fault) -> Option<NodeId> {
+    match part {
+        Fault::Pause { node } => Some(*node),
+        _ => part.crash_target(),
     }
 }
 
