@@ -57,7 +57,7 @@ fn checklists_name_every_file_that_handles_an_example() {
     files.retain(|path| path.contains("/src/"));
     for (heading, example) in [
         ("Add a setting", "retry_reads"),
-        ("Add a kind of fault", "FaultKind::Kill"),
+        ("Add a kind of fault", "UnnoticedRot"),
         ("Add a verb to scripts", "StepAction::Timeout"),
         ("Add a model", "RawModel::Watch"),
         ("Add an operation", "Returns::Previous"),

@@ -70,7 +70,7 @@ pub(crate) fn run(workload: Workload) -> u64 {
         nodes: workload.nodes,
         network: Link { drop, ..Link::reliable(latency.clone()) },
         client_network: Link::reliable(latency),
-        special_links: Vec::new(),
+        link_overrides: Vec::new(),
         clocks: Vec::new(),
         disks: Vec::new(),
         clients: Vec::new(),
@@ -79,7 +79,7 @@ pub(crate) fn run(workload: Workload) -> u64 {
         operator: Vec::new(),
         duration: virtual_duration(workload.duration),
         step_limit: u64::MAX,
-        afterwards: None,
+        recovery: None,
     };
     simulate::<Echo>(&environment, &workload, &mut NoopObserver).statistics.delivered
 }

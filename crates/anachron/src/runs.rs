@@ -237,6 +237,6 @@ fn captions_need_trace(scenario: &Scenario, variant: &Variant) -> bool {
         // Even a short trace keeps every change of leader.
         CaptionSegment::Blank(Placeholder::Leader { .. }) | CaptionSegment::Text(_) => false,
     };
-    let captions = [&scenario.story, variant.notice.as_ref().unwrap_or(&scenario.notice)];
+    let captions = [&scenario.setup, variant.result.as_ref().unwrap_or(&scenario.result)];
     captions.iter().any(|text| scenario.caption(text).iter().any(needs_trace))
 }

@@ -293,7 +293,7 @@ fn a_campaign_that_tests_nothing_fails() {
     let conflict = campaign::<Central>(Bug::None).scenario(scenario.clone()).nodes(3).run();
     assert_eq!(conflict, Err(CampaignError::ConflictsWithScenario("nodes")));
     // Without healing there is no liveness check, so no single run fails.
-    scenario.afterwards.heal = false;
+    scenario.recovery.heal = false;
     let silent = campaign::<Central>(Bug::NeverReply).scenario(scenario).seeds(0..3);
     assert_eq!(assertion_message(&silent), "no operation succeeded in 3 runs, so nothing was tested");
 }

@@ -21,8 +21,8 @@ const SIZES: [(u32, u32, u32); 5] =
 fn scenario(operations: u32, clients: u32) -> String {
     let per_client = operations / clients;
     format!(
-        r#"{{"id": "run-vs-sweep", "title": "t", "story": "s", "notice": "n", "source": "-", "model": "register", "duration": "{}s",
-        "afterwards": {{"heal": false}},
+        r#"{{"id": "run-vs-sweep", "title": "t", "setup": "s", "result": "n", "source": "-", "model": "register", "duration": "{}s",
+        "recovery": {{"heal": false}},
         "cluster": {{"nodes": 3, "network": {{"latency": {{"uniform": {{"low": "1ms", "high": "10ms"}}}}}}}},
         "clients": [{{"name": "c", "count": {clients}, "node": {{"leader": "nodes"}}, "timeout": "100ms",
             "retry": {{"attempts": 10, "backoff": "20ms", "after_timeout": "same-request"}},

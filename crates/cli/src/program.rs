@@ -257,7 +257,7 @@ fn accepts(source: &Source, change: &Change) -> bool {
 /// Returns a note about a built-in scenario that a program can run, but that says little about it.
 fn inapplicability(Source { scenario, .. }: &Source) -> Option<Notice> {
     let can_run =
-        Workload::for_model(scenario.model) == Some(Workload::LinKv) && scenario.own_initial.is_empty();
+        Workload::for_model(scenario.model) == Some(Workload::LinKv) && scenario.initial_by_key.is_empty();
     if built_in(&scenario.id).is_none() || !can_run {
         return None;
     }

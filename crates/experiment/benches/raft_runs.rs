@@ -23,8 +23,8 @@ use anachron_scenario::Scenario;
 use common::cpu_seconds;
 
 const BASE_SCENARIO: &str = r#"{
-  "id": "raft-bench", "title": "Raft benchmark", "story": "-", "notice": "-", "source": "-",
-  "model": "register", "duration": "10s", "afterwards": {"heal": false},
+  "id": "raft-bench", "title": "Raft benchmark", "setup": "-", "result": "-", "source": "-",
+  "model": "register", "duration": "10s", "recovery": {"heal": false},
   "cluster": {"nodes": 5, "network": {"latency": {"uniform": {"low": "1ms", "high": "10ms"}}}},
   "clients": [{"name": "c", "count": 5, "node": {"leader": ["n1", "n2", "n3", "n4", "n5"]}, "timeout": "500ms",
     "retry": {"attempts": 20, "backoff": "50ms", "after_timeout": "same-request"},

@@ -86,8 +86,8 @@ pub fn measure(entry: &StrategyEntry, mode: &Mode, nodes: u16) -> Result<Costs, 
         })
         .collect();
     let scenario_json = json!({
-        "id": "cost", "title": "-", "story": "-", "notice": "-", "source": "-", "model": mode.object.model(), "duration": "8s",
-        "afterwards": {"heal": false},
+        "id": "cost", "title": "-", "setup": "-", "result": "-", "source": "-", "model": mode.object.model(), "duration": "8s",
+        "recovery": {"heal": false},
         "cluster": {"nodes": names, "network": {"latency": "1ms", "clients": {"latency": "0ms"}}},
         "clients": [{"name": "c", "node": {"leader": entry_nodes}, "timeout": "1s", "operations": operations}],
         "variants": [{"name": "v", "title": "-", "expect": {"verdict": "linearizable"},

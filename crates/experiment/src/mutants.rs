@@ -411,7 +411,7 @@ pub fn meets_expectations(
 pub fn fault_kinds(scenario: &Scenario) -> Result<Vec<String>, WriteError> {
     let text = scenario.to_json()?;
     let file: Json = serde_json::from_str(&text).expect("`to_json` writes JSON");
-    let metadata = ["at", "until", "lasting", "label", "tell"];
+    let metadata = ["at", "until", "lasting", "label", "send_to"];
     let mut names: Vec<String> = Vec::new();
     for list in ["faults", "operator"] {
         let entries = file[list].as_array().into_iter().flatten().filter_map(Json::as_object);

@@ -78,14 +78,14 @@ impl Experiment {
         configure: impl FnOnce(&Scenario) -> Result<Box<dyn Strategy>, OptionError>,
     ) -> Result<Self, ExperimentError> {
         let scenario = &*with_stated_checks(entry.as_ref(), scenario, variant);
-        if let Some(kind) = variant.expect.kind.as_ref().filter(|kind| find_anomaly(kind).is_none()) {
+        if let Some(kind) = variant.expect.anomaly.as_ref().filter(|kind| find_anomaly(kind).is_none()) {
             return Err(ExperimentError::Kind(kind.clone()));
         }
         let keeps_commits = entry.is_some_and(|entry| entry.modes.iter().any(|mode| mode.keeps_commits));
         let (mut environment, mut settings) = scenario.environment_and_settings(variant);
         scenario.validate_steps().and_then(|()| environment.validate()).map_err(ExperimentError::World)?;
         // A strategy without an entry may be a recording, which cannot run again with probes.
-        let needs_probes = !scenario.afterwards.heal
+        let needs_probes = !scenario.recovery.heal
             && settings.script.is_none()
             && entry.is_some()
             && !declares_silence(&variant.expect, scenario.duration);
@@ -125,13 +125,13 @@ impl Experiment {
             review: Review::new(declared, scenario, variant),
             measurement: Setup::new(declared, scenario, variant),
             skipped_probes: needs_probes
-                .then(|| scenario.final_probes(scenario.afterwards.settle.max(Recovery::default().settle))),
+                .then(|| scenario.final_probes(scenario.recovery.settle.max(Recovery::default().settle))),
         };
 
         if scenario.option_checks().is_some() {
             experiment.fit_to_search(scenario, variant);
         }
-        experiment.prepare_for(variant.expect.measures.iter().map(|bounds| &*bounds.measure));
+        experiment.prepare_for(variant.expect.metrics.iter().map(|bounds| &*bounds.metric));
         experiment.validate_bounds()?;
         Ok(experiment)
     }
@@ -148,7 +148,7 @@ impl Experiment {
 
     /// Checks that each expected bound suits a metric of this experiment.
     fn validate_bounds(&self) -> Result<(), ExperimentError> {
-        for bounds @ Bounds { measure: metric, .. } in &self.expect.measures {
+        for bounds @ Bounds { metric, .. } in &self.expect.metrics {
             if !metrics::statistic_names(self, std::slice::from_ref(metric)).contains(metric) {
                 return Err(ExperimentError::World(format!(
                     "metric `{metric}` is not available in this \

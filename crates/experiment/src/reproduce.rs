@@ -31,13 +31,15 @@ pub struct Figure {
     /// A description of the value.
     pub of: String,
     /// The ID of the scenario in which it is measured.
-    pub story: String,
+    #[serde(alias = "story")]
+    pub scenario: String,
     /// Changes to the scenario, as a map from field paths to values.
     #[serde(default)]
     pub set: Map<String, Json>,
     /// The full name of a statistic, such as `latency.read.ok.p99`, or `fresh-reads` for the proportion of
     /// reads that are not stale.
-    pub measure: String,
+    #[serde(alias = "measure")]
+    pub metric: String,
     /// The published value.
     pub published: f64,
     /// The unit of the published value: `%`, `ms` or that of a count.
@@ -123,20 +125,18 @@ impl Figure {
     /// Returns whether the figure's runs collect the metrics of the whole run, instead of only its own.
     fn collects_all(&self) -> bool {
         // Throughput is measured under overload, where other metrics would have to follow a long backlog.
-        self.measure != "throughput"
-            && !self.measure.contains(':')
-            && !built_in_metrics().iter().any(|metric| metric.needs_details && metric.name == self.measure)
+        self.metric != "throughput"
+            && !self.metric.contains(':')
+            && !built_in_metrics().iter().any(|metric| metric.needs_details && metric.name == self.metric)
     }
 
     /// Returns whether both figures can be computed from the same runs.
     pub fn shares_runs(&self, other: &Self) -> bool {
         // Messages are counted only by the runs of a figure that needs them.
         let counts_messages = |figure: &Self| {
-            built_in_metrics()
-                .iter()
-                .any(|metric| metric.needs_message_sizes && metric.name == figure.measure)
+            built_in_metrics().iter().any(|metric| metric.needs_message_sizes && metric.name == figure.metric)
         };
-        self.story == other.story
+        self.scenario == other.scenario
             && self.set == other.set
             && self.collects_all()
             && other.collects_all()
@@ -197,9 +197,9 @@ impl Figure {
         let scenario = Scenario::parse(&text).map_err(|errors| errors.to_string())?;
         let mut experiment = Experiment::with_strategies(strategies, &scenario, &scenario.variants[0])
             .map_err(|error| error.to_string())?;
-        experiment.prepare_for([&*self.measure]);
+        experiment.prepare_for([&*self.metric]);
         let shared = if self.collects_all() { Selection::all(&experiment) } else { Selection::default() };
-        let selection = shared.with(&experiment, std::slice::from_ref(&self.measure));
+        let selection = shared.with(&experiment, std::slice::from_ref(&self.metric));
         let mut sums = Sums::default();
         let measure = |experiment: &Experiment, result: &crate::RunResult| {
             on_run();
@@ -219,7 +219,7 @@ impl Figure {
     /// figure's metric.
     pub fn evaluate(&self, sums: &Sums) -> Option<Reproduced> {
         let (metric, is_complement) =
-            if self.measure == "fresh-reads" { ("stale-reads", true) } else { (&*self.measure, false) };
+            if self.metric == "fresh-reads" { ("stale-reads", true) } else { (&*self.metric, false) };
         let statistic =
             sums.statistics(&[metric.to_owned()]).into_iter().find(|statistic| statistic.name == metric);
         statistic.map(|statistic| {
@@ -274,7 +274,7 @@ mod tests {
 
     #[test]
     fn message_figures_share_only_runs_that_count_messages() {
-        let measuring = |metric: &str| Figure { measure: metric.to_owned(), ..figure(1.0, "ms", "") };
+        let measuring = |metric: &str| Figure { metric: metric.to_owned(), ..figure(1.0, "ms", "") };
         assert!(!measuring("fresh-reads").shares_runs(&measuring("messages")));
         assert!(measuring("bytes").shares_runs(&measuring("messages")));
     }

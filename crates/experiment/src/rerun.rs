@@ -178,10 +178,10 @@ impl Experiment {
         let (mut original, run) = (self.environment(result.seed), &result.run);
         // The recovery phase adds nothing to a history but the final reads.
         if run.history.records.iter().all(|record| record.call.0.unsigned_abs() <= original.duration.0) {
-            original.afterwards = None;
+            original.recovery = None;
         }
         if let Some(end) = end {
-            (original.duration, original.afterwards) = (end, None);
+            (original.duration, original.recovery) = (end, None);
         }
         // A strategy without an entry may be a recording, which cannot run again.
         let mut steps_left = if self.entry.is_some() { MAX_STEPS } else { 0 };

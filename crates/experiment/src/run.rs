@@ -88,8 +88,8 @@ impl ExperimentError {
     pub fn fields(&self) -> Vec<&str> {
         match self {
             Self::Strategy(error) => std::iter::once("strategy").chain(error.fields()).collect(),
-            Self::Kind(_) => vec!["expect", "kind"],
-            Self::Bounds(metric, _) => vec!["expect", "measures", metric],
+            Self::Kind(_) => vec!["expect", "anomaly"],
+            Self::Bounds(metric, _) => vec!["expect", "metrics", metric],
             Self::World(_) => Vec::new(),
         }
     }
@@ -123,7 +123,7 @@ fn unknown_kind_message(name: &str) -> String {
 pub(crate) fn check_options(scenario: &Scenario) -> CheckOptions {
     let model = Model::from_name(scenario.model.name()).expect("the checker supports every scenario model");
     let options = CheckOptions::new(model).initial(scenario.initial.clone());
-    CheckOptions { own_initial: scenario.own_initial.clone(), ..options }
+    CheckOptions { own_initial: scenario.initial_by_key.clone(), ..options }
 }
 
 /// The invariant that every reply has the type that the model requires.

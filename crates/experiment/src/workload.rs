@@ -40,7 +40,7 @@ pub(crate) fn response_stats(run: &Run, duration: VirtualDuration) -> ResponseSt
 pub(crate) fn declares_silence(expect: &Expectation, duration: VirtualDuration) -> bool {
     let until_the_end =
         |available: &Available| available.completes == Completes::None && available.by.0 >= duration.0;
-    expect.falls_silent == Some(true) || expect.available.iter().any(until_the_end)
+    expect.stalls == Some(true) || expect.available.iter().any(until_the_end)
 }
 
 /// Returns the time of the last response, or the end of the run if an operation is still pending then.

@@ -21,14 +21,12 @@ impl Kinds {
             return false;
         }
 
-        // Raw operations are packed into `Contains` and `Resign`.
         let has_several_names = matches!(
             record.operation,
             Operation::Interactive(_)
                 | Operation::Command(_)
                 | Operation::Custom { .. }
-                | Operation::Contains(_)
-                | Operation::Resign(_)
+                | Operation::Raw(_)
                 | Operation::PushAt(..)
                 | Operation::PopAt(_)
                 | Operation::PeekAt(_)

@@ -32,26 +32,27 @@ const MAX_EVENTS: usize = 20_000;
 pub(crate) fn fork(run: &PreparedRun) -> Result<Json, String> {
     check_length(&Recording::new(run))?;
     let explicit = make_explicit(&run.scenario, &run.variant, run.seed).map_err(|error| error.message())?;
-    let Scenario { model, initial, own_initial, keys, cluster, clients, faults, operator, duration, .. } =
-        explicit;
+    let Scenario {
+        model, initial, initial_by_key, keys, cluster, clients, faults, operator, duration, ..
+    } = explicit;
     let Variant { name, title, strategy, .. } = run.variant.clone();
     let scenario = Scenario {
         id: "playground".to_owned(),
         engine: Some(run.scenario.engine_version()),
         presets: run.scenario.presets.clone(),
         title: "An attempt in the playground".to_owned(),
-        story: String::new(),
-        notice: String::new(),
+        setup: String::new(),
+        result: String::new(),
         source: String::new(),
         initial,
-        own_initial,
+        initial_by_key,
         keys,
         cluster,
         clients,
         faults,
         operator,
         duration,
-        afterwards: Recovery { heal: false, ..Recovery::default() },
+        recovery: Recovery { heal: false, ..Recovery::default() },
         variants: vec![Variant { title, seed: run.seed, ..Variant::new(&name, strategy) }],
         ..Scenario::new(model, 1, &name)
     };

@@ -53,7 +53,7 @@ impl<'a> ScenarioRun<'a> {
     /// Returns a replacement sentence if the description may not apply to this run.
     pub fn outcome(&self, style: Style) -> Result<String, String> {
         let scenario = self.scenario;
-        let notice = self.variant.notice.as_ref().unwrap_or(&scenario.notice);
+        let notice = self.variant.result.as_ref().unwrap_or(&scenario.result);
         if notice.is_empty() {
             return Ok(String::new());
         }
@@ -298,7 +298,7 @@ impl<'a> ScenarioRun<'a> {
 /// of its result.
 fn has_stale_notice(copy: &Scenario, variant: &Variant, original: &Scenario) -> bool {
     let notice_of = |variant: &Variant, scenario: &Scenario| {
-        variant.notice.clone().unwrap_or_else(|| scenario.notice.clone())
+        variant.result.clone().unwrap_or_else(|| scenario.result.clone())
     };
     let copied_notice = notice_of(variant, copy);
     if !original.variants.iter().any(|other| notice_of(other, original) == copied_notice) {
@@ -306,17 +306,17 @@ fn has_stale_notice(copy: &Scenario, variant: &Variant, original: &Scenario) -> 
     }
     // Titles, descriptions and expectations do not affect the run.
     let same_variant = original.variant(&variant.name).is_some_and(|other| {
-        let Variant { title, notice, expect, .. } = variant.clone();
-        Variant { title, notice, expect, ..other.clone() } == *variant
+        let Variant { title, result, expect, .. } = variant.clone();
+        Variant { title, result, expect, ..other.clone() } == *variant
     });
     let setup = |scenario: &Scenario| {
-        let Scenario { model, initial, own_initial, keys, cluster, clients, faults, operator, .. } =
+        let Scenario { model, initial, initial_by_key, keys, cluster, clients, faults, operator, .. } =
             scenario.clone();
         (
-            (model, initial, own_initial, keys, cluster),
+            (model, initial, initial_by_key, keys, cluster),
             (clients, faults, scenario.fault_plan.clone(), operator),
             scenario.duration,
-            scenario.afterwards,
+            scenario.recovery,
             (scenario.simulation_settings(), scenario.model.name()),
         )
     };

@@ -226,8 +226,7 @@ fn report_malformed_responses(
 ) {
     let shared = &mut *shared.lock();
     // There are at most three rounds of final probes.
-    let probes =
-        environment.afterwards.as_ref().map(|probes| probes.settle + probes.within.saturating_mul(3));
+    let probes = environment.recovery.as_ref().map(|probes| probes.settle + probes.within.saturating_mul(3));
     let end = VirtualTime::ZERO + environment.duration + probes.unwrap_or_default();
     for (malformed, is_fatal) in shared.clients.malformed() {
         let (node, problem) = (malformed.node, &malformed.problem);

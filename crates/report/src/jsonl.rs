@@ -133,9 +133,9 @@ pub fn operation(history: &History, id: OperationId, node: Option<&str>) -> Stri
         "outcome": outcome_name(&record.outcome),
         "unit": unit,
     });
-    if let Some(raw) = anachron_history::format::raw::RawOperation::unpack(&record.operation) {
+    if let Some(raw) = record.operation.as_raw() {
         (fields["f"], fields["arg"], fields["ret"]) =
-            (json!(raw.f), json_value(raw.arg), json_value(raw.ret));
+            (json!(raw.f), json_value(&raw.arg), json_value(&raw.ret));
         raw.named_fields().for_each(|(name, value)| fields["fields"][name] = json_value(value));
     }
     set_optional(&mut fields, "node", node);

@@ -22,10 +22,10 @@ impl Scenario {
     /// Returns each text that can have placeholders, with its path.
     pub(crate) fn captions(&self) -> Vec<(Path, &str)> {
         let root = Path::default();
-        let mut captions = vec![(root.field("story"), &*self.story), (root.field("notice"), &*self.notice)];
+        let mut captions = vec![(root.field("setup"), &*self.setup), (root.field("result"), &*self.result)];
         for (index, variant) in self.variants.iter().enumerate() {
-            let path = root.field("variants").index(index).field("notice");
-            captions.extend(variant.notice.as_deref().map(|notice| (path, notice)));
+            let path = root.field("variants").index(index).field("result");
+            captions.extend(variant.result.as_deref().map(|notice| (path, notice)));
         }
         captions
     }

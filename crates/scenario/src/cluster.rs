@@ -68,7 +68,7 @@ impl Cluster {
                 backoff_multiplier: None,
                 max_backoff: None,
                 after_timeout: AfterTimeout::GiveUp,
-                ask_again_for_lock: None,
+                lock_retry_interval: None,
                 deadline: None,
             },
         }

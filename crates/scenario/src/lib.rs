@@ -35,6 +35,7 @@ mod claims;
 mod cluster;
 mod error;
 mod json;
+pub mod migrate;
 mod model;
 mod path;
 mod quantity;
@@ -51,8 +52,6 @@ mod suggest;
 mod variant;
 
 pub use canonical::canonical_json;
-#[doc(hidden)]
-pub use canonical::documented_name;
 pub use change::Change;
 #[doc(hidden)]
 pub use checks::{Against, Check, Checks};

@@ -43,15 +43,15 @@ pub struct Scenario {
     pub lesson: Option<String>,
     /// The setup: a description of the operations and faults that is valid for every variant. May contain
     /// placeholders; see [`caption`](Self::caption).
-    pub story: String,
+    pub setup: String,
     /// A description of the result, for variants without their own. May contain placeholders.
-    pub notice: String,
+    pub result: String,
     /// An explanation of why the anomaly occurs.
     pub why: Option<String>,
     /// A statement of the guarantee that the anomaly violates.
     pub rule: Option<String>,
     /// The fix: how to prevent the anomaly.
-    pub cure: Option<String>,
+    pub fix: Option<String>,
     /// Occurrences of the anomaly in real systems.
     pub in_practice: Vec<InPractice>,
     /// An exercise question.
@@ -65,7 +65,7 @@ pub struct Scenario {
     /// The initial value of each object. Null for locks and collections, which start empty.
     pub initial: Value,
     /// Per-key initial values that override [`initial`](Self::initial).
-    pub own_initial: BTreeMap<Key, Value>,
+    pub initial_by_key: BTreeMap<Key, Value>,
     /// The key names, indexed by [`Key`]. They are in order of first use unless the file specifies an order.
     pub keys: Vec<String>,
     /// The nodes, network, clocks and disks.
@@ -81,7 +81,7 @@ pub struct Scenario {
     /// The length of the workload. After it, clients call no new operations and no new faults start.
     pub duration: VirtualDuration,
     /// The recovery phase that follows the run.
-    pub afterwards: Recovery,
+    pub recovery: Recovery,
     /// The strategies to run. Never empty. In the catalogue, the first one demonstrates the anomaly.
     pub variants: Vec<Variant>,
     /// Groups of named settings, indexed by group name and then by setting name. Each setting maps field
@@ -145,18 +145,18 @@ impl Scenario {
             course: false,
             theme: None,
             lesson: None,
-            story: "Clients send requests to the cluster.".to_owned(),
-            notice: "The checker decides whether the history is linearizable.".to_owned(),
+            setup: "Clients send requests to the cluster.".to_owned(),
+            result: "The checker decides whether the history is linearizable.".to_owned(),
             why: None,
             rule: None,
-            cure: None,
+            fix: None,
             in_practice: Vec::new(),
             question: None,
             answer: None,
             source: "Created with the Rust API".to_owned(),
             model,
             initial: model.default_initial(),
-            own_initial: BTreeMap::new(),
+            initial_by_key: BTreeMap::new(),
             keys: vec![model.default_key().to_owned()],
             cluster: Cluster::with_nodes(nodes),
             clients: Vec::new(),
@@ -164,7 +164,7 @@ impl Scenario {
             fault_plan: FaultPlan::default(),
             operator: Vec::new(),
             duration: VirtualDuration::secs(1),
-            afterwards: Recovery::default(),
+            recovery: Recovery::default(),
             presets: Presets::new(),
             simulation: SimulationOverrides::default(),
             measurement: Measurement::default(),
@@ -185,17 +185,17 @@ impl Scenario {
             title: self.title.clone(),
             theme: self.theme.clone(),
             lesson: self.lesson.clone(),
-            story: self.story.clone(),
-            notice: self.notice.clone(),
+            setup: self.setup.clone(),
+            result: self.result.clone(),
             why: self.why.clone(),
             rule: self.rule.clone(),
-            cure: self.cure.clone(),
+            fix: self.fix.clone(),
             in_practice: self.in_practice.clone(),
             question: self.question.clone(),
             answer: self.answer.clone(),
             source: self.source.clone(),
             initial: self.initial.clone(),
-            own_initial: self.own_initial.clone(),
+            initial_by_key: self.initial_by_key.clone(),
             keys: self.keys.clone(),
             cluster: self.cluster.clone(),
             clients: self.clients.clone(),
@@ -214,7 +214,7 @@ impl Scenario {
 
     /// Parses and validates a scenario file, which is JSON or a script of steps.
     ///
-    /// Omitted `story`, `notice` and `source` texts are empty. An omitted `id` is `scenario`, and an omitted `title` is the ID.
+    /// Omitted `setup`, `result` and `source` texts are empty. An omitted `id` is `scenario`, and an omitted `title` is the ID.
     /// A variant without `expect` is expected to be linearizable.
     ///
     /// # Errors
@@ -298,7 +298,7 @@ impl Scenario {
             nodes: u16::try_from(self.cluster.nodes.len()).expect("a scenario's cluster is small"),
             network: network.between_nodes.clone(),
             client_network: network.with_clients.clone(),
-            special_links: network.exceptions.iter().map(to_override).collect(),
+            link_overrides: network.exceptions.iter().map(to_override).collect(),
             clocks: self.cluster.clocks.clone(),
             disks: self.cluster.disks.clone(),
             clients: self.clients_for(variant),
@@ -307,7 +307,7 @@ impl Scenario {
             operator: self.operator_for(variant).to_vec(),
             duration: self.duration,
             step_limit: STEP_LIMIT,
-            afterwards: self.afterwards.heal.then(|| self.final_probes(self.afterwards.settle)),
+            recovery: self.recovery.heal.then(|| self.final_probes(self.recovery.settle)),
         };
         let settings = self.simulation_settings();
         if settings.script.is_some() {

@@ -15,7 +15,7 @@ pub struct Variant {
     /// A short description.
     pub title: String,
     /// A description of this variant's result.
-    pub notice: Option<String>,
+    pub result: Option<String>,
     /// The strategy that the nodes run.
     pub strategy: Strategy,
     /// Overrides of how clients select a node. Each applies to all of that client's operations.
@@ -39,7 +39,7 @@ impl Variant {
         Self {
             name: name.to_owned(),
             title: name.to_owned(),
-            notice: None,
+            result: None,
             strategy,
             node_choices: Vec::new(),
             operator: None,
@@ -60,7 +60,7 @@ pub struct Strategy {
     #[serde(default)]
     pub options: serde_json::Map<String, serde_json::Value>,
     /// The names of the bugs to inject.
-    #[serde(default)]
+    #[serde(default, rename = "injected_bugs")]
     pub weakenings: Vec<String>,
 }
 
@@ -78,7 +78,7 @@ pub struct Expectation {
     pub verdict: ExpectedVerdict,
     /// The anomaly, by the checker's name for it, such as `stale-read`. Requires the verdict
     /// `not-linearizable`.
-    pub kind: Option<String>,
+    pub anomaly: Option<String>,
     /// The consistency levels that hold for the variant's seed. Every other level must be violated or not
     /// applicable. Requires the verdict `not-linearizable`. Not checked if `None`.
     pub holds: Option<Vec<ExpectedLevel>>,
@@ -90,16 +90,16 @@ pub struct Expectation {
     pub progresses: Option<bool>,
     /// Whether the cluster stalls: from some point until the end of the run, no node responds to any client.
     /// If `None`, a stall is not expected.
-    pub falls_silent: Option<bool>,
+    pub stalls: Option<bool>,
     /// Written values that the replicas must still store after healing, possibly as siblings. A write that no
     /// later write has observed must not be lost.
-    pub keeps: Vec<Value>,
+    pub retains: Vec<Value>,
     /// The names of the invariants that the run is expected to violate. Any other violation is a run failure.
-    pub breaks: Vec<String>,
+    pub violates: Vec<String>,
     /// The expected availability during the run.
     pub available: Vec<Available>,
     /// Bounds on the run's metrics.
-    pub measures: Vec<Bounds>,
+    pub metrics: Vec<Bounds>,
     /// The seeds to check in addition to the variant's default seed.
     pub seeds: Option<SeedRange>,
 }
@@ -109,16 +109,16 @@ impl Expectation {
     pub fn new(verdict: ExpectedVerdict) -> Self {
         Self {
             verdict,
-            kind: None,
+            anomaly: None,
             holds: None,
             k_atomicity: None,
             converges: None,
             progresses: None,
-            falls_silent: None,
-            keeps: Vec::new(),
-            breaks: Vec::new(),
+            stalls: None,
+            retains: Vec::new(),
+            violates: Vec::new(),
             available: Vec::new(),
-            measures: Vec::new(),
+            metrics: Vec::new(),
             seeds: None,
         }
     }
@@ -143,11 +143,11 @@ pub struct Available {
 pub struct Bounds {
     /// The name of the metric, such as `latency.read.ok.p99`. It is validated when the scenario runs, because
     /// this crate does not know the metrics.
-    pub measure: String,
+    pub metric: String,
     /// The inclusive lower bound.
-    pub least: Option<Quantity>,
+    pub min: Option<Quantity>,
     /// The inclusive upper bound.
-    pub most: Option<Quantity>,
+    pub max: Option<Quantity>,
 }
 
 /// An exact duration or number.

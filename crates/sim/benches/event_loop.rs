@@ -77,7 +77,7 @@ fn environment(nodes: u16, duration: VirtualDuration) -> Environment {
         nodes,
         network: Link { drop, ..Link::reliable(latency.clone()) },
         client_network: Link::reliable(latency),
-        special_links: Vec::new(),
+        link_overrides: Vec::new(),
         clocks: Vec::new(),
         disks: Vec::new(),
         clients: Vec::new(),
@@ -86,7 +86,7 @@ fn environment(nodes: u16, duration: VirtualDuration) -> Environment {
         operator: Vec::new(),
         duration,
         step_limit: u64::MAX,
-        afterwards: None,
+        recovery: None,
     }
 }
 

@@ -424,7 +424,7 @@ impl<'w> Client<'w> {
         if reason == Refusal::Conflict && retry.after_timeout == AfterTimeout::SameRequest {
             current.unresolved = false;
         }
-        match (reason, retry.ask_again_for_lock) {
+        match (reason, retry.lock_retry_interval) {
             (Refusal::Conflict, _) if attempts_left && in_time && !current.unresolved => {
                 if let Some(snapshot) = current.transaction.as_ref().map(Transaction::snapshot_request) {
                     self.set_next_request(snapshot);

@@ -146,7 +146,7 @@ impl Network {
             is_lossless: false,
             duplicate: None,
         };
-        for link_override in &env.special_links {
+        for link_override in &env.link_overrides {
             let indices =
                 (network.endpoint_index(link_override.from), network.endpoint_index(link_override.to));
             let Some(index) = network.index(indices.0, indices.1) else { continue };

@@ -48,7 +48,7 @@ impl ProbePlans {
                 backoff_multiplier: None,
                 max_backoff: None,
                 after_timeout: AfterTimeout::SameRequest,
-                ask_again_for_lock: Some(VirtualDuration::millis(1)),
+                lock_retry_interval: Some(VirtualDuration::millis(1)),
                 deadline: Some(settings.within),
             },
         };

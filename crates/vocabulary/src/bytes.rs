@@ -8,7 +8,8 @@ use std::sync::Arc;
 
 use crate::command::{Command, Guard, Returns};
 use crate::{
-    Clause, ClientId, Comparison, End, Interactive, Key, NodeId, Operation, OperationId, Reply, Step, Value,
+    Clause, ClientId, Comparison, End, Interactive, Key, NodeId, Operation, OperationId, RawModel,
+    RawOperation, Reply, Step, Value,
 };
 
 /// The maximum nesting depth of lists when decoding, so that corrupt input cannot overflow the stack.
@@ -237,6 +238,16 @@ impl Codec for Arc<Command> {
     }
 }
 
+impl Codec for Arc<RawOperation> {
+    fn encode(&self, out: &mut Vec<u8>) {
+        (**self).encode(out);
+    }
+
+    fn decode(input: &mut Reader<'_>) -> Result<Self, DecodeError> {
+        RawOperation::decode(input).map(Self::new)
+    }
+}
+
 impl<A: Codec, B: Codec> Codec for (A, B) {
     fn encode(&self, out: &mut Vec<u8>) {
         self.0.encode(out);
@@ -252,10 +263,12 @@ struct_codec!(NodeId { 0 });
 struct_codec!(ClientId { 0 });
 struct_codec!(OperationId { 0 });
 struct_codec!(Key { 0 });
+struct_codec!(RawOperation { model, f, client, key, arg, ret, fields, label, is_read });
 byte_methods!(Value, Operation, Reply);
 
 enum_codec!(Value { 0 => Null, 1 => Integer(number), 2 => Text(text), 3 => Literal(text), 4 => List(values), });
 enum_codec!(Reply { 0 => Done, 1 => Value(value), 2 => Answer(answer), });
+enum_codec!(RawModel { 0 => Etcd, 1 => Watch, 2 => Custom, });
 enum_codec!(End { 0 => Front, 1 => Back, });
 enum_codec!(Step { 0 => Read(name), 1 => Write(name, value), 2 => Append(name, value), });
 enum_codec!(Clause { 0 => Take(step), 1 => If(name, comparison, value), 2 => Add(name, amount), });
@@ -273,7 +286,7 @@ enum_codec!(Operation {
     19 => Increment(amount), 20 => Insert(value), 21 => ExtractMin, 22 => Drain, 23 => Transaction(steps),
     24 => AcquireAs(value), 25 => ReleaseAs(value), 26 => AcquirePermits(count), 27 => ReleasePermits(count),
     28 => Interactive(part), 29 => Peek, 30 => PushAt(end, value), 31 => PopAt(end), 32 => PeekAt(end),
-    33 => Command(command), 34 => Custom { label, is_read },
+    33 => Command(command), 34 => Custom { label, is_read }, 35 => Raw(raw),
 });
 
 #[cfg(test)]
@@ -298,6 +311,17 @@ mod tests {
             Command { guard: Guard::Absent, entry: Some("x".into()), ..Command::new(Operation::Delete) }
                 .into(),
             Operation::Custom { label: "Withdraw(80)".into(), is_read: false },
+            Operation::Raw(Arc::new(RawOperation {
+                model: RawModel::Watch,
+                f: "watch".into(),
+                client: 1.into(),
+                key: "x".into(),
+                arg: Value::Null,
+                ret: 2.into(),
+                fields: [("revision".into(), 3.into())].into(),
+                label: "watch(revision=3)".into(),
+                is_read: true,
+            })),
             Operation::PushAt(End::Back, "".into()),
         ]
     }

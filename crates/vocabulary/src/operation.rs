@@ -3,6 +3,7 @@
 use std::fmt;
 use std::sync::Arc;
 
+use crate::RawOperation;
 use crate::command::Command;
 use crate::unicode::{extends_previous, quote};
 use crate::{Interactive, Step};
@@ -165,6 +166,8 @@ pub enum Operation {
         /// Whether the operation is read-only.
         is_read: bool,
     },
+    /// An operation of etcd, a watch or a model file, as it was recorded.
+    Raw(Arc<RawOperation>),
 }
 
 /// An end of a deque.
@@ -218,6 +221,7 @@ impl Operation {
             Self::PeekAt(End::Front) => "peek-front",
             Self::PeekAt(End::Back) => "peek-back",
             Self::Command(command) => command.name(),
+            Self::Raw(_) => "raw",
         }
     }
 
@@ -267,6 +271,7 @@ impl Operation {
                 .collect(),
             Self::Interactive(interactive) => interactive.arguments(),
             Self::Command(command) => command.arguments(),
+            Self::Raw(raw) => vec![raw.arg.clone()],
             // No history file can express an empty literal, so JSON output cannot be mistaken for a built-in operation.
             Self::Custom { label, .. } => {
                 vec![Value::from_iter([Value::Literal("".into()), Value::Literal(Arc::clone(label))])]
@@ -292,6 +297,7 @@ impl Operation {
             Self::Interactive(interactive) => interactive.is_read(),
             Self::Command(command) => command.base.is_read(),
             Self::Custom { is_read, .. } => *is_read,
+            Self::Raw(raw) => raw.is_read,
             _ => false,
         }
     }
@@ -300,6 +306,11 @@ impl Operation {
     #[inline]
     pub fn as_command(&self) -> Option<&Command> {
         if let Self::Command(command) = self { Some(command) } else { None }
+    }
+
+    /// Returns the operation as it was recorded, if it is a raw one.
+    pub fn as_raw(&self) -> Option<&RawOperation> {
+        if let Self::Raw(raw) = self { Some(raw) } else { None }
     }
 
     /// Returns whether the operation is a command.

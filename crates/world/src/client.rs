@@ -268,7 +268,7 @@ pub struct Retry {
     /// The interval at which to retry an acquire while another client holds the lock. Each retry uses a new
     /// request ID. Retries are limited by `deadline` but not by `attempts`. If `None`, the acquire fails
     /// instead.
-    pub ask_again_for_lock: Option<VirtualDuration>,
+    pub lock_retry_interval: Option<VirtualDuration>,
     /// The time limit for an operation, including all attempts, or `None` for no limit.
     pub deadline: Option<VirtualDuration>,
 }

@@ -39,7 +39,7 @@ impl Environment {
         ensure!(self.nodes > 0, "the cluster must have at least one node");
         let nodes = usize::from(self.nodes);
         let probe_time = self
-            .afterwards
+            .recovery
             .as_ref()
             .map_or(0, |probes| u128::from(probes.settle.0) + u128::from(probes.within.0));
         let end = u128::from(self.duration.0) + probe_time;
@@ -60,7 +60,7 @@ impl Environment {
             disk.write.validate(&"disk write latency")?;
             disk.sync.validate(&"disk sync latency")?;
         }
-        for link_override in &self.special_links {
+        for link_override in &self.link_overrides {
             self.validate_endpoints([link_override.from, link_override.to], &"a link override")?;
             ensure!(
                 link_override.from != link_override.to,

@@ -190,7 +190,7 @@ fn run_stateright() -> (usize, bool) {
 
 /// Two clients that each write and then read, contacting the same servers as stateright's clients.
 const ABD: &str = r#"{
-  "id": "benchmark-abd", "title": "ABD", "story": "Two clients write and read.", "notice": "-", "source": "-", "model": "register",
+  "id": "benchmark-abd", "title": "ABD", "setup": "Two clients write and read.", "result": "-", "source": "-", "model": "register",
   "cluster": { "nodes": 3 },
   "clients": [
     { "name": "A", "operations": [{ "at": "0ms", "f": "write", "arg": 1, "node": "n1" }, { "at": "0ms", "f": "read", "node": "n2" }] },
@@ -202,7 +202,7 @@ const ABD: &str = r#"{
 
 /// One write and one read under Raft, sent to any node.
 const RAFT: &str = r#"{
-  "id": "benchmark-raft", "title": "Raft", "story": "A writes, B reads.", "notice": "-", "source": "-", "model": "register",
+  "id": "benchmark-raft", "title": "Raft", "setup": "A writes, B reads.", "result": "-", "source": "-", "model": "register",
   "cluster": { "nodes": 3 },
   "clients": [
     { "name": "A", "operations": [{ "at": "0ms", "f": "write", "arg": 1 }] },

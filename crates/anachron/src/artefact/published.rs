@@ -59,7 +59,7 @@ pub fn built_in() -> Vec<Figure> {
 /// Keeps the figures whose scenario or description contains one of `words`, ignoring case, or all figures if
 /// `words` is empty.
 pub fn select(mut figures: Vec<Figure>, words: &[String]) -> Vec<Figure> {
-    figures.retain(|figure| super::matches_filter(&format!("{} {}", figure.story, figure.of), words));
+    figures.retain(|figure| super::matches_filter(&format!("{} {}", figure.scenario, figure.of), words));
     figures
 }
 
@@ -97,7 +97,7 @@ impl Reproducer {
         let sums = match self.last.take() {
             Some((last, last_seeds, sums)) if last_seeds == seeds && last.shares_runs(figure) => sums,
             _ => {
-                let source = Source::load_with(&figure.story, self.strategies)?;
+                let source = Source::load_with(&figure.scenario, self.strategies)?;
                 let sums =
                     figure.run_with(self.strategies, &source.text, seeds, self.limits, interrupted, &on_run);
                 sums.map_err(|reason| Error::Invalid { figure: figure.of.clone(), reason })?
@@ -106,7 +106,7 @@ impl Reproducer {
         if interrupted.load(Ordering::Relaxed) {
             return Ok(None);
         }
-        let no_value = || Error::NoValue { figure: figure.of.clone(), metric: figure.measure.clone() };
+        let no_value = || Error::NoValue { figure: figure.of.clone(), metric: figure.metric.clone() };
         let Reproduced { ours: estimate, agreement } = figure.evaluate(&sums).ok_or_else(no_value)?;
         self.last = Some((figure.clone(), seeds, sums));
         Ok(Some(Measurement { figure: figure.clone(), estimate, agreement }))
@@ -130,7 +130,7 @@ impl Measurement {
     pub fn to_json(&self) -> String {
         let Self { figure, estimate, agreement } = self;
         let fields = json!({
-            "of": figure.of, "story": figure.story, "set": figure.set, "measure": figure.measure,
+            "of": figure.of, "story": figure.scenario, "set": figure.set, "measure": figure.metric,
             "published": figure.published, "unit": figure.unit, "source": figure.source,
             "ours": estimate.value, "interval": estimate.interval,
             "tolerance": figure.bound.is_none().then(|| figure.tolerance()),

@@ -2,7 +2,6 @@
 
 use anachron_cluster::Effect;
 use anachron_experiment::{Coverage, Miss};
-use anachron_history::format::raw::RawOperation;
 use anachron_report::number::count;
 use anachron_sorted::SortedSet;
 use anachron_vocabulary::{Outcome, VirtualDuration};
@@ -29,7 +28,7 @@ impl ClusterRun {
     /// Returns which of the listed faults have acted, which operations have succeeded, and the reasons to doubt a pass.
     pub fn account(&self) -> Coverage {
         let mut operations = self.report.history().records.iter().map(|record| {
-            let name = RawOperation::unpack(&record.operation).map_or(record.operation.name(), |raw| raw.f);
+            let name = record.operation.as_raw().map_or(record.operation.name(), |raw| &*raw.f);
             (name, matches!(record.outcome, Outcome::Ok(_)))
         });
         self.with_warnings(Coverage::of_programs(

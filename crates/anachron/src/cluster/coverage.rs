@@ -7,7 +7,6 @@ use std::path::PathBuf;
 
 use anachron_cluster::Effect;
 use anachron_cluster::description::damage_name;
-use anachron_history::format::raw::RawOperation;
 use anachron_report::number::{count, thousands};
 use anachron_report::text::{paragraph, sanitize};
 use anachron_report::{Style, jsonl};
@@ -97,11 +96,7 @@ impl ClusterRun {
         }
         let records = self.report.history().records.iter();
         for record in records.filter(|record| matches!(record.outcome, Outcome::Ok(_))) {
-            add(
-                OPERATION,
-                RawOperation::unpack(&record.operation).map_or(record.operation.name(), |raw| raw.f),
-                1,
-            );
+            add(OPERATION, record.operation.as_raw().map_or(record.operation.name(), |raw| &*raw.f), 1);
         }
         add(OPERATION, "transfer", history::count_transfers(&self.outcome.history).1);
         for (name, &is_reached) in &self.assertions.reached {

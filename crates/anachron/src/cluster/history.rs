@@ -6,7 +6,7 @@ use anachron_check::cluster_support;
 use anachron_cluster::UPTIME;
 use anachron_cluster::description::{ClientModel, ClusterFile, Initial};
 use anachron_history::format::Note;
-use anachron_history::format::raw::RawModel;
+use anachron_history::format::raw::{RawModel, raw_model};
 use anachron_history::{History, TimeUnit, Timestamp};
 use anachron_vocabulary::VirtualTime;
 use serde::Deserialize;
@@ -108,7 +108,7 @@ pub(super) fn check(
     let model = match model {
         Some(model) => model,
         None if input.is_bank() => ClientModel::Bank,
-        None if RawModel::of(input.history()) == Some(RawModel::Watch) => ClientModel::Watch,
+        None if raw_model(input.history()) == Some(RawModel::Watch) => ClientModel::Watch,
         None => ClientModel::Object(cluster_support::model(&checker, &input).map_err(invalid)?),
     };
     expectation.validate(model)?;

@@ -129,7 +129,7 @@ impl ClusterRun {
             clients: Vec::new(),
             duration: until.unwrap_or(limit),
             step_limit: u64::MAX,
-            afterwards: None,
+            recovery: None,
             ..scenario.environment_and_settings(&scenario.variants[0]).0
         };
         (extras.effects, extras.epoch) = (plan.effects(), Some(times.epoch));

@@ -73,7 +73,7 @@ impl Program {
                 scenario.model.name()
             ));
         }
-        if !scenario.own_initial.is_empty() {
+        if !scenario.initial_by_key.is_empty() {
             return Some("node programs do not support per-key initial values".to_owned());
         }
         for ScriptedOperation { operation, .. } in scripted(scenario) {

@@ -240,7 +240,7 @@ impl Program {
         topology: Topology,
         recording: Option<Recording>,
     ) -> Result<ProgramConfig, String> {
-        if !scenario.own_initial.is_empty() {
+        if !scenario.initial_by_key.is_empty() {
             return Err("node programs do not support per-key initial values".to_owned());
         }
         let nodes = scenario.cluster.nodes.clone();

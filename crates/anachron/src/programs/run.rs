@@ -116,7 +116,7 @@ impl<'a> TestRun<'a> {
         run.check_availability(&scenario.variants[0]);
         let expect = &scenario.variants[0].expect;
         let has_contents = run.run.rest.as_ref().is_some_and(|state| state.convergence().is_some());
-        if !has_contents && (expect.converges.is_some() || !expect.keeps.is_empty()) {
+        if !has_contents && (expect.converges.is_some() || !expect.retains.is_empty()) {
             run.first.activity.limitations.push(anachron_trace::Limitation::UnknownContents);
         }
         // Grades depend on the checks of engine 3, and only a key-value store understands the probes.

@@ -136,12 +136,12 @@ impl ProgramStrategy {
         settings.warm_up = self.warm_up;
         settings.program_disk = self.has_disk;
         let mut environment = environment.clone();
-        if let Some((probes, warm_up)) = environment.afterwards.as_mut().zip(self.warm_up) {
+        if let Some((probes, warm_up)) = environment.recovery.as_mut().zip(self.warm_up) {
             // An election after the faults may take as long as the first one.
             probes.within = probes.within.max(warm_up.limit);
             probes.settle = probes.settle.max(VirtualDuration(warm_up.limit.0 / 2));
         }
-        if let Some(probes) = environment.afterwards.as_mut().filter(|_| self.is_drawn) {
+        if let Some(probes) = environment.recovery.as_mut().filter(|_| self.is_drawn) {
             // A search does not require a program to converge, so the probes start early, and get the rest of its time to recover.
             let saved = VirtualDuration(probes.within.0.min(probes.settle.0) / 2);
             (probes.settle, probes.within) = (probes.settle - saved, probes.within + saved);
@@ -152,7 +152,7 @@ impl ProgramStrategy {
                 started,
                 now,
                 duration: environment.duration,
-                recovery: environment.afterwards.as_ref().map(|probes| probes.settle).unwrap_or_default(),
+                recovery: environment.recovery.as_ref().map(|probes| probes.settle).unwrap_or_default(),
                 is_rescheduled: self.is_rescheduled,
                 current_loop: None,
             });

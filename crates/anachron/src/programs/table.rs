@@ -58,7 +58,7 @@ impl Program {
         let file: Json = serde_json::from_str(&canonical_json(&source.text)).unwrap_or_default();
         let mut variants = file["variants"].as_array().cloned().unwrap_or_default();
         let mut variant = json!({
-            "name": PROGRAM_STRATEGY, "title": self.title(), "notice": NOTICE, "seed": source.scenario.variants[0].seed,
+            "name": PROGRAM_STRATEGY, "title": self.title(), "result": NOTICE, "seed": source.scenario.variants[0].seed,
             "strategy": {"name": PROGRAM_STRATEGY, "options": startup.scenario_options(&source.scenario)},
         });
         if let Some(routing) = file["variants"][0].get("client_nodes") {

@@ -38,7 +38,7 @@ impl Report<'_> {
             failure.time().filter(|at| self.traced_interval.is_some() && at.0 < environment.duration.0)
         {
             environment.duration.0 = environment.duration.0.min(at.0.saturating_add(span / 10 + 1));
-            environment.afterwards = None;
+            environment.recovery = None;
         }
         let events = limits.events.max(FAILURE_TRACE_EVENTS);
         let mut recorder =

@@ -218,7 +218,7 @@ impl<'a> Report<'a> {
 
     /// Returns the scenario's description of its setup, with placeholders filled in from this run.
     pub fn setup(&self, style: Style) -> String {
-        self.scenario_run().caption(&self.source().scenario.story, style)
+        self.scenario_run().caption(&self.source().scenario.setup, style)
     }
 
     /// Returns the scenario's description of the result or, if that may not apply to this run, a sentence that says why.
@@ -282,7 +282,10 @@ impl<'a> Report<'a> {
     /// # Errors
     /// Fails if writing fails.
     pub fn write_history(&self, out: impl Write) -> io::Result<()> {
-        write_json_lines(&with_initial_writes(self.run.history(), &self.source().scenario.own_initial), out)
+        write_json_lines(
+            &with_initial_writes(self.run.history(), &self.source().scenario.initial_by_key),
+            out,
+        )
     }
 
     /// Writes the trace as JSON Lines.

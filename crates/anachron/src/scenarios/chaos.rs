@@ -251,8 +251,11 @@ impl Source {
                 ["*", &index, &variant.name].contains(&selector).then(|| rest.to_owned())
             }
             ["clients", _, rest] => Some(format!("clients.{rest}")),
-            ["recovery", field] => Some(format!("afterwards.{field}")),
-            _ => Some(path.clone()),
+            _ => {
+                let mut segments: Vec<&str> = path.split('.').collect();
+                anachron_scenario::migrate::rename_path(&mut segments);
+                Some(segments.join("."))
+            }
         });
         paths.collect()
     }
@@ -294,7 +297,7 @@ impl Source {
             ("cluster.clock", "clocks"),
             ("fault", "faults"),
             ("operator", "operator"),
-            ("afterwards", "recovery"),
+            ("recovery", "recovery"),
             ("strategy.options", "strategy options"),
         ];
         parts

@@ -187,7 +187,7 @@ impl Flags {
             change("clients.c.workload.operations", operations),
             change("clients.c.workload.think_time", think_time),
             change("clients.c.timeout", duration_text((15 * latency).max(100_000))),
-            change("afterwards.settle", duration_text((100 * latency).max(2_000_000))),
+            change("recovery.settle", duration_text((100 * latency).max(2_000_000))),
         ]
     }
 
@@ -398,9 +398,7 @@ impl Source {
     /// Returns the text as a formatted file, without comments.
     #[doc(hidden)]
     pub fn formatted_text(&self) -> String {
-        let rename =
-            |(field, value): (String, Json)| (anachron_scenario::documented_name(&field).to_owned(), value);
-        format_file(&self.fields().into_iter().map(rename).collect())
+        format_file(&self.fields().into())
     }
 
     pub(super) fn fields(&self) -> serde_json::Map<String, Json> {

@@ -244,7 +244,7 @@ impl Source {
             for variant in new.scenario.variants.iter_mut().filter(|v| !v.strategy.weakenings.contains(bug)) {
                 variant.strategy.weakenings.push(bug.clone());
                 variant.title = format!("{}, with injected bug {bug}", variant.title);
-                variant.notice = Some(format!(
+                variant.result = Some(format!(
                     "This run has the injected bug {bug}, so it may differ from the scenario's description."
                 ));
             }
@@ -439,14 +439,14 @@ impl Source {
     /// Returns whether any caption has a placeholder that is filled in from the run.
     pub fn has_placeholders(&self) -> bool {
         let scenario = &self.scenario;
-        let notices = scenario.variants.iter().filter_map(|variant| variant.notice.as_ref());
-        let mut captions = notices.chain([&scenario.story, &scenario.notice]);
+        let notices = scenario.variants.iter().filter_map(|variant| variant.result.as_ref());
+        let mut captions = notices.chain([&scenario.setup, &scenario.result]);
         captions.any(|text| {
             scenario.caption(text).iter().any(|segment| matches!(segment, CaptionSegment::Blank(_)))
         })
     }
 
-    /// Creates an error located at a field of a variant. `fields` is the path to it, such as `["expect", "kind"]`.
+    /// Creates an error located at a field of a variant. `fields` is the path to it, such as `["expect", "anomaly"]`.
     pub fn locate(&self, variant: &Variant, fields: &[&str], message: String) -> ScenarioError {
         match &self.script_text {
             Some(script) => ScenarioError::in_variant(script, 0, fields, message),
@@ -471,7 +471,7 @@ impl Source {
     #[cfg_attr(not(feature = "programs"), allow(unused_variables))]
     pub(crate) fn has_default_expectation(variant: &Variant) -> bool {
         #[cfg(feature = "programs")]
-        return variant.notice.as_deref() == Some(anachron_program::NOTICE);
+        return variant.result.as_deref() == Some(anachron_program::NOTICE);
         #[cfg(not(feature = "programs"))]
         false
     }

@@ -115,17 +115,17 @@ impl Card<'_> {
     /// Renders the card, with hidden keywords for the search. Its link is prefixed with `directory`.
     fn render(&self, theme: &str, directory: &str) -> String {
         let scenario = &self.source.scenario;
-        let lesson = scenario.lesson.as_deref().unwrap_or(&scenario.story);
+        let lesson = scenario.lesson.as_deref().unwrap_or(&scenario.setup);
         let clause = lesson.split("; ").next().unwrap_or_default().trim_end_matches('.');
         let mut summary = String::new();
         if !clause.is_empty() {
             html::push_html(&mut summary, names::mark_up(&format!("{clause}."), &|_| None).into_iter());
         }
         let mut keywords = vec![scenario.id.as_str(), scenario.model.name(), theme];
-        keywords.extend(scenario.cure.as_deref());
+        keywords.extend(scenario.fix.as_deref());
         for variant in &scenario.variants {
             keywords.extend([variant.name.as_str(), variant.title.as_str()]);
-            keywords.extend(variant.expect.kind.as_deref());
+            keywords.extend(variant.expect.anomaly.as_deref());
         }
         keywords.extend(scenario.in_practice.iter().map(|incident| incident.system.as_str()));
         format!(

@@ -30,9 +30,9 @@ impl Exercises {
         let mut exercises = all_exercises();
         exercises.retain(|exercise| chapters.iter().any(|(_, text)| text.contains(&marker(exercise))));
         for exercise in &mut exercises {
-            let Some(id) = exercise["story"].as_str() else { continue };
+            let Some(id) = exercise["scenario"].as_str() else { continue };
             let local = SCENARIOS.iter().find(|(name, _)| *name == id).map(|(_, text)| *text);
-            exercise["story"] =
+            exercise["scenario"] =
                 local.or_else(|| Some(built_in(id)?.text)).expect("the scenario exists").into();
         }
         Self(exercises)

@@ -97,7 +97,7 @@ fn changed_figure(
     let mut source = source.with_changes(&[Change::new(path, value)], &[])?;
     let (variant, setting) = (&mut source.scenario.variants[0], path.rsplit('.').next().unwrap_or(path));
     variant.title = format!("The previous run with {setting} = {value}");
-    variant.notice = Some(format!("This run differs from the previous one only in the setting {setting}."));
+    variant.result = Some(format!("This run differs from the previous one only in the setting {setting}."));
     Ok(format!("<div class=\"told\">{}</div>\n", scenario_figure(&source, None, interrupted)?))
 }
 

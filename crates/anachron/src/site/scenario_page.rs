@@ -72,10 +72,10 @@ pub fn catalogue_markdown(pages: &[ScenarioPage<'_>]) -> String {
 
 /// Names the gravest failure that a variant expects, or else its verdict.
 fn short_result(expect: &Expectation) -> String {
-    match expect.kind.as_deref().and_then(anachron_experiment::find_anomaly) {
+    match expect.anomaly.as_deref().and_then(anachron_experiment::find_anomaly) {
         Some(anomaly) => anomaly.title().to_lowercase(),
         None if expect.verdict == ExpectedVerdict::NotLinearizable => "not linearizable".to_owned(),
-        None if !expect.breaks.is_empty() => "violated invariant".to_owned(),
+        None if !expect.violates.is_empty() => "violated invariant".to_owned(),
         None if expect.converges == Some(false) => "divergence".to_owned(),
         None if expect.is_anomaly() => "unavailable".to_owned(),
         None => "linearizable".to_owned(),
@@ -207,7 +207,7 @@ impl<'s> ScenarioPage<'s> {
             ("Example run", Section::Preformatted(&self.example)),
             ("Why it happens", Section::Paragraph(optional(&scenario.why))),
             ("Violated property", Section::Paragraph(optional(&scenario.rule))),
-            ("Fix", Section::Paragraph(optional(&scenario.cure))),
+            ("Fix", Section::Paragraph(optional(&scenario.fix))),
             ("In practice", Section::Incidents(incidents.collect())),
             ("Question", Section::Paragraph(optional(&scenario.question))),
             ("Variants", Section::Variants),
@@ -262,7 +262,7 @@ impl Render for ScenarioPage<'_> {
         );
         let fields = json!({
             "name": scenario.id, "number": scenario.number, "title": scenario.title, "lesson": scenario.lesson,
-            "story": self.setup, "notice": self.outcome, "why": scenario.why, "rule": scenario.rule, "cure": scenario.cure,
+            "story": self.setup, "notice": self.outcome, "why": scenario.why, "rule": scenario.rule, "cure": scenario.fix,
             "in_practice": incidents.collect::<Vec<_>>(), "question": scenario.question, "answer": scenario.answer,
             "source": scenario.source,
         });
@@ -278,7 +278,7 @@ fn escape(input: &str) -> String {
 
 /// Describes a variant's expected result.
 fn expected_result(variant: &Variant) -> String {
-    let Expectation { verdict, kind, holds, converges, .. } = &variant.expect;
+    let Expectation { verdict, anomaly: kind, holds, converges, .. } = &variant.expect;
     let verdict = verdict.name().replace('-', " ");
     let mut parts = vec![match kind {
         Some(kind) => match anachron_experiment::find_anomaly(kind) {
@@ -333,7 +333,7 @@ mod tests {
         };
         let mut source = Source::load("lamport-1-5-1").expect("a built-in scenario");
         let full = text(&source);
-        (source.scenario.story, source.scenario.cure, source.scenario.source) =
+        (source.scenario.setup, source.scenario.fix, source.scenario.source) =
             (String::new(), None, String::new());
         let bare = text(&source);
         for heading in ["\nSetup\n", "\nFix\n", "\nReferences\n"] {

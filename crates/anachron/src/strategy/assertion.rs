@@ -114,7 +114,7 @@ impl Campaign {
         let (experiment, scenario, seed, summary) = match &shrunk {
             Some((experiment, shrunk @ Shrunk { scenario, before, .. })) => {
                 let summary =
-                    format!("Shrunk from {before}\n         to {}:\n{}", shrunk.size_text(), scenario.story);
+                    format!("Shrunk from {before}\n         to {}:\n{}", shrunk.size_text(), scenario.setup);
                 (experiment, scenario, scenario.variants[0].seed, summary)
             }
             None => (original_experiment, original, failure.seed, "The run was not shrunk.".to_owned()),

@@ -234,10 +234,10 @@ impl Campaign {
         // No strategy stays available under every fault, so liveness is checked only after healing, or if
         // there are no faults.
         let may_stall =
-            scenario.afterwards.heal || !scenario.faults.is_empty() || scenario.fault_plan.has_recurring();
+            scenario.recovery.heal || !scenario.faults.is_empty() || scenario.fault_plan.has_recurring();
         let expect = Expectation {
             converges: self.convergence.then_some(true),
-            falls_silent: may_stall.then_some(true),
+            stalls: may_stall.then_some(true),
             ..Expectation::new(ExpectedVerdict::Linearizable)
         };
         Experiment::with_strategy(

@@ -15,7 +15,7 @@ pub(super) fn adapt(
 ) -> Result<Box<dyn Strategy>, OptionError> {
     let scenario = options.scenario();
     let model = scenario.model;
-    if scenario.initial == model.default_initial() && scenario.own_initial.is_empty() {
+    if scenario.initial == model.default_initial() && scenario.initial_by_key.is_empty() {
         return Ok(strategy);
     }
     // The other models compute with their values, so renaming one would change the results.

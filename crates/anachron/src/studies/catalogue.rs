@@ -14,7 +14,7 @@ use std::time::{Duration, Instant};
 
 use anachron_experiment::catalogue::{Case, Mismatch, Plan, Verification, idle_parts, verify};
 use anachron_report::notice::{Failure, Level, Location, Notice, Shown};
-use anachron_scenario::{Variant, documented_name};
+use anachron_scenario::Variant;
 
 use super::{Error, Evaluator, Event, Status};
 use crate::scenarios::{self, Source, built_in_sources_with, check_extension, is_path, scenario_files};
@@ -472,5 +472,5 @@ fn total_runs(results: &[VariantResult<'_>]) -> u64 {
 }
 
 fn describe_mismatch(mismatch: &Mismatch) -> String {
-    format!("{}: expected {}, found {}", documented_name(mismatch.field), mismatch.expected, mismatch.found)
+    format!("{}: expected {}, found {}", mismatch.field, mismatch.expected, mismatch.found)
 }

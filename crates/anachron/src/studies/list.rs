@@ -89,7 +89,7 @@ impl Render for Scenarios {
             let variants = variants.iter().map(|variant| {
                 json!({
                     "name": variant.name, "title": variant.title, "strategy": variant.strategy.name,
-                    "verdict": variant.expect.verdict.name(), "anomaly": variant.expect.kind,
+                    "verdict": variant.expect.verdict.name(), "anomaly": variant.expect.anomaly,
                 })
             });
             jsonl::line(kind, json!({ "id": id, "title": title, "course": course, "variants": variants.collect::<Vec<_>>() }))

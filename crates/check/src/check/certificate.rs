@@ -153,7 +153,7 @@ impl Checker {
 /// Fails if the certificate is wrong, is for another history, or is inconclusive.
 pub fn verify(certificate: &Certificate, input: Input) -> Result<Verified, VerifyError> {
     let Input(mut reading, _) = input;
-    if let Some(model) = anachron_history::format::raw::RawModel::of(reading.history()) {
+    if let Some(model) = anachron_history::format::raw::raw_model(reading.history()) {
         return Err(VerifyError::Rejected(format!("the `{}` model has no certificates", model.name())));
     }
     normalize(&mut reading.parsed.history, certificate.model());

@@ -13,7 +13,7 @@ use anachron_checker::{
     SubhistoryVerdict, Verdict, combine,
 };
 use anachron_history::format::etcd::{EtcdHistory, Request};
-use anachron_history::format::raw::{InvalidRaw, RawModel};
+use anachron_history::format::raw::{InvalidRaw, RawModel, raw_model};
 use anachron_history::format::strict_hint;
 use anachron_history::format::watch::WatchHistory;
 use anachron_history::{Note, Parsed};
@@ -48,12 +48,12 @@ impl Checker {
 
     /// Returns whether a history needs [`check_raw`](Self::check_raw).
     pub(super) fn is_raw(&self, history: &History) -> bool {
-        self.model_file.is_some() || RawModel::of(history).is_some()
+        self.model_file.is_some() || raw_model(history).is_some()
     }
 
     pub(super) fn check_raw(&self, mut parsed: Parsed) -> Result<Report, Error> {
         let model =
-            RawModel::of(&parsed.history).filter(|_| self.model_file.is_none()).unwrap_or(RawModel::Custom);
+            raw_model(&parsed.history).filter(|_| self.model_file.is_none()).unwrap_or(RawModel::Custom);
         let mut notes = self.validate_settings(model)?;
         self.notify_phase(super::Phase::Verdict);
         let limits =
@@ -136,7 +136,7 @@ impl Checker {
 impl Report {
     /// Returns the name of the model: that of [`model`](Self::model), or `etcd`, `watch` or `custom`.
     pub fn model_name(&self) -> &'static str {
-        RawModel::of(self.history()).map_or(self.model().name(), RawModel::name)
+        raw_model(self.history()).map_or(self.model().name(), RawModel::name)
     }
 }
 

@@ -25,7 +25,7 @@ use std::path::{Path, PathBuf};
 use anachron_check_runner::check::cores;
 use anachron_check_runner::memory::{free_memory, memory_allowance, resident_memory};
 use anachron_checker::stream::size;
-use anachron_history::format::raw::{RawModel, RawOperation, mentions_watch};
+use anachron_history::format::raw::{mentions_watch, raw_model};
 use anachron_history::{Decoder, History, Record};
 use anachron_vocabulary::{Operation, Outcome};
 
@@ -498,11 +498,11 @@ fn working_bytes(history: &History) -> usize {
         _ => CHECK_BYTES_PER_OPERATION,
     };
     let raw_bytes = |record: &Record| {
-        let raw = RawOperation::unpack(&record.operation)?;
-        let values = [raw.arg, raw.ret].into_iter().chain(raw.fields);
+        let raw = record.operation.as_raw()?;
+        let values = [&raw.arg, &raw.ret].into_iter().chain(raw.fields.iter().map(|(_, value)| value));
         Some(CHECK_BYTES_PER_RAW_OPERATION + 2 * values.map(size::value).sum::<usize>())
     };
-    let raw = RawModel::of(history).map_or(0, |_| history.records.iter().filter_map(raw_bytes).sum());
+    let raw = raw_model(history).map_or(0, |_| history.records.iter().filter_map(raw_bytes).sum());
     history.records.iter().map(record_bytes).sum::<usize>() + history.keys.len() * CHECK_BYTES_PER_KEY + raw
 }
 
@@ -557,7 +557,7 @@ pub fn can_check_history(history: &History, limit: Option<usize>) -> bool {
     let working = working_bytes(history);
     (working <= SMALL_HISTORY_BYTES / 4 || working <= free_memory())
         && limit.is_none_or(|limit| {
-            let least = if RawModel::of(history).is_some() {
+            let least = if raw_model(history).is_some() {
                 working
             } else {
                 working.min(concurrent_working_bytes(history))
@@ -571,7 +571,7 @@ pub fn can_check_history(history: &History, limit: Option<usize>) -> bool {
 /// Like [`can_check_history`], but also returns whether a stream might fit.
 #[doc(hidden)] // internal, but `anachron` re-exports the module
 pub fn estimate_check_fit(history: &History, limit: Option<usize>) -> Fit {
-    match RawModel::of(history) {
+    match raw_model(history) {
         _ if can_check_history(history, limit) => Fit::Fits,
         Some(_) => Fit::TooLarge,
         None => Fit::OnlyAsStream,

@@ -41,6 +41,15 @@ pub fn operation(operation: &Operation) -> usize {
                 |step: &Step| size_of::<Step>() + text(step.register()) + step.value().map_or(0, value);
             ARC_OVERHEAD + steps.iter().map(step).sum::<usize>()
         }
+        Operation::Raw(raw) => {
+            let values = [&raw.client, &raw.key, &raw.arg, &raw.ret].into_iter().map(value);
+            let fields = raw.fields.iter().map(|field| size_of_val(field) + text(&field.0) + value(&field.1));
+            ARC_OVERHEAD
+                + size_of_val(&**raw)
+                + text(&raw.f)
+                + text(&raw.label)
+                + values.chain(fields).sum::<usize>()
+        }
         other => other.arguments().iter().map(value).sum(),
     }
 }

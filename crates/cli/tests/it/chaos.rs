@@ -406,7 +406,7 @@ fn a_mode_gets_the_same_runs_and_findings_under_another_name() {
                 let case = runner.generated_case(seed).unwrap();
                 let checks = case.scenario.option_checks().unwrap();
                 let report = runner.run(&case, Limits::default(), &never);
-                (report.result.fingerprint, report.cause, checks.require, checks.observe)
+                (report.result.fingerprint, report.cause, checks.require.clone(), checks.observe.clone())
             });
             assert_eq!(original, copy, "{} with seed {seed}", mode.name);
             failures += usize::from(original.1.is_some());
@@ -439,7 +439,7 @@ fn a_lock_service_must_complete_its_requests() {
 /// Returns the checks of the first 60 runs that a source draws.
 fn drawn_checks(source: &Source) -> Vec<Checks> {
     let variant = &source.scenario.variants[0];
-    (0..60).map(|seed| source.with_chaos(variant, seed).unwrap().scenario.option_checks().unwrap()).collect()
+    (0..60).map(|seed| source.with_chaos(variant, seed).unwrap().scenario.checks.unwrap()).collect()
 }
 
 #[test]
@@ -493,7 +493,7 @@ fn an_erased_disk_is_outside_the_fault_model_of_raft() {
             "faults": [{"at": "500ms", "lasting": "100ms", "crash": {"nodes": "n1", "wipe": wipe}}],
         });
         let drawn = draw(&Source::parse(scenario.to_string()).unwrap(), 0);
-        assert_eq!(drawn.checks().unwrap().outside_fault_model.is_some(), wipe);
+        assert_eq!(drawn.checks.unwrap().outside_fault_model.is_some(), wipe);
     }
 }
 
@@ -511,11 +511,11 @@ fn runs_are_stretched_to_the_election_timeout() {
     let slow = [Change::new("strategy.options.election_timeout", r#"["1500ms", "3000ms"]"#)];
     let slow = source("raft", |_| ()).with_changes(&slow, &[]).unwrap();
     for seed in 0..4 {
-        let time_scale = draw(&slow, seed).checks().unwrap().time_scale;
+        let time_scale = draw(&slow, seed).checks.unwrap().time_scale;
         assert!(time_scale.is_some_and(|scale| (8..=15).contains(&scale)), "{time_scale:?}");
     }
     for (_, mode) in modes_in(built_in_strategies()) {
-        assert_eq!(draw(&source(mode.name, |_| ()), 0).checks().unwrap().time_scale, None, "{}", mode.name);
+        assert_eq!(draw(&source(mode.name, |_| ()), 0).checks.unwrap().time_scale, None, "{}", mode.name);
     }
 }
 

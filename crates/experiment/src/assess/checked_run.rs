@@ -182,7 +182,7 @@ impl Experiment {
         // Final reads follow the workload, and need the recovery phase.
         if last.since(VirtualTime::ZERO) <= environment.duration {
             environment.duration = environment.duration.min(until.since(VirtualTime::ZERO));
-            environment.afterwards = None;
+            environment.recovery = None;
             until = VirtualTime::ZERO + environment.duration;
         }
         // Events may be denser in this interval than at the start of the run.
@@ -244,8 +244,7 @@ impl Experiment {
         let stats = response_stats(&run, self.world.duration);
         if self.skipped_probes.is_some() && silent_since(&run, self.world.duration).is_some() {
             // The clients may only have contacted a node that was down. Ruling that out requires probing every node.
-            let environment =
-                Environment { afterwards: self.skipped_probes.clone(), ..self.environment(seed) };
+            let environment = Environment { recovery: self.skipped_probes.clone(), ..self.environment(seed) };
             let probed = self.strategy.run_until(&environment, &mut NoopObserver, interrupted);
             run.asked.progressed_in_trouble = Some(silent_since(&probed, self.world.duration).is_none());
         }

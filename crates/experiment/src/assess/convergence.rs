@@ -27,7 +27,7 @@ pub(crate) fn never_converges(
     if environment.faults.iter().any(|scheduled| may_outlast_recovery(&scheduled.fault)) {
         return false;
     }
-    if let Some(probes) = &mut environment.afterwards {
+    if let Some(probes) = &mut environment.recovery {
         probes.settle = probes.settle.saturating_mul(10) + EXTRA_SETTLE;
     }
     let longer = experiment.strategy.run_until(&environment, &mut NoopObserver, interrupted);

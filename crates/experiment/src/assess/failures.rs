@@ -156,7 +156,7 @@ pub fn unexpected_failures(
     }
     if let Some(final_state) = final_state.filter(|state| state.convergence().is_some()) {
         let lost: Vec<Value> =
-            expect.keeps.iter().filter(|value| !is_retained(final_state, value)).cloned().collect();
+            expect.retains.iter().filter(|value| !is_retained(final_state, value)).cloned().collect();
         if !lost.is_empty() {
             failures.push(Evidence::LostValues(lost));
         }

@@ -44,7 +44,7 @@ impl Requirements {
         let has_deadlines = self
             .promised
             .is_none_or(|promised| self.has_probes || promised.completion || promised.membership);
-        match &mut case.afterwards {
+        match &mut case.recovery {
             Some(probes) if !has_deadlines => probes.settle = probes.settle + extra,
             _ => case = with_longer_recovery(case, faults_end, extra),
         }
@@ -53,7 +53,7 @@ impl Requirements {
             case.duration = case.duration + PROBE_PERIOD.saturating_mul(time_scale);
         }
         let mut change = "10 s more to recover";
-        if let (Some(_), Some(probes)) = (self.promised, &mut case.afterwards) {
+        if let (Some(_), Some(probes)) = (self.promised, &mut case.recovery) {
             // A node that is down until the end may have missed every operation.
             let operations: usize = case.clients.iter().map(|client| client.workload.operations()).sum();
             probes.settle = probes.settle

@@ -190,7 +190,7 @@ impl Simulation<'_> {
             Some(Evidence::LockedOut(_)) => requirements.serves_every_client,
             _ => true,
         });
-        if run.step_limit_reached || self.experiment.world.afterwards.is_some() && run.rest.is_none() {
+        if run.step_limit_reached || self.experiment.world.recovery.is_some() && run.rest.is_none() {
             failures.push(Evidence::StepLimit.into());
         } else if run.rest.as_ref().is_some_and(|state| !state.progressed) {
             failures.insert(0, Evidence::Stuck.into());

@@ -51,7 +51,7 @@ impl Behavior {
         let startup = STARTUP.saturating_mul(time_scale);
         let mut idle = Environment {
             duration: startup + REACTION.saturating_mul(time_scale),
-            afterwards: None,
+            recovery: None,
             ..experiment.world.clone()
         };
         (idle.faults, idle.clients, idle.operator) = Default::default();
@@ -88,7 +88,7 @@ pub(super) fn message_types(prepare: &dyn Fn() -> Option<Experiment>, time_scale
     let Some(experiment) = prepare() else { return Vec::new() };
     let environment = Environment {
         duration: SAMPLE_DURATION.saturating_mul(time_scale),
-        afterwards: None,
+        recovery: None,
         ..experiment.environment(0)
     };
     run_observed(&experiment, &environment, TraceLevel::Everything).0.message_types.into_iter().collect()
@@ -99,7 +99,7 @@ pub(super) fn recovery_messages(prepare: &dyn Fn() -> Option<Experiment>, time_s
     let Some(experiment) = prepare() else { return Vec::new() };
     let mut environment = Environment {
         duration: SAMPLE_DURATION.saturating_mul(time_scale),
-        afterwards: None,
+        recovery: None,
         faults: Vec::new(),
         operator: Vec::new(),
         ..experiment.world.clone()

@@ -508,7 +508,7 @@ impl Chaos<'_> {
             && draft.shape.is_short()
             && self.full.declared.protocol.is_some()
             && self.promises(&draft.scenario).stable_leader;
-        draft.scenario.afterwards.heal
+        draft.scenario.recovery.heal
             && !removed_nodes(&draft.scenario).is_empty()
             && !(may_leave_out && draft.rng(Stream::Unrepaired).percent(UNRESTORED_PERCENT))
     }
@@ -561,7 +561,7 @@ impl Chaos<'_> {
             // These runs assume that the first node leads, as it does by default.
             undrawn.push(Purpose::InitialLeader);
         }
-        if !draft.scenario.variants[0].expect.keeps.is_empty() {
+        if !draft.scenario.variants[0].expect.retains.is_empty() {
             // The probes write concurrently by isolating every node, so each node must be a replica.
             undrawn.push(Purpose::Replicas);
         }
@@ -573,7 +573,7 @@ impl Chaos<'_> {
         let undrawn = undrawn.into_iter().filter_map(|purpose| self.full.declared.option_for(purpose));
         fixed.extend(undrawn.map(str::to_owned));
 
-        let preserve = if draft.scenario.afterwards.heal { Preserve::Liveness } else { Preserve::Safety };
+        let preserve = if draft.scenario.recovery.heal { Preserve::Liveness } else { Preserve::Safety };
         let rng = &mut draft.rng(Stream::Options);
         self.full.declared.draw_options(self.version.number, &mut draft.scenario, &fixed, preserve, rng);
         if let Some((feature, description)) = feature.zip(self.full.declared.protocol) {
@@ -596,7 +596,7 @@ impl Chaos<'_> {
             && checks.contains(&Check::Probes)
         {
             // The probes of a bare quorum write only to that quorum.
-            scenario.afterwards.heal = false;
+            scenario.recovery.heal = false;
         }
         scenario.variants[0].seed = seed;
         // Only a campaign's case can be drawn again from its ID.
@@ -606,11 +606,11 @@ impl Chaos<'_> {
             mode.name
         );
         scenario.title = format!("Chaos run of {}", mode.name);
-        scenario.story = format!(
+        scenario.setup = format!(
             "Clients send requests to a cluster of {}. The seed has drawn everything that was not specified.",
             scenario.cluster.nodes.len()
         );
-        "The run is checked against the guarantees of its configuration.".clone_into(&mut scenario.notice);
+        "The run is checked against the guarantees of its configuration.".clone_into(&mut scenario.result);
         checks.extend(self.given.map(|_| Check::Linearizable));
         if self.given.is_some_and(Given::fixes_faults) {
             checks.push(Check::FaultsAct);

@@ -238,13 +238,13 @@ impl SwarmScenarios<'_> {
             scenario.operator.clear();
         }
         let meets_timing_assumptions = self.inject(&mut scenario, &mut swarm, mode_seed, true, rng);
-        if scenario.afterwards.heal && !has_learners(self.declared, &scenario) {
+        if scenario.recovery.heal && !has_learners(self.declared, &scenario) {
             restore_membership(&mut scenario, swarm.window.end);
         }
         super::chaos::promote_one_standby(self.declared, &mut scenario);
-        scenario.story = describe_setup(&scenario, shape.profile, swarm.window.end);
+        scenario.setup = describe_setup(&scenario, shape.profile, swarm.window.end);
         "The scenario depends on the seed in its ID. Another `--seed` changes only latencies and timeouts."
-            .clone_into(&mut scenario.notice);
+            .clone_into(&mut scenario.result);
         let mut checks = self.checks(Some(swarm.window.end));
         checks.require.extend(meets_timing_assumptions.then_some(Check::Timing));
         (scenario, checks, Some(swarm))
@@ -403,11 +403,11 @@ impl SwarmScenarios<'_> {
         rng: &mut Rng,
     ) -> Range<VirtualTime> {
         scenario.duration = focus.sample_duration(rng);
-        scenario.afterwards.heal = heals;
+        scenario.recovery.heal = heals;
         let expect = &mut scenario.variants[0].expect;
         *expect = Expectation {
             converges: expect.converges.filter(|_| heals),
-            falls_silent: Some(true),
+            stalls: Some(true),
             ..Expectation::new(ExpectedVerdict::Linearizable)
         };
         // The template has seven clients, the last three of which are the concurrent streams of one client.

@@ -99,9 +99,9 @@ impl ProgramTrial {
         }
 
         if let Restart::Kept(time) = self.restart
-            && !is_named("afterwards.settle")
+            && !is_named("recovery.settle")
         {
-            scenario.afterwards.settle = scenario.afterwards.settle + time;
+            scenario.recovery.settle = scenario.recovery.settle + time;
         }
         scenario.variants[0].strategy.options.entry("integers").or_insert(true.into());
         if self.needs_node_zero {

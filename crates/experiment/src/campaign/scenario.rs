@@ -229,7 +229,7 @@ fn generate_json(strategy: Subject<'_>, mode: &Mode, cluster: ClusterConfig) -> 
     let (mut expect, seed) = match mode.promise {
         Consistency::Linearizable => (json!({"verdict": "linearizable"}), 1),
         Consistency::Less { shown_by, .. } => {
-            (json!({"verdict": "not-linearizable", "kind": shown_by.kind.name()}), shown_by.seed)
+            (json!({"verdict": "not-linearizable", "anomaly": shown_by.kind.name()}), shown_by.seed)
         }
     };
 
@@ -239,7 +239,7 @@ fn generate_json(strategy: Subject<'_>, mode: &Mode, cluster: ClusterConfig) -> 
     }
     let keeps_siblings = mode.promise.keeps_siblings();
     if keeps_siblings {
-        expect["keeps"] =
+        expect["retains"] =
             (1..=names.len()).map(|number| json!(format!("{}{number}", PROBE_CLIENTS[0]))).collect();
     }
     let mut options = options(mode, nodes);
@@ -293,16 +293,16 @@ fn generate_json(strategy: Subject<'_>, mode: &Mode, cluster: ClusterConfig) -> 
     json!({
         "id": cluster_scenario_id(mode, cluster),
         "title": format!("Fault-injection campaign for {}", mode.name),
-        "story": format!(
+        "setup": format!(
             "Five clients send requests, one of them up to three at a time. Random faults of many kinds are \
              injected for 4.5 s, and then all faults are healed.{operator_note} Additional clients then send \
              requests to every node, and read again after a leader change.{partition_note}"
         ),
-        "notice": "Each seed produces a different run.",
+        "result": "Each seed produces a different run.",
         "source": if mode.source.is_empty() { "The default campaign" } else { mode.source },
         "model": strategy.model.name(),
         "duration": ms(if final_cuts.is_empty() { times.final_partition } else { times.end }),
-        "afterwards": {"heal": true, "settle": "2s"},
+        "recovery": {"heal": true, "settle": "2s"},
         "cluster": {
             "nodes": names,
             "network": {"latency": {"uniform": {"low": "1ms", "high": "10ms"}}, "fifo": false},
@@ -314,7 +314,7 @@ fn generate_json(strategy: Subject<'_>, mode: &Mode, cluster: ClusterConfig) -> 
         "fault_plan": fault_plan(mode.clocks, node_count, max_crashed),
         "variants": [{
             "name": mode.name, "title": strategy.summary, "expect": expect, "seed": seed,
-            "strategy": {"name": strategy.name, "options": options, "weakenings": strategy.injected_bug.as_slice()},
+            "strategy": {"name": strategy.name, "options": options, "injected_bugs": strategy.injected_bug.as_slice()},
         }],
     })
     .to_string()

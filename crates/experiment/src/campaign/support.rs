@@ -224,7 +224,7 @@ fn trial_scenario(template: &Scenario, operations: Operations, time_scale: u64) 
     let mut scenario = template.clone();
     (scenario.faults, scenario.fault_plan, scenario.operator) = Default::default();
     scenario.variants = vec![without_bug(&template.variants[0])];
-    (scenario.duration, scenario.afterwards.heal) = (VirtualDuration::secs(4 * time_scale), false);
+    (scenario.duration, scenario.recovery.heal) = (VirtualDuration::secs(4 * time_scale), false);
     scenario.clients.truncate(1);
     scenario.clients[0].timeout = scenario.clients[0].timeout.saturating_mul(time_scale);
     scenario.clients[0].choice = NodeChoice::Leader(template.node_ids().collect());

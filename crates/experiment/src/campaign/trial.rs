@@ -180,11 +180,11 @@ impl Bench<'_> {
         let mut environment = Environment {
             seed,
             duration: end.since(VirtualTime::ZERO),
-            afterwards: None,
+            recovery: None,
             clients: Vec::new(),
             faults: Vec::new(),
             operator: Vec::new(),
-            special_links: Vec::new(),
+            link_overrides: Vec::new(),
             ..self.experiment.world.clone()
         };
         environment.network.drop = Ratio::ZERO;

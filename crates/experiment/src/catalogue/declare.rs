@@ -13,7 +13,7 @@ use std::sync::atomic::AtomicBool;
 
 use anachron_checker::VerdictKind;
 use anachron_scenario::{
-    Available, Change, Completes, Expectation, ExpectedVerdict, Occurs, Scenario, SeedRange, documented_name,
+    Available, Change, Completes, Expectation, ExpectedVerdict, Occurs, Scenario, SeedRange,
 };
 use anachron_vocabulary::{ClientId, VirtualTime};
 use serde_json::Value as Json;
@@ -119,7 +119,7 @@ pub fn declare_failure(scenario: &mut Scenario, index: usize, assessment: &Asses
         }
         if finding.is_violation() {
             if !lists_invariant(&variant.expect, finding.rule) {
-                variant.expect.breaks.push(title);
+                variant.expect.violates.push(title);
             }
         } else if finding.rule != LINEARIZABILITY || !expects_violation {
             rules.push(title);
@@ -160,7 +160,7 @@ impl Declarer<'_> {
         if run.result.verdict_kind() == VerdictKind::NotLinearizable {
             let kind = experiment.explain(&run.result).map(|explanation| explanation.kind.name().to_owned());
             scenario.variants[index].expect =
-                Expectation { kind, ..Expectation::new(ExpectedVerdict::NotLinearizable) };
+                Expectation { anomaly: kind, ..Expectation::new(ExpectedVerdict::NotLinearizable) };
         }
         if !self.passes_own_seed(scenario, index)? {
             declare_failure(scenario, index, &run.assessment);
@@ -216,9 +216,7 @@ fn changes(original: &Scenario, declared: &Scenario) -> Result<Vec<Change>, Expe
     let mut changes = Vec::new();
     for (index, (old, new)) in original.variants.iter().zip(&declared.variants).enumerate() {
         if old.expect != new.expect {
-            let fields = file["variants"][index]["expect"].as_object().into_iter().flatten();
-            let expect: Json = fields.map(|(name, value)| (documented_name(name), value.clone())).collect();
-            changes.push(change(format!("variants.{index}.expect"), &expect));
+            changes.push(change(format!("variants.{index}.expect"), &file["variants"][index]["expect"]));
         }
     }
     if original.known_failures != declared.known_failures {

@@ -42,8 +42,8 @@ pub(super) fn check_result(
     if let Some(requirements) = &experiment.requirements {
         let is_placeholder = is_placeholder(&variant.expect, experiment, requirements);
         unmet.retain(|mismatch| match mismatch.field {
-            "verdict" | "kind" => !is_placeholder || requirements.rejects_weak_histories,
-            "converges" | "progresses" | "falls_silent" => !is_placeholder,
+            "verdict" | "anomaly" => !is_placeholder || requirements.rejects_weak_histories,
+            "converges" | "progresses" | "stalls" => !is_placeholder,
             INVARIANTS_FIELD => !reports_invariants_as_failures(case),
             _ => true,
         });
@@ -91,18 +91,18 @@ fn is_placeholder(expect: &Expectation, experiment: &Experiment, requirements: &
         (ExpectedVerdict::Linearizable, _) => true,
         (ExpectedVerdict::NotLinearizable, Consistency::Linearizable) => false,
         (ExpectedVerdict::NotLinearizable, Consistency::Less { shown_by, .. }) => {
-            expect.kind.as_deref() == Some(shown_by.kind.name()) && expect.progresses == Some(true)
+            expect.anomaly.as_deref() == Some(shown_by.kind.name()) && expect.progresses == Some(true)
         }
     };
     let generated = Expectation {
-        kind: expect.kind.clone(),
+        anomaly: expect.anomaly.clone(),
         converges: expect
             .converges
             .filter(|&converges| converges && mode.convergence() == Convergence::AllAgree),
         progresses: expect.progresses.filter(|&progresses| progresses),
-        falls_silent: expect.falls_silent,
-        keeps: expect.keeps.clone(),
-        breaks: expect.breaks.clone(),
+        stalls: expect.stalls,
+        retains: expect.retains.clone(),
+        violates: expect.violates.clone(),
         seeds: expect.seeds,
         ..Expectation::new(expect.verdict)
     };
@@ -143,22 +143,18 @@ fn compare_with_expectation(
     } else if verdict != expected_verdict && !(verdict == VerdictKind::NotLinearizable && is_known_anomaly) {
         let actual = kind.map_or(verdict.name().to_owned(), |kind| format!("{}: {kind}", verdict.name()));
         collector.record("verdict", expected_verdict.name(), actual, verdict == VerdictKind::Undecided);
-    } else if let Some(expected) = expect.kind.as_ref().filter(|expected| find_anomaly(expected) != kind) {
-        collector.fail("kind", expected.as_str(), kind_name);
+    } else if let Some(expected) = expect.anomaly.as_ref().filter(|expected| find_anomaly(expected) != kind) {
+        collector.fail("anomaly", expected.as_str(), kind_name);
     }
     collector.check_invariants(expect, known);
     let is_violated = |name: &&String| {
         result.invariant_violations().any(|found| invariant_title(found.invariant) == invariant_title(name))
     };
-    if let Some(name) = expect.breaks.iter().find(|name| !is_violated(name)) {
-        collector.fail("breaks", format!("a violation of the invariant `{name}`"), "no such violation");
+    if let Some(name) = expect.violates.iter().find(|name| !is_violated(name)) {
+        collector.fail("violates", format!("a violation of the invariant `{name}`"), "no such violation");
     }
-    if expect.falls_silent == Some(true) && silent_since(&result.run, experiment.world.duration).is_none() {
-        collector.fail(
-            "falls_silent",
-            "the cluster to stop responding",
-            "responses until the end of the run",
-        );
+    if expect.stalls == Some(true) && silent_since(&result.run, experiment.world.duration).is_none() {
+        collector.fail("stalls", "the cluster to stop responding", "responses until the end of the run");
     }
     for available in &expect.available {
         let counts = count_completed(&result.run.history, available);
@@ -177,13 +173,13 @@ fn compare_with_expectation(
             collector.fail("available", expected, actual);
         }
     }
-    if !expect.measures.is_empty() {
+    if !expect.metrics.is_empty() {
         let mut sums = Sums::default();
-        let names: Vec<String> = expect.measures.iter().map(|bounds| bounds.measure.clone()).collect();
+        let names: Vec<String> = expect.metrics.iter().map(|bounds| bounds.metric.clone()).collect();
         sums.add(&Metrics::with_groups(experiment, result, &names));
-        for bounds in &expect.measures {
+        for bounds in &expect.metrics {
             if let Some((expected, actual)) = out_of_bounds(bounds, &sums) {
-                collector.fail("measures", expected, actual);
+                collector.fail("metrics", expected, actual);
             }
         }
     }
@@ -251,7 +247,7 @@ fn out_of_bounds(bounds: &Bounds, sums: &Sums) -> Option<(String, String)> {
         Quantity::Time(duration) => duration.to_string(),
         Quantity::Millionths(_) => to_number(quantity).to_string(),
     };
-    let Bounds { measure: metric, least: min, most: max } = bounds;
+    let Bounds { metric, min, max } = bounds;
     let limits = [("at least", min), ("at most", max)];
     let expected: Vec<String> = limits
         .iter()
@@ -326,7 +322,7 @@ impl Collector<'_> {
         // An anomaly often follows from a violated invariant. A variant that lists none says nothing about them.
         let is_forbidden = expect.seeds.is_some_and(|range| range.occurs == Occurs::Never);
         let expects_anomaly = (expect.verdict == ExpectedVerdict::NotLinearizable) != is_forbidden;
-        let lists_none = expect.breaks.is_empty() && !known.iter().any(|finding| finding.is_violation());
+        let lists_none = expect.violates.is_empty() && !known.iter().any(|finding| finding.is_violation());
         if expects_anomaly && lists_none {
             return;
         }

@@ -229,7 +229,7 @@ fn unlisted_invariants(case: &Case<'_>, assessment: &Assessment) -> Vec<&'static
 
 fn forbidden_result(case: &Case<'_>, result: &RunResult) -> Mismatch {
     let expect = &case.variant.expect;
-    let description = expect.kind.as_deref().unwrap_or(expect.verdict.name());
+    let description = expect.anomaly.as_deref().unwrap_or(expect.verdict.name());
     Mismatch {
         field: "seeds",
         expected: format!("no seed with the result {description}"),

@@ -39,12 +39,12 @@ fn needs_sample(Case { variant, experiment }: &Case<'_>) -> bool {
 }
 
 fn expects_failure(expect: &Expectation) -> bool {
-    expect.is_anomaly() || expect.falls_silent == Some(true) || !expect.breaks.is_empty()
+    expect.is_anomaly() || expect.stalls == Some(true) || !expect.violates.is_empty()
 }
 
 /// Returns whether the seed decides about some delay, loss or fault.
 fn has_random_timing(world: &Environment) -> bool {
-    let overrides = world.special_links.iter().map(|special| &special.link);
+    let overrides = world.link_overrides.iter().map(|special| &special.link);
     [&world.network, &world.client_network].into_iter().chain(overrides).any(is_random_link)
         || world.disks.iter().any(|disk| is_random_delay(&disk.write) || is_random_delay(&disk.sync))
         || world.faults.iter().any(|scheduled| is_random_fault(&scheduled.fault))

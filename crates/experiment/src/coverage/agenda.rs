@@ -80,7 +80,7 @@ const OPTIONAL_CHECKS: [OptionalCheck; 8] = [
 ];
 
 fn heals(scenario: &Scenario) -> bool {
-    scenario.afterwards.heal || requires(scenario, Check::Probes)
+    scenario.recovery.heal || requires(scenario, Check::Probes)
 }
 
 fn requires(scenario: &Scenario, check: Check) -> bool {

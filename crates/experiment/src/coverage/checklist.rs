@@ -116,7 +116,7 @@ impl Checklist {
             kind,
             name: name.to_owned(),
             engine: scenario.engine_version(),
-            can_read_keys: scenario.afterwards.heal && !scenario.model.is_lock(),
+            can_read_keys: scenario.recovery.heal && !scenario.model.is_lock(),
             allowed: allowed.get(name).cloned().or_else(|| excuse_of_drawn(checks.as_ref()?, kind)),
             ..Subject::default()
         };
@@ -154,7 +154,7 @@ impl Checklist {
                 found.map(|setting| (format!("has no effect: {}", setting.reason), setting.remedy.clone()));
             entries.push((Subject { defect, ..subject(kind, name) }, Evidence::Control));
         }
-        let expects_outage = variant.expect.falls_silent == Some(true)
+        let expects_outage = variant.expect.stalls == Some(true)
             || variant.expect.available.iter().any(|interval| interval.completes == Completes::None);
         for (name, is_random) in operation_names(scenario) {
             let mut operation = Subject { is_random, ..subject(Kind::Operation, name) };
@@ -165,7 +165,7 @@ impl Checklist {
         }
         if scenario.model.is_lock() {
             entries.push((subject(Kind::Lock, "lock"), Evidence::Locks));
-        } else if scenario.simulation_settings().final_reads && scenario.afterwards.heal {
+        } else if scenario.simulation_settings().final_reads && scenario.recovery.heal {
             entries.push((subject(Kind::FinalReads, "final_reads"), Evidence::FinalReads));
         }
         if scenario.has_steps() {
@@ -173,8 +173,8 @@ impl Checklist {
         }
         let (subjects, evidence): (Vec<_>, _) = entries.into_iter().unzip();
         let is_about_nodes = scenario.variants.iter().any(|Variant { expect, .. }| {
-            !expect.breaks.is_empty()
-                || !expect.keeps.is_empty()
+            !expect.violates.is_empty()
+                || !expect.retains.is_empty()
                 || [expect.converges, expect.progresses].contains(&Some(false))
         });
         Self {
@@ -185,7 +185,7 @@ impl Checklist {
             clients: scenario.clients.len(),
             workload: WorkloadShape::new(declared, scenario, variant),
             needs_contents: checks.is_none()
-                && (variant.expect.converges.is_some() || !variant.expect.keeps.is_empty()),
+                && (variant.expect.converges.is_some() || !variant.expect.retains.is_empty()),
             allowed,
         }
     }

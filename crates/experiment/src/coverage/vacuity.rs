@@ -24,7 +24,7 @@ impl WorkloadShape {
     pub(super) fn new(declared: Declared, scenario: &Scenario, variant: &Variant) -> Self {
         let has_workers =
             declared.roles(scenario, variant).is_none_or(|roles| matches!(roles, Roles::LockServers(_)));
-        let polls = scenario.clients.iter().any(|client| client.retry.ask_again_for_lock.is_some());
+        let polls = scenario.clients.iter().any(|client| client.retry.lock_retry_interval.is_some());
         let mut faults = scenario.faults.iter().flat_map(|scheduled| scheduled.fault.parts());
         let pauses_client = faults.any(|part| matches!(part, Fault::PauseClient { .. }));
         Self {

@@ -131,7 +131,7 @@ impl Path<'_> {
         }
         scenario.fault_plan = FaultPlan::default();
         scenario.duration = duration;
-        scenario.afterwards = Recovery { heal: false, ..Recovery::default() };
+        scenario.recovery = Recovery { heal: false, ..Recovery::default() };
         scenario.clients = self.clients(end, times, duration);
         scenario.operator = self.operator(end, times);
         scenario.faults = self.faults(end, times, intervals);
@@ -169,7 +169,7 @@ impl Path<'_> {
                 backoff_multiplier: None,
                 max_backoff: None,
                 after_timeout: AfterTimeout::GiveUp,
-                ask_again_for_lock: None,
+                lock_retry_interval: None,
                 deadline: None,
             };
         }

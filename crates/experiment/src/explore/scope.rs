@@ -70,7 +70,7 @@ pub(super) fn ignored(scenario: &Scenario) -> Vec<&'static str> {
         ("timings", true),
         ("faults", !scenario.faults.is_empty()),
         ("fault plan", random_faults.has_recurring()),
-        ("final reads", simulation.final_reads && scenario.afterwards.heal && !is_lock),
+        ("final reads", simulation.final_reads && scenario.recovery.heal && !is_lock),
         ("benchmark setting", simulation.benchmark),
         ("keep-alives of leases", simulation.expire_leases && is_lock),
         (

@@ -193,10 +193,10 @@ impl MatrixScenario {
         let minority = NODES / 2;
         json!({
             "title": "Client sessions under faults that every strategy should tolerate",
-            "story": "Five nodes act as replicas or lock servers, and each client session is attached to \
+            "setup": "Five nodes act as replicas or lock servers, and each client session is attached to \
                 one node. Random network, node, disk and clock faults are injected until 4.5 s, and then \
                 all faults are healed.",
-            "notice": "Only the client operations are scripted. Each seed produces a different run, and all \
+            "result": "Only the client operations are scripted. Each seed produces a different run, and all \
                 strategies face the same faults for a given seed.",
             "clients": sessions,
             "fault_plan": {
@@ -205,7 +205,7 @@ impl MatrixScenario {
                 "kinds": fault_kinds(clocks),
             },
             "duration": "5s",
-            "afterwards": {"heal": true, "settle": "2s"},
+            "recovery": {"heal": true, "settle": "2s"},
         })
     }
 
@@ -257,13 +257,13 @@ impl MatrixScenario {
         let (inside, outside) = (inside.join(" and "), outside.join(", "));
         json!({
             "title": format!("Availability of a minority: {inside} partitioned"),
-            "story": format!("At 1 s, a partition separates {inside} from {outside}. Starting at 2.5 s, \
+            "setup": format!("At 1 s, a partition separates {inside} from {outside}. Starting at 2.5 s, \
                 clients send requests to {}.", homes.join(" and ")),
-            "notice": "The test is whether clients on the minority side receive responses before the scenario ends at 4.5 s.",
+            "result": "The test is whether clients on the minority side receive responses before the scenario ends at 4.5 s.",
             "clients": clients,
             "faults": [{"at": "1s", "partition": [minority_side, majority_side], "label": "partition"}],
             "duration": "4500ms",
-            "afterwards": {"heal": false},
+            "recovery": {"heal": false},
         })
     }
 
@@ -281,13 +281,13 @@ impl MatrixScenario {
         }
         json!({
             "title": format!("Availability after the crash of {}", down.join(", ")),
-            "story": format!("At 1 s, a permanent crash takes down {}. Clients send requests to each of {} \
+            "setup": format!("At 1 s, a permanent crash takes down {}. Clients send requests to each of {} \
                 in turn, from 3 s and again from 6 s.", down.join(", "), homes.join(", ")),
-            "notice": "The test is whether every remaining node responds to the requests sent at 6 s or later.",
+            "result": "The test is whether every remaining node responds to the requests sent at 6 s or later.",
             "clients": clients,
             "faults": [{"at": "1s", "crash": down}],
             "duration": "9s",
-            "afterwards": {"heal": false},
+            "recovery": {"heal": false},
         })
     }
 

@@ -14,7 +14,7 @@ pub(crate) fn to_number(bound: Quantity) -> f64 {
 }
 
 /// Returns the reason why the bounds do not suit their metric, if there is one.
-pub(crate) fn problem(Bounds { measure: name, least: min, most: max }: &Bounds) -> Option<String> {
+pub(crate) fn problem(Bounds { metric: name, min, max }: &Bounds) -> Option<String> {
     let metric = name.rsplit(':').next()?.split('.').next()?;
     let unit = built_in_metrics().iter().find(|doc| doc.name == metric)?.unit;
     for &bound in min.iter().chain(max) {

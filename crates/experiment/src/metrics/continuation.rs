@@ -42,7 +42,7 @@ pub(super) fn follow(
     let longest = requests.operations.iter().map(|operation| operation.end - operation.arrival).max();
     let mut extra = (2 * longest.unwrap_or(0)).max(duration.0 / GROWTH);
     let mut environment = Environment {
-        afterwards: None,
+        recovery: None,
         step_limit: STEP_FACTOR * result.run.statistics.steps + EXTRA_STEPS,
         ..experiment.environment(result.seed)
     };

@@ -39,7 +39,7 @@ fn without_faults(environment: &Environment) -> Environment {
         seed: 0,
         step_limit: MAX_STEPS,
         operator: Vec::new(),
-        afterwards: None,
+        recovery: None,
         ..environment.clone()
     };
     // A node that is always busy has a processing time, not a fault.
@@ -47,7 +47,7 @@ fn without_faults(environment: &Environment) -> Environment {
         let is_busy = scheduled.fault.parts().iter().all(|part| matches!(part, Fault::Busy { .. }));
         is_busy && scheduled.at == VirtualTime::ZERO && scheduled.until.is_none()
     });
-    let overrides = healthy.special_links.iter_mut().map(|special| &mut special.link);
+    let overrides = healthy.link_overrides.iter_mut().map(|special| &mut special.link);
     for link in overrides.chain([&mut healthy.network, &mut healthy.client_network]) {
         link.drop = Link::reliable(link.latency.clone()).drop;
     }

@@ -20,7 +20,7 @@ impl Samples {
     fn of(run: &Observed<'_>) -> Self {
         let mut environment = run.experiment.environment(run.result.seed);
         // The probes after the run are no part of the workload.
-        environment.afterwards = None;
+        environment.recovery = None;
 
         let mut samples = Self::default();
         run.experiment.strategy.run_until(&environment, &mut samples, run.interrupted);

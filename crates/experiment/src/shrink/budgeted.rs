@@ -39,7 +39,7 @@ pub(super) fn cost(scenario: &Scenario) -> u64 {
     let option = |name| scenario.variants[0].strategy.options.get(name);
     let speed = option("clock_speed").and_then(serde_json::Value::as_u64).unwrap_or(1);
     let warm_up = option("warm_up").and_then(|time| parse_duration(time.as_str()?).ok()).unwrap_or_default();
-    let recovery = if scenario.afterwards.heal { scenario.afterwards.settle } else { VirtualDuration::ZERO };
+    let recovery = if scenario.recovery.heal { scenario.recovery.settle } else { VirtualDuration::ZERO };
     (START_COST + warm_up + (scenario.duration + recovery).saturating_mul(speed)).0
 }
 
@@ -119,7 +119,7 @@ fn end_at_failure(search: &mut Search<'_>) {
         // Trimming may change the timing of earlier events, whereas omitting only the recovery does not.
         let trimmed = if index == 0 { edit::trim_end(best, end) } else { None };
         let mut shorter = trimmed.unwrap_or_else(|| best.clone());
-        shorter.afterwards.heal = false;
+        shorter.recovery.heal = false;
         (shorter != *best).then_some(shorter)
     });
 }

@@ -26,7 +26,7 @@ use crate::{Experiment, RunResult};
 pub(crate) fn expecting_success(variant: &Variant) -> Variant {
     let expect = Expectation {
         converges: variant.expect.converges.map(|_| true),
-        keeps: variant.expect.keeps.clone(),
+        retains: variant.expect.retains.clone(),
         ..Expectation::new(ExpectedVerdict::Linearizable)
     };
     Variant { expect, ..variant.clone() }
@@ -136,7 +136,7 @@ pub(super) fn finish_custom_scenario(original: &Scenario, seed: u64, search: Sea
     remove_cues(&mut shrunk);
     shrunk.id = format!("{}{SMALLEST_SUFFIX}", original.id);
     shrunk.title = failure.title();
-    (shrunk.story, shrunk.notice) = (summarize(&shrunk), failure.description());
+    (shrunk.setup, shrunk.result) = (summarize(&shrunk), failure.description());
     shrunk.source = provenance(original, seed);
     shrunk
 }
@@ -161,7 +161,7 @@ pub(crate) fn describe_scenario(
         // The guarantees of a mode would replace the new expectations.
         failing.checks = Some(Checks::of_expect(false));
     }
-    failing.story = summarize(&failing);
+    failing.setup = summarize(&failing);
     let variant = failing.variants.remove(0);
     let bug_name = if caused_by_bug { variant.strategy.weakenings.first() } else { None };
     let bug = bug_name.and_then(|name| {
@@ -171,7 +171,7 @@ pub(crate) fn describe_scenario(
     let name = bug.map_or(variant.name.clone(), |bug| bug.name.to_owned());
     failing.number = None;
     failing.course = false;
-    (failing.lesson, failing.why, failing.rule, failing.cure) = (None, None, None, None);
+    (failing.lesson, failing.why, failing.rule, failing.fix) = (None, None, None, None);
     (failing.question, failing.answer, failing.in_practice) = (None, None, Vec::new());
     failing.source = bug.map_or(String::new(), |bug| format!("{}. ", bug.source.trim_end_matches('.')));
     let title = bug.map_or(variant.title.clone(), |bug| capitalize(bug.summary));
@@ -185,10 +185,10 @@ pub(crate) fn describe_scenario(
         |found| (found.title().to_owned(), format!("{}.", found.title())),
     );
     failing.title = format!("{anomaly}: {name}");
-    failing.notice = notice(&failing, description, failing_run.as_ref());
+    failing.result = notice(&failing, description, failing_run.as_ref());
     let expect = match &failing_run {
         Some((experiment, result)) if failure.is_safety_violation() => {
-            Expectation { breaks: Vec::new(), ..expectation(experiment, result) }
+            Expectation { violates: Vec::new(), ..expectation(experiment, result) }
         }
         _ => variant.expect.clone(),
     };
@@ -204,7 +204,7 @@ pub(crate) fn describe_scenario(
         }
         failing.variants.push(fixed);
     }
-    failing.variants.insert(0, Variant { name, title, notice: None, expect, ..variant });
+    failing.variants.insert(0, Variant { name, title, result: None, expect, ..variant });
     declare_unanswered(prepare, &mut failing, limits);
     failing
 }
@@ -233,7 +233,7 @@ fn declare_unanswered(prepare: Prepare<'_>, scenario: &mut Scenario, limits: Lim
 /// Returns the variant that shows that a scenario passes without the injected bug of `failing`.
 pub(super) fn fixed_variant(failing: &Variant) -> Variant {
     let (name, title) = ("sound".to_owned(), "Without the injected bug".to_owned());
-    Variant { name, title, notice: Some("The failure does not occur.".to_owned()), ..without_bug(failing) }
+    Variant { name, title, result: Some("The failure does not occur.".to_owned()), ..without_bug(failing) }
 }
 
 /// Makes the first variant of a shrunk scenario expect its failure, so that `anachron catalogue` confirms that it still occurs.
@@ -263,11 +263,11 @@ fn expectation(experiment: &Experiment, result: &RunResult) -> Expectation {
     let has = |name: &str| result.failures().iter().any(|failure| failure.name() == name);
     let verdict = if is_violated { ExpectedVerdict::NotLinearizable } else { ExpectedVerdict::Linearizable };
     Expectation {
-        kind: experiment.explain(result).map(|explanation| explanation.kind.name().to_owned()),
+        anomaly: experiment.explain(result).map(|explanation| explanation.kind.name().to_owned()),
         converges: has("diverged").then_some(false),
         progresses: (has("stuck") || has("locked-out")).then_some(false),
-        falls_silent: has("silent").then_some(true),
-        breaks: result.invariant_violations().map(|violation| violation.invariant.to_owned()).collect(),
+        stalls: has("silent").then_some(true),
+        violates: result.invariant_violations().map(|violation| violation.invariant.to_owned()).collect(),
         ..Expectation::new(verdict)
     }
 }
@@ -309,7 +309,7 @@ fn round_duration(scenario: &mut Scenario) {
 
 /// Restores the default of healing all faults at the end.
 fn restore_healing(scenario: &mut Scenario) {
-    scenario.afterwards = anachron_scenario::Recovery::default();
+    scenario.recovery = anachron_scenario::Recovery::default();
 }
 
 /// Removes the options that have no effect in what is left of the scenario.

@@ -41,7 +41,7 @@ pub(super) fn with_operations(scenario: &Scenario, keep: &dyn Fn(usize, usize) -
     for variant in &mut smaller.variants {
         variant
             .expect
-            .keeps
+            .retains
             .retain(|value| writes(&smaller.clients, value) || !writes(&scenario.clients, value));
     }
     (operation_count(&smaller) > 0).then(|| without_idle_clients(&smaller))
@@ -115,8 +115,8 @@ fn renumber_keys(scenario: &mut Scenario) {
             }
         }
     }
-    let initial_values = std::mem::take(&mut scenario.own_initial).into_iter();
-    scenario.own_initial =
+    let initial_values = std::mem::take(&mut scenario.initial_by_key).into_iter();
+    scenario.initial_by_key =
         initial_values.filter_map(|(key, value)| Some((*new_keys.get(&key)?, value))).collect();
     let mut names = vec![String::new(); new_keys.len()];
     for (old, new) in new_keys {
@@ -371,7 +371,7 @@ mod tests {
     #[test]
     fn trim_start_shifts_remaining_events() {
         let scenario = Scenario::parse(
-            r#"{ "id": "long", "title": "Long", "story": "Long.", "notice": "Long.", "source": "A test.", "model": "register",
+            r#"{ "id": "long", "title": "Long", "setup": "Long.", "result": "Long.", "source": "A test.", "model": "register",
                  "cluster": { "nodes": ["n1", "n2"] }, "duration": "9s",
                  "clients": [
                    { "name": "early", "operations": [{ "at": "1s", "f": "read", "key": "x" }] },

@@ -59,11 +59,11 @@ pub(super) fn run(search: &mut Search<'_>, scope: Scope) {
 
 /// Runs all passes until none makes progress.
 fn run_all(search: &mut Search<'_>) {
-    if search.is_safety_violation() && search.best.afterwards.heal {
+    if search.is_safety_violation() && search.best.recovery.heal {
         // Most failures occur long before healing, so try without it.
         search.try_candidates(1, 0, &|best, _| {
-            let recovery = Recovery { heal: false, ..best.afterwards };
-            Some(Scenario { afterwards: recovery, ..best.clone() })
+            let recovery = Recovery { heal: false, ..best.recovery };
+            Some(Scenario { recovery, ..best.clone() })
         });
     }
     if search.keeps_cause {

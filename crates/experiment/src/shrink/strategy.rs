@@ -130,7 +130,7 @@ impl Oracle<'_> {
             let is_random = |at| requirements.faults_end.is_some_and(|end| at <= end);
             let scripted =
                 |scenario: &Scenario| scenario.faults.iter().filter(|fault| !is_random(fault.at)).count();
-            candidate.variants[0].expect.keeps.is_empty() || scripted(candidate) == scripted(&self.start)
+            candidate.variants[0].expect.retains.is_empty() || scripted(candidate) == scripted(&self.start)
         };
         self.ignores_recovery()
             || requirements.allows_recovery(&self.start, candidate) && keeps_writes_concurrent()
@@ -311,8 +311,8 @@ impl Shrinker<'_> {
             id: format!("{}{REDUCED_SUFFIX}", start.id.trim_end_matches(REDUCED_SUFFIX)),
             engine: Some(drill.engine_version()),
             title: failure.title(),
-            story: format!("The drill of `{}`, seed {seed}.", start.id),
-            notice: failure.description(),
+            setup: format!("The drill of `{}`, seed {seed}.", start.id),
+            result: failure.description(),
             ..drill
         };
         Some(Shrunk {

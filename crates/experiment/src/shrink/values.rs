@@ -15,13 +15,13 @@ pub(super) fn renumber_values(scenario: &mut Scenario) {
     if scenario.model == Model::Counter {
         return; // Values are summed.
     }
-    let keeps = &mut scenario.variants[0].expect.keeps;
+    let keeps = &mut scenario.variants[0].expect.retains;
     // In these scenarios, a value that a person has chosen has a meaning.
     let is_selective = matches!(scenario.model, Model::KeyValue | Model::Transactions)
         || !keeps.is_empty()
-        || !scenario.own_initial.is_empty();
+        || !scenario.initial_by_key.is_empty();
     let is_initial = |value: &Value| {
-        *value == scenario.initial || scenario.own_initial.values().any(|initial| initial == value)
+        *value == scenario.initial || scenario.initial_by_key.values().any(|initial| initial == value)
     };
     let mut uses: Vec<(VirtualTime, &mut Value)> = Vec::new();
     for client in &mut scenario.clients {

@@ -35,7 +35,7 @@ pub(crate) fn adapt(
 
     if redirects {
         // A warm-up has three stages, each of which may need as long as an election after a fault.
-        let limit = scenario.afterwards.settle.saturating_mul(3);
+        let limit = scenario.recovery.settle.saturating_mul(3);
         let leader_id = (mode.cluster == Cluster::Alike).then_some(nodes[leader]);
         settings.warm_up = Some(WarmUp { limit, leader: leader_id });
         settings.first_read_node = match mode.asks.read {

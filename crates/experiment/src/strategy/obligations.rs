@@ -23,7 +23,7 @@ pub(crate) fn includes_obligations(scenario: &Scenario) -> bool {
 
 /// Returns whether `expect` lists an invariant, by its name or by the title under which the output shows it.
 pub(crate) fn lists_invariant(expect: &Expectation, invariant: &str) -> bool {
-    expect.breaks.iter().any(|name| invariant_title(name) == invariant_title(invariant))
+    expect.violates.iter().any(|name| invariant_title(name) == invariant_title(invariant))
 }
 
 /// Returns whether a scheduled or random fault may lose synced data, which excuses a broken promise.

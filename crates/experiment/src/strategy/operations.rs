@@ -61,7 +61,7 @@ pub(super) fn ensure_supported(
         }
     }
     // If the clients only read, the only update is the one that tests liveness.
-    if updates.is_empty() && scenario.afterwards.heal {
+    if updates.is_empty() && scenario.recovery.heal {
         updates.push(scenario.model.probe().name());
     }
     let supports_all = |data_type: DataType| updates.iter().all(|name| data_type.supports(name));

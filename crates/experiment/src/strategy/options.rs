@@ -37,7 +37,7 @@ impl OptionError {
     /// Returns the path to the invalid field, relative to the variant's `strategy`.
     pub fn fields(&self) -> Vec<&str> {
         match self.option.as_str() {
-            "name" | "weakenings" | "options" => vec![&self.option],
+            "name" | "injected_bugs" | "options" => vec![&self.option],
             option => vec!["options", option],
         }
     }
@@ -98,7 +98,7 @@ impl<'s> Options<'s> {
             let names: Vec<&str> = bugs.iter().map(|bug| bug.name).collect();
             let hints = name_hints(entry, unknown, &names);
             let message = format!("strategy `{}` has no injectable bug named `{unknown}`{hints}", entry.name);
-            return Err(OptionError { option: "weakenings".to_owned(), message });
+            return Err(OptionError { option: "injected_bugs".to_owned(), message });
         }
         Ok(Self { entry, scenario, spec, rows: &[], parsed: None })
     }
@@ -132,7 +132,7 @@ impl<'s> Options<'s> {
 
     /// Returns the initial value of every object.
     pub fn initial_values(&self) -> Initial {
-        Initial { usual: self.initial(), own: self.scenario.own_initial.clone() }
+        Initial { usual: self.initial(), own: self.scenario.initial_by_key.clone() }
     }
 
     /// Returns the names of the objects, indexed by key.

@@ -103,10 +103,10 @@ fn numbered_scenarios_are_fully_described() {
     let mut checked = 0;
     for scenario in scenarios().iter().filter(|scenario| scenario.number.is_some()) {
         checked += 1;
-        let texts = [&scenario.why, &scenario.rule, &scenario.cure, &scenario.question];
+        let texts = [&scenario.why, &scenario.rule, &scenario.fix, &scenario.question];
         assert!(
             texts.iter().all(|text| text.is_some()),
-            "{} must specify `why`, `rule`, `cure` and `question`",
+            "{} must specify `why`, `rule`, `fix` and `question`",
             scenario.id
         );
         assert!(!scenario.in_practice.is_empty(), "{} must specify `in_practice`", scenario.id);
@@ -117,7 +117,7 @@ fn numbered_scenarios_are_fully_described() {
                 expect.converges.is_some() && expect.progresses.is_some(),
                 "{name} must specify `converges` and `progresses`"
             );
-            let is_classified = expect.kind.is_some() && expect.holds.is_some();
+            let is_classified = expect.anomaly.is_some() && expect.holds.is_some();
             assert!(
                 is_classified || expect.verdict == ExpectedVerdict::Linearizable,
                 "{name}: a non-linearizable variant must specify `kind` and `holds`"

@@ -97,7 +97,7 @@ fn every_strategy_honours_per_key_initial_values() {
     for entry in STRATEGIES.iter().filter(|entry| entry.name != "transactions") {
         let mut scenario = scenario(ENOUGH_NODES, &format!(r#"{{"name": "{}"}}"#, entry.name));
         scenario.initial = 7.into();
-        scenario.own_initial = BTreeMap::from([(Key(1), 100.into()), (Key(2), "none".into())]);
+        scenario.initial_by_key = BTreeMap::from([(Key(1), 100.into()), (Key(2), "none".into())]);
         scenario.keys = ["x", "y", "z"].map(str::to_owned).into();
         let read = |key: u32| ScriptedOperation {
             at: VirtualTime(500_000_000 + u64::from(key)),

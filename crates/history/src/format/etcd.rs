@@ -46,8 +46,10 @@
 mod api;
 mod decode;
 
+use std::sync::Arc;
+
 use anachron_sorted::SortedMap;
-use anachron_vocabulary::{ClientId, Key, OperationId, Outcome, Value};
+use anachron_vocabulary::{ClientId, Key, Operation, OperationId, Outcome, Value};
 
 pub use api::{Body, Condition, Entry, Range, Rejection, Request, Response, Rows, Step, WatchEvent};
 
@@ -55,7 +57,7 @@ use super::error::ParseResult;
 use super::json_lines::reassign_clients;
 use super::node::{Node, Row};
 use super::raw::object::Object;
-use super::raw::{InvalidRaw, RawModel, RawOperation, succeeded};
+use super::raw::{InvalidRaw, RawModel, RawOperation, raw_operation, succeeded};
 use super::source::Source;
 use super::watch::{Batch, Watch};
 use super::{Naming, ReadOptions, Reading};
@@ -142,11 +144,11 @@ impl Reader<'_> {
                 .found("a `Return` time before its `Call` time"));
         }
         let arg = input.value()?;
-        let raw = raw_operation(request.name(), &arg, &ret);
+        let operation = to_operation(request.name(), arg, ret, &request.to_string(), request.is_read());
         self.history.records.push(Record {
             client: ClientId(self.history.clients.intern(&object.integer("ClientId")?.to_string())),
             key: Key(0),
-            operation: raw.pack(&request.to_string(), request.is_read()),
+            operation,
             call: Timestamp(call),
             end: (response.is_some() || (call..i64::MAX).contains(&end)).then_some(Timestamp(end)),
             outcome: match response {
@@ -168,7 +170,7 @@ impl Reader<'_> {
             records.push(Record {
                 client: ClientId(0),
                 key: Key(0),
-                operation: raw_operation(WATCH, &arg, &node.value()?).pack(&label, true),
+                operation: to_operation(WATCH, arg.clone(), node.value()?, &label, true),
                 call: Timestamp(time),
                 end: (time != 0).then_some(Timestamp(time)),
                 outcome: response
@@ -197,11 +199,11 @@ impl EtcdHistory {
     pub fn decode(history: &History) -> Result<Self, InvalidRaw> {
         let (mut operations, mut watches) = (Vec::new(), SortedMap::new());
         for (id, record) in history.iter() {
-            let raw = RawOperation::get(history, id, RawModel::Etcd)?;
-            let [arg, ret] = [raw.arg, raw.ret].map(Node::view);
+            let raw = raw_operation(history, id, RawModel::Etcd)?;
+            let [arg, ret] = [&raw.arg, &raw.ret].map(Node::view);
             let invalid = |_| InvalidRaw { id, message: "not an etcd request".to_owned() };
             let is_ok = matches!(record.outcome, Outcome::Ok(_));
-            if raw.f != WATCH {
+            if &*raw.f != WATCH {
                 let request = Object::read(arg, None, decode::request).map_err(invalid)?;
                 let response =
                     is_ok.then(|| Object::read(ret, None, decode::response)).transpose().map_err(invalid)?;
@@ -223,6 +225,16 @@ impl EtcdHistory {
 }
 
 /// Returns an operation whose client and key are recorded elsewhere.
-fn raw_operation<'a>(f: &'a str, arg: &'a Value, ret: &'a Value) -> RawOperation<'a> {
-    RawOperation { model: RawModel::Etcd, f, arg, ret, client: &Value::Null, key: &Value::Null, fields: &[] }
+fn to_operation(f: &str, arg: Value, ret: Value, label: &str, is_read: bool) -> Operation {
+    Operation::Raw(Arc::new(RawOperation {
+        model: RawModel::Etcd,
+        f: f.into(),
+        client: Value::Null,
+        key: Value::Null,
+        arg,
+        ret,
+        fields: Arc::default(),
+        label: label.into(),
+        is_read,
+    }))
 }

@@ -4,7 +4,6 @@ use anachron_vocabulary::{Operation, Outcome};
 
 use super::Note;
 use super::details::is_observer;
-use super::raw::RawOperation;
 use crate::{History, Record};
 
 /// For each kind of operation: its name, whether it observes the state, and whether one has succeeded.
@@ -27,7 +26,7 @@ impl Successes {
     }
 
     pub(super) fn add(&mut self, operation: &Operation, outcome: &Outcome) {
-        let name = RawOperation::unpack(operation).map_or_else(|| operation.name(), |raw| raw.f);
+        let name = operation.as_raw().map_or_else(|| operation.name(), |raw| &*raw.f);
         self.add_kind(name, || is_observer(operation), matches!(outcome, Outcome::Ok(_)));
     }
 

@@ -30,7 +30,7 @@ use super::Naming;
 use super::error::{ParseResult, RawError, quoted};
 use super::node::{Data, Node};
 use super::raw::object::Object;
-use super::raw::{InvalidRaw, RawModel, RawOperation, to_json};
+use super::raw::{InvalidRaw, RawModel, RawOperation, raw_operation, to_json};
 use super::verb::Verb;
 use crate::History;
 
@@ -139,15 +139,15 @@ fn decode(history: &History, names: Option<&Naming>) -> Result<WatchHistory, (Op
     let mut decoder =
         Decoder { history, decoded: WatchHistory::default(), open: BTreeMap::new(), has_revisions: None };
     for id in ids {
-        let raw = RawOperation::get(history, id, RawModel::Watch)
+        let raw = raw_operation(history, id, RawModel::Watch)
             .map_err(|_| (id, RawError::expected(0, "a raw operation")))?;
         let fields = raw.named_fields().map(|(name, value)| Node::view(value).named(name)).collect();
         let parts = vec![
-            Node::view(raw.arg).named("arg"),
-            Node::view(raw.ret).named("ret"),
+            Node::view(&raw.arg).named("arg"),
+            Node::view(&raw.ret).named("ret"),
             Node::new(0, Data::Map(fields)).named("fields"),
         ];
-        let result = Object::read(Node::new(0, Data::Map(parts)), names, |object| match raw.f {
+        let result = Object::read(Node::new(0, Data::Map(parts)), names, |object| match &*raw.f {
             "watch" | "watch-next" => decoder.add_batch(id, raw, object),
             _ => decoder.add_access(id, raw, object),
         });
@@ -207,11 +207,11 @@ impl Decoder<'_> {
     fn add_access(
         &mut self,
         id: OperationId,
-        raw: RawOperation<'_>,
+        raw: &RawOperation,
         object: &mut Object<'_>,
     ) -> ParseResult<()> {
         let outcome = &self.history.record(id).outcome;
-        let (is_ok, is_read) = (matches!(outcome, Outcome::Ok(_)), raw.f == "read");
+        let (is_ok, is_read) = (matches!(outcome, Outcome::Ok(_)), &*raw.f == "read");
         let (mut arg, mut ret, mut access) = (object.value("arg")?, raw.ret.clone(), Access::default());
         if !is_read && ret != arg && matches!(&ret, Value::Literal(text) if text.starts_with('{')) {
             access.revision = object.object("ret", position)?.flatten();
@@ -239,7 +239,7 @@ impl Decoder<'_> {
         let is_plain = !is_ok || ret == arg || matches!(&*to_json(&ret), "null" | "\"ok\"" | "\"OK\"");
         let invalid =
             |expected| Err(object.expected(expected).found(quoted(&format!("{}({arg}) → {ret}", raw.f))));
-        match (raw.f, &arg) {
+        match (&*raw.f, &arg) {
             ("read", Value::Null) => access.observed = Some((ret.clone(), true)),
             ("write", _) if is_plain || to_json(&ret) == "true" => {
                 access.written = Some(arg.clone());
@@ -306,21 +306,16 @@ impl Decoder<'_> {
         })
     }
 
-    fn add_batch(
-        &mut self,
-        id: OperationId,
-        raw: RawOperation<'_>,
-        object: &mut Object<'_>,
-    ) -> ParseResult<()> {
+    fn add_batch(&mut self, id: OperationId, raw: &RawOperation, object: &mut Object<'_>) -> ParseResult<()> {
         let is_ok = matches!(self.history.record(id).outcome, Outcome::Ok(_));
-        let index = self.resolve_watch(id, raw.f == "watch", object)?;
+        let index = self.resolve_watch(id, &*raw.f == "watch", object)?;
         object.object("fields", |fields| {
             skip_remarks(fields, is_ok);
             Ok(())
         })?;
         if !is_ok {
             object.take("ret");
-            return match raw.ret {
+            return match &raw.ret {
                 Value::List(events) if !events.is_empty() => Err(object
                     .expected("a successful outcome for a watch that delivered events")
                     .found("another outcome")

@@ -25,7 +25,7 @@ pub(super) struct Recording {
 impl Recording {
     pub(super) fn new(PreparedRun { experiment, seed, .. }: &PreparedRun) -> Self {
         let mut environment = experiment.environment(*seed);
-        environment.afterwards = None;
+        environment.recovery = None;
         let mut recording = Self::default();
         experiment.strategy.run_until(&environment, &mut recording, &AtomicBool::new(false));
         recording

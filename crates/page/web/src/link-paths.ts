@@ -58,6 +58,14 @@ function faultByAlias(scenario: Json, alias: string): number {
   return uniqueNames(aliases.map((label) => ({ label }))).indexOf(alias);
 }
 
+/** The fields that published links name differently from today's scenarios. */
+const RENAMED_FIELDS = new Map([
+  ["afterwards", "recovery"],
+  ["ask_again_for_lock", "lock_retry_interval"],
+  ["tell", "send_to"],
+  ["weakenings", "injected_bugs"],
+]);
+
 /** Converts index-based edits to named edits. */
 export function toNamedEdits(json: Json, edits: Edits): NamedEdit[] {
   return Object.entries(edits).map(([path, value]) => {
@@ -83,8 +91,9 @@ export function resolveNamedEdits(json: Json, namedEdits: NamedEdit[]): { edits:
     let current: Json | undefined = json;
     const path = namedPath.map((part, depth) => {
       if (!Array.isArray(current)) {
-        current = isObject(current) ? current[part] : undefined;
-        return part;
+        const field = RENAMED_FIELDS.get(String(part)) ?? part;
+        current = isObject(current) ? current[field] : undefined;
+        return field;
       }
       const list: Json[] = current;
       // A number refers to an added item, which exists only if the same link adds it.
@@ -97,6 +106,9 @@ export function resolveNamedEdits(json: Json, namedEdits: NamedEdit[]): { edits:
           : -1;
       if (index < 0 && typeof part === "string" && depth === 1 && namedPath[0] === "faults")
         index = faultByAlias(json, part);
+      // An operator's command is named by its JSON, which includes the name of its recipient's field.
+      if (index < 0 && typeof part === "string")
+        index = uniqueNames(list).indexOf(part.replace('"tell":', '"send_to":'));
       if (!isAdded && list[index] === undefined)
         missing.push(typeof part === "string" ? part : namedPath.join("/"));
       current = list[index];

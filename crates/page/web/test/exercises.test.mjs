@@ -47,12 +47,12 @@ function withScenario(exercise) {
   if (exercise.kind !== "settings") return exercise;
   for (const searchDirectory of [directory, `${root}scenarios/`]) {
     try {
-      return { ...exercise, story: readFileSync(`${searchDirectory}${exercise.story}.json`, "utf8") };
+      return { ...exercise, scenario: readFileSync(`${searchDirectory}${exercise.scenario}.json`, "utf8") };
     } catch {
       // Try the next directory.
     }
   }
-  throw new Error(`scenario ${exercise.story} not found`);
+  throw new Error(`scenario ${exercise.scenario} not found`);
 }
 
 const { gradeAnswer, initialAnswer } = await importSources("site/exercise");

@@ -174,18 +174,18 @@ impl Checker<'_> {
 
     /// Returns whether a link between a client and a node loses messages even without a fault.
     fn has_lossy_clients(&self) -> bool {
-        let Environment { client_network, special_links, .. } = self.environment;
+        let Environment { client_network, link_overrides, .. } = self.environment;
         !client_network.drop.is_zero()
-            || special_links.iter().any(|special| {
+            || link_overrides.iter().any(|special| {
                 !special.link.drop.is_zero() && [special.from, special.to].into_iter().any(is_client)
             })
     }
 
     /// Returns whether any link loses messages even without a fault.
     fn has_lossy_links(&self) -> bool {
-        let Environment { network, client_network, special_links, .. } = self.environment;
-        let special_links = special_links.iter().map(|special| &special.link);
-        special_links.chain([network, client_network]).any(|link| !link.drop.is_zero())
+        let Environment { network, client_network, link_overrides, .. } = self.environment;
+        let link_overrides = link_overrides.iter().map(|special| &special.link);
+        link_overrides.chain([network, client_network]).any(|link| !link.drop.is_zero())
     }
 
     /// Returns the last of the failed `operations` that ran in a healthy cluster, provided that the first such

@@ -205,7 +205,7 @@ impl Store {
             }
             Operation::Drain => Ok(Reply::Value(self.sequence(key)?.drain(..).collect())),
             Operation::Transaction(_)
-            | Operation::Interactive(_) | Operation::Command(_) | Operation::Custom { .. }
+            | Operation::Interactive(_) | Operation::Command(_) | Operation::Custom { .. } | Operation::Raw(_)
             | Operation::AcquireAs(_)
             | Operation::ReleaseAs(_)
             | Operation::AcquirePermits(_)

@@ -664,6 +664,7 @@ fn is_supported(operation: &Operation) -> bool {
         | Operation::Interactive(_)
         | Operation::Command(_)
         | Operation::Custom { .. }
+        | Operation::Raw(_)
         | Operation::AcquireAs(_)
         | Operation::ReleaseAs(_)
         | Operation::AcquirePermits(_)

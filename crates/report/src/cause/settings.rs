@@ -16,7 +16,7 @@ pub(super) enum Setting {
 }
 
 pub(super) fn links(environment: &Environment) -> impl Iterator<Item = &Link> {
-    let special = environment.special_links.iter().map(|special| &special.link);
+    let special = environment.link_overrides.iter().map(|special| &special.link);
     special.chain([&environment.network, &environment.client_network])
 }
 
@@ -36,7 +36,7 @@ impl Setting {
     }
 
     pub(super) fn remove_from(self, environment: &mut Environment) {
-        let special = environment.special_links.iter_mut().map(|special| &mut special.link);
+        let special = environment.link_overrides.iter_mut().map(|special| &mut special.link);
         let links = special.chain([&mut environment.network, &mut environment.client_network]);
         let clocks = environment.clocks.iter_mut();
         match self {

@@ -11,7 +11,7 @@ use serde::de::{
 };
 
 use super::{Kind, Member, Node, excerpt};
-use crate::canonical::documented_name;
+use crate::migrate::new_name;
 use crate::path::{Path, Segment};
 use crate::suggest::{join_or, nearest, suggestion, unknown_field};
 
@@ -66,7 +66,7 @@ impl DecodeError {
     }
 
     fn not_a_struct(node: &Node, fields: &[&'static str]) -> Self {
-        let fields = join_or(fields.iter().map(|field| documented_name(field)));
+        let fields = join_or(fields.iter().copied());
         Self::new(format!("expected an object, found {}\nhint: its fields can be {fields}", node.describe()))
             .at(node)
     }
@@ -109,16 +109,14 @@ impl de::Error for DecodeError {
     }
 
     fn unknown_field(field: &str, expected: &'static [&'static str]) -> Self {
-        let documented: Vec<&str> = expected.iter().map(|stored| documented_name(stored)).collect();
-        let stored = |name: &str| expected.iter().copied().find(|stored| documented_name(stored) == name);
-        // An alias reaches the decoder only if the object also has the field under its stored name.
-        let message = match stored(field) {
-            Some(stored) => {
-                format!("`{field}` and `{stored}` are two names for the same field\nhint: remove `{stored}`")
+        // An earlier name reaches the decoder only if the object also has the field under today's name.
+        let message = match new_name(field).filter(|name| expected.contains(name)) {
+            Some(name) => {
+                format!("`{name}` and `{field}` are two names for the same field\nhint: remove `{field}`")
             }
-            None => unknown_field(field, &documented),
+            None => unknown_field(field, expected),
         };
-        let intended = nearest(field, documented).and_then(stored);
+        let intended = nearest(field, expected.iter().copied());
         Self { kind: DecodeErrorKind::UnknownField { intended }, ..Self::new(message) }
     }
 

@@ -14,7 +14,6 @@ pub(crate) use decode::{DecodeError, decode};
 pub(crate) use parse::parse;
 pub(crate) use recover::decode_all;
 
-use crate::canonical::documented_name;
 use crate::path::{Path, Segment};
 
 /// The maximum nesting depth of a value. It is just below the limit of `serde_json`, whose error has no path.
@@ -57,7 +56,7 @@ pub(crate) struct Member {
 pub(crate) enum Origin {
     /// It appears in the text under the name in [`Member::key`].
     Written,
-    /// It appears in the text under this alias.
+    /// It appears in the text under this other name.
     Renamed(String),
     /// It was added when a shorthand was expanded.
     Implicit,
@@ -144,6 +143,20 @@ impl Node {
         self.members().iter().any(|member| member.key == name && member.origin != Origin::Implicit)
     }
 
+    /// Calls `action` on every value that matches `pattern`, in which `*` matches any field or array element.
+    pub(crate) fn visit(&mut self, pattern: &[&str], action: &mut dyn FnMut(&mut Self)) {
+        let Some((&step, rest)) = pattern.split_first() else { return action(self) };
+        match &mut self.kind {
+            Kind::Array(items) if step == "*" => items.iter_mut().for_each(|item| item.visit(rest, action)),
+            Kind::Object(members) => {
+                for member in members.iter_mut().filter(|member| step == "*" || member.key == step) {
+                    member.value.visit(rest, action);
+                }
+            }
+            _ => {}
+        }
+    }
+
     /// Returns the value of a field, if this is an object that has it.
     pub(crate) fn field(&self, name: &str) -> Option<&Self> {
         self.members().iter().find(|member| member.key == name).map(|member| &member.value)
@@ -158,7 +171,7 @@ impl Node {
         for segment in path.segments() {
             let child = current.child(segment).filter(|_| exists);
             match (segment, child) {
-                (Segment::Field(name), None) => source_path.push_field(documented_name(name)),
+                (Segment::Field(name), None) => source_path.push_field(name),
                 (Segment::Index(index), None) => source_path.push_index(*index),
                 (Segment::Field(name), Some((position, _))) => {
                     let origin = &current.members()[position].origin;

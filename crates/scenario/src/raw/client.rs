@@ -35,7 +35,7 @@ pub(crate) struct Retry {
     pub(crate) after_timeout: Option<Keyword<AfterTimeout>>,
     /// The interval at which to retry an acquire while another client holds the lock. A scenario may also
     /// call it `lock_retry_interval`.
-    pub(crate) ask_again_for_lock: Option<DurationText>,
+    pub(crate) lock_retry_interval: Option<DurationText>,
     pub(crate) deadline: Option<DurationText>,
 }
 

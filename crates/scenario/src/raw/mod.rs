@@ -49,11 +49,11 @@ pub(crate) struct File {
     pub(crate) course: bool,
     pub(crate) theme: Option<String>,
     pub(crate) lesson: Option<String>,
-    pub(crate) story: Option<String>,
-    pub(crate) notice: Option<String>,
+    pub(crate) setup: Option<String>,
+    pub(crate) result: Option<String>,
     pub(crate) why: Option<String>,
     pub(crate) rule: Option<String>,
-    pub(crate) cure: Option<String>,
+    pub(crate) fix: Option<String>,
     /// Decoded here only to validate it. [`Claims::parse`] reads the value.
     #[serde(rename = "claims", default)]
     pub(crate) _claims: Claims,
@@ -84,7 +84,7 @@ pub(crate) struct File {
     pub(crate) operator: Vec<OperatorAction>,
     pub(crate) duration: Option<DurationText>,
     #[serde(default)]
-    pub(crate) afterwards: Recovery,
+    pub(crate) recovery: Recovery,
     /// Moved into `variants` before decoding, like `seed` and `expect`: see `canonical.rs`.
     #[serde(rename = "strategy", default)]
     pub(crate) _strategy: Option<IgnoredAny>,

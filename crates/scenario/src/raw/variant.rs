@@ -16,7 +16,7 @@ use crate::{Completes, ExpectedLevel, ExpectedVerdict, Fraction, Quantity, SeedR
 pub(crate) struct Variant {
     pub(crate) name: String,
     pub(crate) title: Option<String>,
-    pub(crate) notice: Option<String>,
+    pub(crate) result: Option<String>,
     pub(crate) strategy: Strategy,
     #[serde(default)]
     pub(crate) client_nodes: BTreeMap<String, NodeChoice>,
@@ -58,7 +58,7 @@ struct Signal {
 #[serde(deny_unknown_fields)]
 pub(crate) struct OperatorAction {
     pub(crate) at: DurationText,
-    pub(crate) tell: Option<String>,
+    pub(crate) send_to: Option<String>,
     pub(crate) promote: Option<String>,
     pub(crate) transfer: Option<String>,
     pub(crate) add_learner: Option<String>,
@@ -71,28 +71,28 @@ pub(crate) struct OperatorAction {
 #[serde(deny_unknown_fields)]
 pub(crate) struct Expect {
     pub(crate) verdict: ExpectedVerdict,
-    pub(crate) kind: Option<String>,
+    pub(crate) anomaly: Option<String>,
     pub(crate) holds: Option<Vec<ExpectedLevel>>,
     pub(crate) k_atomicity: Option<u64>,
     pub(crate) converges: Option<bool>,
     pub(crate) progresses: Option<bool>,
-    pub(crate) falls_silent: Option<bool>,
+    pub(crate) stalls: Option<bool>,
     #[serde(default)]
-    pub(crate) keeps: Vec<Scalar>,
+    pub(crate) retains: Vec<Scalar>,
     #[serde(default)]
-    pub(crate) breaks: Vec<String>,
+    pub(crate) violates: Vec<String>,
     #[serde(default)]
     pub(crate) available: Vec<Available>,
     pub(crate) seeds: Option<SeedRange>,
     #[serde(default)]
-    pub(crate) measures: BTreeMap<String, Bounds>,
+    pub(crate) metrics: BTreeMap<String, Bounds>,
 }
 
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct Bounds {
-    pub(crate) least: Option<QuantityText>,
-    pub(crate) most: Option<QuantityText>,
+    pub(crate) min: Option<QuantityText>,
+    pub(crate) max: Option<QuantityText>,
 }
 
 /// A bound on a metric, written as a duration or a number: `"20ms"`, `"1/100"`, `"0.01"` or `"3"`.

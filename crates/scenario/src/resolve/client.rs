@@ -211,10 +211,10 @@ fn resolve_retry(cx: &mut Context<'_>, path: &Path, model: Model, raw: &raw::Ret
         Some(duration)
     };
     let deadline = resolve_positive("deadline", raw.deadline);
-    let lock_retry_interval = resolve_positive("ask_again_for_lock", raw.ask_again_for_lock);
+    let lock_retry_interval = resolve_positive("lock_retry_interval", raw.lock_retry_interval);
     if lock_retry_interval.is_some() && !model.is_lock() {
         let message = format!("a lock retry interval requires the `mutex` model, but the model is `{model}`");
-        cx.error(&path.field("ask_again_for_lock"), message);
+        cx.error(&path.field("lock_retry_interval"), message);
     }
     Retry {
         backoff_multiplier: raw.backoff_multiplier,
@@ -222,7 +222,7 @@ fn resolve_retry(cx: &mut Context<'_>, path: &Path, model: Model, raw: &raw::Ret
         attempts,
         backoff,
         after_timeout: raw.after_timeout.map_or(AfterTimeout::GiveUp, |Keyword(policy)| policy),
-        ask_again_for_lock: lock_retry_interval,
+        lock_retry_interval,
         deadline,
     }
 }

@@ -101,11 +101,11 @@ fn check_metadata(cx: &mut Context<'_>, root: &Path, file: &File) {
         ("title", &file.title),
         ("theme", &file.theme),
         ("lesson", &file.lesson),
-        ("story", &file.story),
-        ("notice", &file.notice),
+        ("setup", &file.setup),
+        ("result", &file.result),
         ("why", &file.why),
         ("rule", &file.rule),
-        ("cure", &file.cure),
+        ("fix", &file.fix),
         ("question", &file.question),
         ("answer", &file.answer),
         ("source", &file.source),
@@ -195,7 +195,7 @@ fn resolve_scenario(cx: &mut Context<'_>, file: File, name: &str) -> Scenario {
     }
     let fault_plan = plan::resolve(cx, &names, &file.cluster, duration);
     let operator = variant::resolve_operator(cx, &root.field("operator"), &names, duration, &file.operator);
-    let recovery = resolve_recovery(cx, &root.field("afterwards"), &file.afterwards);
+    let recovery = resolve_recovery(cx, &root.field("recovery"), &file.recovery);
     check_total_duration(cx, &root, duration, &recovery);
     let variants =
         file.variants.map(|raw| variant::resolve(cx, &root.field("variants"), &names, duration, raw));
@@ -213,18 +213,18 @@ fn resolve_scenario(cx: &mut Context<'_>, file: File, name: &str) -> Scenario {
         course: file.course,
         theme: file.theme,
         lesson: file.lesson,
-        story: file.story.unwrap_or_default(),
-        notice: file.notice.unwrap_or_default(),
+        setup: file.setup.unwrap_or_default(),
+        result: file.result.unwrap_or_default(),
         why: file.why,
         rule: file.rule,
-        cure: file.cure,
+        fix: file.fix,
         in_practice: file.in_practice,
         question: file.question,
         answer: file.answer,
         source: file.source.unwrap_or_default(),
         model,
         initial,
-        own_initial: initial_by_key,
+        initial_by_key: initial_by_key,
         keys: keys.into_names(),
         cluster,
         clients,
@@ -232,7 +232,7 @@ fn resolve_scenario(cx: &mut Context<'_>, file: File, name: &str) -> Scenario {
         fault_plan,
         operator,
         duration,
-        afterwards: recovery,
+        recovery,
         variants,
         presets: file.settings,
         simulation: file.simulation,
@@ -297,7 +297,7 @@ fn check_total_duration(cx: &mut Context<'_>, root: &Path, duration: VirtualDura
     let max = u128::from(i64::MAX.unsigned_abs());
     if u128::from(duration.0) + 2 * settle > max {
         let field =
-            if 2 * settle > max { root.field("afterwards").field("settle") } else { root.field("duration") };
+            if 2 * settle > max { root.field("recovery").field("settle") } else { root.field("duration") };
         let message = "the run is too long: `duration` plus twice `settle` must not exceed 292 years";
         cx.error(&field, message);
     }

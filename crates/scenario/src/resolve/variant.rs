@@ -42,8 +42,8 @@ pub(crate) fn resolve(
         if let Some(title) = &raw.title {
             cx.check_not_blank(&path.field("title"), title);
         }
-        if let Some(notice) = &raw.notice {
-            cx.check_not_blank(&path.field("notice"), notice);
+        if let Some(notice) = &raw.result {
+            cx.check_not_blank(&path.field("result"), notice);
         }
         if !seen.insert(raw.name.clone()) {
             cx.error(&path.field("name"), format!("duplicate variant `{}`", excerpt(&raw.name)));
@@ -64,7 +64,7 @@ fn resolve_variant(
     cx.check_kebab_case(&strategy_path.field("name"), &raw.strategy.name);
     let mut seen = SortedSet::new();
     for (index, bug) in raw.strategy.weakenings.iter().enumerate() {
-        let path = strategy_path.field("weakenings").index(index);
+        let path = strategy_path.field("injected_bugs").index(index);
         cx.check_kebab_case(&path, bug);
         if !seen.insert(bug) {
             cx.error(&path, format!("duplicate injected bug `{}`", excerpt(bug)));
@@ -93,7 +93,7 @@ fn resolve_variant(
     Variant {
         name: raw.name,
         title: raw.title.unwrap_or_else(|| raw.strategy.name.clone()),
-        notice: raw.notice,
+        result: raw.result,
         strategy: raw.strategy,
         node_choices,
         operator,
@@ -119,7 +119,7 @@ pub(crate) fn resolve_operator(
             let name = name.as_ref()?;
             Some(names.node(cx, &path.field(field), name).unwrap_or(NodeId(0)))
         };
-        let mut recipient = node(cx, "tell", &action.tell);
+        let mut recipient = node(cx, "send_to", &action.send_to);
         let promoted = node(cx, "promote", &action.promote);
         let commands = [
             promoted.map(|_| OperatorCommand::Promote),
@@ -142,7 +142,7 @@ pub(crate) fn resolve_operator(
         if let Some(promoted) = promoted {
             if recipient.is_some() {
                 cx.schema_error(
-                    &path.field("tell"),
+                    &path.field("send_to"),
                     "`promote` is always sent to the node being promoted\nhint: remove this field",
                 );
             }
@@ -167,10 +167,10 @@ fn resolve_expectation(
     duration: VirtualDuration,
     raw: raw::Expect,
 ) -> Expectation {
-    if let Some(kind) = &raw.kind {
-        cx.check_kebab_case(&path.field("kind"), kind);
+    if let Some(kind) = &raw.anomaly {
+        cx.check_kebab_case(&path.field("anomaly"), kind);
         if raw.verdict == ExpectedVerdict::Linearizable {
-            cx.schema_error(&path.field("kind"), "a linearizable history has no anomaly\nhint: remove this field, or set `verdict` to `not-linearizable`");
+            cx.schema_error(&path.field("anomaly"), "a linearizable history has no anomaly\nhint: remove this field, or set `verdict` to `not-linearizable`");
         }
     }
     if let Some(levels) = &raw.holds {
@@ -195,12 +195,12 @@ fn resolve_expectation(
     for (index, raw) in raw.available.into_iter().enumerate() {
         available.push(resolve_availability(cx, &available_path.index(index), names, duration, &raw));
     }
-    let metrics = raw.measures.into_iter().map(|(metric, bounds)| {
-        if bounds.least.is_none() && bounds.most.is_none() {
-            cx.schema_error(&path.field("measures").field(&metric), "expected `min`, `max` or both");
+    let metrics = raw.metrics.into_iter().map(|(metric, bounds)| {
+        if bounds.min.is_none() && bounds.max.is_none() {
+            cx.schema_error(&path.field("metrics").field(&metric), "expected `min`, `max` or both");
         }
-        let [min, max] = [bounds.least, bounds.most].map(|bound| bound.map(|QuantityText(bound)| bound));
-        Bounds { measure: metric, least: min, most: max }
+        let [min, max] = [bounds.min, bounds.max].map(|bound| bound.map(|QuantityText(bound)| bound));
+        Bounds { metric, min, max }
     });
     let metrics = metrics.collect();
     if let Some(seeds) = raw.seeds {
@@ -217,16 +217,16 @@ fn resolve_expectation(
     }
     Expectation {
         verdict: raw.verdict,
-        kind: raw.kind,
+        anomaly: raw.anomaly,
         holds: raw.holds,
         k_atomicity: raw.k_atomicity,
         converges: raw.converges,
         progresses: raw.progresses,
-        falls_silent: raw.falls_silent,
-        keeps: raw.keeps.into_iter().map(|value| value.0).collect(),
-        breaks: raw.breaks,
+        stalls: raw.stalls,
+        retains: raw.retains.into_iter().map(|value| value.0).collect(),
+        violates: raw.violates,
         available,
-        measures: metrics,
+        metrics: metrics,
         seeds: raw.seeds,
     }
 }

@@ -125,13 +125,13 @@ pub(crate) fn node_choice(choice: &NodeChoice, names: &Names<'_>) -> Json {
 }
 
 fn retry(retry: &Retry) -> Object {
-    let Retry { attempts, backoff, after_timeout, ask_again_for_lock, deadline, .. } = retry;
+    let Retry { attempts, backoff, after_timeout, lock_retry_interval, deadline, .. } = retry;
 
     Object::default()
         .with_unless(*attempts == DEFAULT_ATTEMPTS, "attempts", *attempts)
         .with_unless(*backoff == DEFAULT_BACKOFF, "backoff", distribution(backoff))
         .with_unless(*after_timeout == AfterTimeout::GiveUp, "after_timeout", after_timeout.keyword())
-        .with_some("ask_again_for_lock", ask_again_for_lock.map(duration))
+        .with_some("lock_retry_interval", lock_retry_interval.map(duration))
         .with_some("deadline", deadline.map(duration))
 }
 

@@ -125,7 +125,7 @@ fn first_difference(scenario: &Scenario, parsed: &Scenario) -> &'static str {
         () if scenario.cluster != parsed.cluster => "links, clocks or disks",
         () if scenario.clients != parsed.clients => "clients",
         () if scenario.keys != parsed.keys => "keys",
-        () if (&scenario.initial, &scenario.own_initial) != (&parsed.initial, &parsed.own_initial) => {
+        () if (&scenario.initial, &scenario.initial_by_key) != (&parsed.initial, &parsed.initial_by_key) => {
             "initial values"
         }
         () if scenario.operator != parsed.operator => "operator actions",
@@ -153,11 +153,11 @@ fn to_json(scenario: &Scenario, with_keys: bool) -> Result<Json, WriteError> {
         .with_unless(!scenario.course, "course", true)
         .with_some("theme", text(&scenario.theme))
         .with_some("lesson", text(&scenario.lesson))
-        .with_unless(scenario.story.is_empty(), "story", &*scenario.story)
-        .with_unless(scenario.notice.is_empty(), "notice", &*scenario.notice)
+        .with_unless(scenario.setup.is_empty(), "setup", &*scenario.setup)
+        .with_unless(scenario.result.is_empty(), "result", &*scenario.result)
         .with_some("why", text(&scenario.why))
         .with_some("rule", text(&scenario.rule))
-        .with_some("cure", text(&scenario.cure))
+        .with_some("fix", text(&scenario.fix))
         .with_unless(scenario.in_practice.is_empty(), "in_practice", json!(scenario.in_practice))
         .with_some("question", text(&scenario.question))
         .with_some("answer", text(&scenario.answer))
@@ -173,7 +173,7 @@ fn to_json(scenario: &Scenario, with_keys: bool) -> Result<Json, WriteError> {
         .with_some("fault_plan", fault_plan)
         .with_unless(operator.is_empty(), "operator", operator)
         .with("duration", duration(scenario.duration))
-        .with_unless(scenario.afterwards == Recovery::default(), "afterwards", recovery(&scenario.afterwards))
+        .with_unless(scenario.recovery == Recovery::default(), "recovery", recovery(&scenario.recovery))
         .with("variants", variants)
         .with_unless(scenario.presets.is_empty(), "settings", scenario.presets.clone());
     if scenario.has_steps() {
@@ -207,12 +207,13 @@ fn known_failures(scenario: &Scenario) -> Json {
 }
 
 fn initial(scenario: &Scenario) -> Option<Json> {
-    if scenario.own_initial.is_empty() {
+    if scenario.initial_by_key.is_empty() {
         let is_default = scenario.initial == scenario.model.default_initial();
         return (!is_default).then(|| scalar(&scenario.initial));
     }
     let name = |key: Key| scenario.keys.get(key.index()).cloned();
-    let per_key = scenario.own_initial.iter().filter_map(|(&key, value)| Some((name(key)?, scalar(value))));
+    let per_key =
+        scenario.initial_by_key.iter().filter_map(|(&key, value)| Some((name(key)?, scalar(value))));
     Some(Json::Object(per_key.collect()))
 }
 

@@ -12,18 +12,18 @@ use crate::resolve::DEFAULT_SEED;
 use crate::{Available, Bounds, Expectation, ExpectedLevel, Occurs, Quantity, Scenario, SeedRange, Variant};
 
 pub(crate) fn to_json(variant: &Variant, scenario: &Scenario, names: &Names<'_>) -> Json {
-    let Variant { name, title, notice: result, strategy, node_choices, operator, seed, expect } = variant;
+    let Variant { name, title, result, strategy, node_choices, operator, seed, expect } = variant;
     let strategy = Object::default()
         .with("name", &*strategy.name)
         .with_unless(strategy.options.is_empty(), "options", strategy.options.clone())
-        .with_unless(strategy.weakenings.is_empty(), "weakenings", strategy.weakenings.clone());
+        .with_unless(strategy.weakenings.is_empty(), "injected_bugs", strategy.weakenings.clone());
     let choices = node_choices.iter().fold(Object::default(), |object, (client, choice)| {
         object.with(names.client(*client), node_choice(choice, names))
     });
     Object::default()
         .with("name", &**name)
         .with("title", &**title)
-        .with_some("notice", result.clone())
+        .with_some("result", result.clone())
         .with("strategy", strategy)
         .with_unless(choices.is_empty(), "client_nodes", choices)
         .with_some("operator", operator.as_ref().map(|actions| self::operator(actions, names)))
@@ -56,7 +56,7 @@ pub(crate) fn operator(actions: &[OperatorAction], names: &Names<'_>) -> Vec<Jso
         entries.push(
             Object::default()
                 .with("at", time(first.at))
-                .with_unless(is_recipient_implied, "tell", names.node(first.node))
+                .with_unless(is_recipient_implied, "send_to", names.node(first.node))
                 .with(field, value)
                 .into(),
         );
@@ -67,21 +67,21 @@ pub(crate) fn operator(actions: &[OperatorAction], names: &Names<'_>) -> Vec<Jso
 
 fn expectation(expect: &Expectation, scenario: &Scenario, names: &Names<'_>) -> Json {
     let levels = |levels: &Vec<ExpectedLevel>| levels.iter().map(|level| level.name()).collect::<Vec<_>>();
-    let retained: Vec<Json> = expect.keeps.iter().map(scalar).collect();
+    let retained: Vec<Json> = expect.retains.iter().map(scalar).collect();
     let available: Vec<Json> =
         expect.available.iter().map(|available| self::available(available, scenario, names)).collect();
     Object::default()
         .with("verdict", expect.verdict.name())
-        .with_some("kind", expect.kind.clone())
+        .with_some("anomaly", expect.anomaly.clone())
         .with_some("holds", expect.holds.as_ref().map(levels))
         .with_some("k_atomicity", expect.k_atomicity)
         .with_some("converges", expect.converges)
         .with_some("progresses", expect.progresses)
-        .with_some("falls_silent", expect.falls_silent)
-        .with_unless(retained.is_empty(), "keeps", retained)
-        .with_unless(expect.breaks.is_empty(), "breaks", expect.breaks.clone())
+        .with_some("stalls", expect.stalls)
+        .with_unless(retained.is_empty(), "retains", retained)
+        .with_unless(expect.violates.is_empty(), "violates", expect.violates.clone())
         .with_unless(available.is_empty(), "available", available)
-        .with_unless(expect.measures.is_empty(), "measures", metrics(&expect.measures))
+        .with_unless(expect.metrics.is_empty(), "metrics", metrics(&expect.metrics))
         .with_some("seeds", expect.seeds.map(seeds))
         .into()
 }
@@ -106,9 +106,9 @@ fn metrics(all: &[Bounds]) -> Json {
             json!(text.trim_end_matches('0').trim_end_matches('.'))
         }
     };
-    let bounds = |Bounds { measure: metric, least: min, most: max }: &Bounds| {
+    let bounds = |Bounds { metric, min, max }: &Bounds| {
         let bounds =
-            Object::default().with_some("least", min.map(quantity)).with_some("most", max.map(quantity));
+            Object::default().with_some("min", min.map(quantity)).with_some("max", max.map(quantity));
         (metric.clone(), bounds.into())
     };
     Json::Object(all.iter().map(bounds).collect())

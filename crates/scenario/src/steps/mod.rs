@@ -40,7 +40,7 @@ use crate::{Cluster, Scenario};
 
 /// The fields that the steps replace, in their stored names.
 pub(crate) const REPLACED_FIELDS: [&str; 6] =
-    ["clients", "faults", "fault_plan", "operator", "duration", "afterwards"];
+    ["clients", "faults", "fault_plan", "operator", "duration", "recovery"];
 
 /// The number of lines, with comments, above which a script is refused unread.
 const MAX_LINES: usize = 5_000;
@@ -215,7 +215,7 @@ pub(crate) fn expand(tree: &mut Node, text: &str) -> Vec<(usize, Path, String)> 
 fn other_fields(lines: &Lines, compiler: &Compiler<'_>) -> Vec<(&'static [&'static str], Json)> {
     let mut fields: Vec<(&[&str], Json)> = vec![
         (&["duration"], format!("{}ns", compiler.now().0).into()),
-        (&["afterwards", "heal"], false.into()),
+        (&["recovery", "heal"], false.into()),
         (&["cluster", "network", "fifo"], false.into()),
     ];
 
@@ -374,7 +374,7 @@ impl Scenario {
             && (self.faults.len(), self.operator.len()) == (compiler.faults.len(), compiler.operator.len())
             && self.duration.0 == compiler.now().0
             && !self.fault_plan.has_recurring()
-            && !self.afterwards.heal;
+            && !self.recovery.heal;
         if is_intact {
             return Ok(());
         }

@@ -68,7 +68,7 @@ pub(super) fn read(keyword: &str, words: &mut Words<'_>) -> Result<Vec<Field>, L
         "inject" => {
             names.extend(std::iter::from_fn(|| words.take_unless(&[])));
             let bugs: Json = names.iter().map(|bug| bug.text.to_lowercase()).collect();
-            vec![field(&["strategy", "weakenings"], bugs, first)]
+            vec![field(&["strategy", "injected_bugs"], bugs, first)]
         }
         "expect" => {
             names.extend(std::iter::from_fn(|| words.take_unless(&[])));
@@ -80,7 +80,7 @@ pub(super) fn read(keyword: &str, words: &mut Words<'_>) -> Result<Vec<Field>, L
             }
             let expectation = match &*name {
                 "linearizable" | "not-linearizable" => json!({"verdict": name}),
-                _ => json!({"verdict": "not-linearizable", "kind": name}),
+                _ => json!({"verdict": "not-linearizable", "anomaly": name}),
             };
             vec![field(&["expect"], expectation, first)]
         }

@@ -34,7 +34,7 @@ fn parsed(caption: &str) -> Scenario {
 #[test]
 fn parses_placeholders() {
     let scenario = parsed("Q gets {Q#1} at {Q#1 when}; {leader at 60ms} leads, {n2 at 1s} is there.");
-    let placeholders = scenario.caption(&scenario.notice).into_iter().filter_map(|segment| match segment {
+    let placeholders = scenario.caption(&scenario.result).into_iter().filter_map(|segment| match segment {
         CaptionSegment::Blank(placeholder) => Some(placeholder),
         CaptionSegment::Text(_) => None,
     });

@@ -75,7 +75,7 @@ fn every_scenario_has_complete_descriptions() {
             "{stem} needs both `question` and `answer`"
         );
         for variant in &scenario.variants[1..] {
-            assert!(variant.notice.is_some(), "{stem}: {} has no `result`", variant.name);
+            assert!(variant.result.is_some(), "{stem}: {} has no `result`", variant.name);
         }
         let warnings: Vec<String> = scenario.lint_captions(&text).iter().map(ToString::to_string).collect();
         assert!(warnings.is_empty(), "{stem}.json:{}", warnings.join("\n"));

@@ -34,7 +34,7 @@ fn with_client(client: &str) -> String {
 fn a_strategy_and_a_client_are_enough() {
     let scenario = parse(MINIMAL);
     assert_eq!([&scenario.id, &scenario.title], ["scenario"; 2]);
-    assert_eq!([&scenario.story, &scenario.notice, &scenario.source], [""; 3]);
+    assert_eq!([&scenario.setup, &scenario.result, &scenario.source], [""; 3]);
     let [variant] = &scenario.variants[..] else { panic!("expected one variant") };
     assert_eq!([&variant.name, &variant.title, &variant.strategy.name], ["default", "abd", "abd"]);
     assert_eq!(variant.expect, Expectation::new(ExpectedVerdict::Linearizable));
@@ -112,7 +112,7 @@ fn changes_apply_to_shorthands_and_under_either_name() {
             let scenario = changed(text, &format!("variants.raft.strategy.{field}"), r#"["other"]"#);
             assert_eq!(scenario.variants[0].strategy.weakenings, ["other"]);
         }
-        assert!(!changed(text, "recovery.heal", "false").afterwards.heal);
+        assert!(!changed(text, "recovery.heal", "false").recovery.heal);
     }
 }
 

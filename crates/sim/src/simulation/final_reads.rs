@@ -90,7 +90,7 @@ fn reader(env: &Environment, probe: &ClientPlan, script: Vec<ScriptedOperation>)
     reader.timeout = env.clients.iter().map(|client| client.timeout).fold(probe.timeout, Ord::max);
     reader.retry.deadline =
         probe.retry.deadline.max(Some(VirtualDuration(reader.timeout.0.saturating_mul(MIN_ATTEMPTS))));
-    if env.afterwards.as_ref().is_some_and(|probes| matches!(probes.probe.1, Operation::Enqueue(_))) {
+    if env.recovery.as_ref().is_some_and(|probes| matches!(probes.probe.1, Operation::Enqueue(_))) {
         // A strategy without sessions would execute a retried dequeue twice.
         reader.retry.after_timeout = AfterTimeout::GiveUp;
     }

@@ -277,7 +277,7 @@ fn nearest_node_has_lowest_mean_latency() {
         |node, millis| LinkOverride { from: c(0), to: n(node), link: Link::reliable(constant(millis)) };
     let mut env = single_client(3, NodeChoice::Nearest, retry(2, AfterTimeout::SameRequest));
     env.client_network = Link::reliable(constant(9));
-    env.special_links = vec![near(2, 2), near(0, 5)];
+    env.link_overrides = vec![near(2, 2), near(0, 5)];
     let (_, trace) = run_rules(&env, &[]);
     assert_eq!(sent_requests(&trace).into_iter().map(|(_, node, _)| node).collect::<Vec<_>>(), ["n3", "n1"]);
 }
@@ -308,7 +308,7 @@ fn script_can_override_node_for_one_operation() {
 #[test]
 fn acquire_is_retried_with_new_ids_until_granted() {
     let held = Answer::Refused(Refusal::LockState);
-    let mut env = single_client(1, FIRST_NODE, Retry { ask_again_for_lock: Some(ms(8)), ..no_retry() });
+    let mut env = single_client(1, FIRST_NODE, Retry { lock_retry_interval: Some(ms(8)), ..no_retry() });
     env.clients[0].workload = script(&[(10, Operation::Acquire)]);
     let rejections = (1..4).map(|k| (0, On::Request(k), vec![Do::ReplyToLast(held.clone())]));
     let rules: Vec<_> = rejections.chain([(0, On::Request(4), vec![Do::ReplyToLast(done())])]).collect();

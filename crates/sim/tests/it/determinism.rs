@@ -76,7 +76,7 @@ fn faulty_cluster(seed: u64) -> Environment {
         max_crashed: u16::MAX,
     };
     env.faults = draw_faults(&plan, seed, 3);
-    env.afterwards = Some(FinalProbes { settle: ms(300), probe: (KEY, Operation::Read), within: ms(300) });
+    env.recovery = Some(FinalProbes { settle: ms(300), probe: (KEY, Operation::Read), within: ms(300) });
     env
 }
 

@@ -53,7 +53,7 @@ fn rejects_empty_cluster() {
     assert_rejected("at least one node", |env| env.nodes = 0);
     assert_rejected("at least one node", |env| {
         env.nodes = 0;
-        env.afterwards = Some(FinalProbes { settle: ms(1), probe: (KEY, Operation::Read), within: ms(1) });
+        env.recovery = Some(FinalProbes { settle: ms(1), probe: (KEY, Operation::Read), within: ms(1) });
     });
 }
 
@@ -75,9 +75,9 @@ fn rejects_invalid_references_and_duplicate_names() {
     assert_rejected("refers to client", |env| env.faults = vec![permanent(1, partition)]);
     let link_override = |from, to| LinkOverride { from, to, link: Link::reliable(constant(1)) };
     assert_rejected("a link override refers to n9", |env| {
-        env.special_links = vec![link_override(n(0), n(8))];
+        env.link_overrides = vec![link_override(n(0), n(8))];
     });
-    assert_rejected("to itself", |env| env.special_links = vec![link_override(n(1), n(1))]);
+    assert_rejected("to itself", |env| env.link_overrides = vec![link_override(n(1), n(1))]);
     let action = OperatorAction { at: at(1), node: NodeId(7), command: OperatorCommand::Promote };
     assert_rejected("operator action 0 refers to n8", |env| env.operator = vec![action]);
     assert_rejected("more clocks or disks are configured than there are nodes", |env| {
@@ -189,7 +189,7 @@ fn rejects_durations_that_overflow_timestamps() {
     assert_rejected("292 years", |env| {
         env.duration = VirtualDuration(u64::MAX / 4);
         let long = VirtualDuration(u64::MAX / 2);
-        env.afterwards = Some(FinalProbes { settle: long, probe: (KEY, Operation::Read), within: long });
+        env.recovery = Some(FinalProbes { settle: long, probe: (KEY, Operation::Read), within: long });
     });
 }
 
@@ -329,7 +329,7 @@ fn run_stops_soon_after_interrupt() {
     let env = Environment {
         duration: VirtualDuration::secs(1_000_000),
         step_limit: u64::MAX,
-        afterwards: Some(FinalProbes { settle: ms(10), probe: (KEY, Operation::Read), within: ms(10) }),
+        recovery: Some(FinalProbes { settle: ms(10), probe: (KEY, Operation::Read), within: ms(10) }),
         ..cluster(2)
     };
     let flag = AtomicBool::new(false);

@@ -12,7 +12,7 @@ use crate::common::{KEY, at, client, cluster, ms, n, permanent, script, write};
 
 fn with_probes(nodes: u16) -> Environment {
     let probes = FinalProbes { settle: ms(500), probe: (KEY, Operation::Read), within: ms(500) };
-    Environment { afterwards: Some(probes), duration: ms(300), ..cluster(nodes) }
+    Environment { recovery: Some(probes), duration: ms(300), ..cluster(nodes) }
 }
 
 fn run_store(env: &Environment) -> (anachron_sim::Run, Trace) {
@@ -159,7 +159,7 @@ fn divergence_is_detected() {
         assert_eq!((final_state.converged, final_state.progressed), (!diverge, true));
         assert_eq!(final_state.contents.map(|nodes| nodes.len()), Some(3));
     }
-    let without_probes = Environment { afterwards: None, ..with_probes(3) };
+    let without_probes = Environment { recovery: None, ..with_probes(3) };
     assert_eq!(simulate::<Unreplicated>(&without_probes, &true, &mut NoopObserver).rest, None);
 }
 

@@ -24,7 +24,7 @@ fn tiny_cluster() -> Environment {
     let crash = Fault::Crash { node: NodeId(0), tail: UnsyncedTail::Lose, wipe: false };
     env.faults =
         vec![labelled("responses lost", fault(12, 20, cut)), labelled("n1 down", fault(22, 30, crash))];
-    env.afterwards = Some(FinalProbes { settle: ms(30), probe: (KEY, Operation::Read), within: ms(20) });
+    env.recovery = Some(FinalProbes { settle: ms(30), probe: (KEY, Operation::Read), within: ms(20) });
     env
 }
 

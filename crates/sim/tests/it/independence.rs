@@ -89,7 +89,7 @@ fn adding_clients_faults_or_nodes_does_not_affect_other_links() {
     let (_, baseline) = broadcast(&env, &Traffic::default());
     let mut extended = env.clone();
     extended.clients = vec![client("a", script(&[(10, write(1)), (20, write(2))]))];
-    extended.special_links =
+    extended.link_overrides =
         vec![anachron_sim::LinkOverride { from: n(3), to: n(2), link: Link::reliable(uniform(1, 2)) }];
     extended.faults = vec![fault(50, 60, Fault::Pause { node: NodeId(3) })];
     let (_, extended) = broadcast(&extended, &Traffic::default());

@@ -169,7 +169,7 @@ fn flapping_link_is_down_at_start_of_each_period() {
 fn link_override_applies_in_one_direction() {
     let mut env = cluster(2);
     env.clients = vec![client("a", script(&[(10, Operation::Read)]))];
-    env.special_links = vec![
+    env.link_overrides = vec![
         LinkOverride { from: n(0), to: n(1), link: Link::reliable(constant(9)) },
         LinkOverride {
             from: c(0),

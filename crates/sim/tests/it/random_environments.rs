@@ -202,14 +202,14 @@ fn any_client(nodes: u16) -> impl Strategy<Value = ClientPlan> {
                 mix,
                 values: if unique { Values::Unique } else { Values::Below(3) },
             });
-            let ask_again_for_lock = lock_retry_ms.map(ms);
+            let lock_retry_interval = lock_retry_ms.map(ms);
             let retry = Retry {
                 backoff_multiplier: None,
                 max_backoff: None,
                 attempts,
                 backoff,
                 after_timeout,
-                ask_again_for_lock,
+                lock_retry_interval,
                 deadline: deadline.map(ms),
             };
             ClientPlan { choice, timeout: ms(timeout), retry, ..client("", workload) }
@@ -237,7 +237,7 @@ prop_compose! {
         for (number, plan) in env.clients.iter_mut().enumerate() {
             plan.name = format!("c{number}");
         }
-        env.afterwards = probes.then(|| FinalProbes { settle: ms(100), probe: (KEY, Operation::Read), within: ms(200) });
+        env.recovery = probes.then(|| FinalProbes { settle: ms(100), probe: (KEY, Operation::Read), within: ms(200) });
         env
     }
 }
@@ -415,7 +415,7 @@ proptest! {
         let plan = FaultPlan { entries: kinds.map(planned).to_vec(), from: at(0), until: at(190), max_down: Some(max_down), max_crashed: u16::MAX };
         let faults = draw_faults(&plan, seed, nodes);
         let probes = Some(FinalProbes { settle: ms(100), probe: (KEY, Operation::Read), within: ms(100) });
-        let env = Environment { seed, duration: ms(200), faults, afterwards: probes, ..cluster(nodes) };
+        let env = Environment { seed, duration: ms(200), faults, recovery: probes, ..cluster(nodes) };
         let (run, events) = run_traced(&env);
         check_invariants(&env, &run, &Trace::new(events));
         // After healing, the primary responds and the backups catch up.

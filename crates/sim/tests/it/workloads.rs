@@ -121,7 +121,7 @@ fn acquires_and_releases_alternate() {
     workload.keys = vec![(1, Key(0))];
     let mut env = long_env(clients(3, &workload));
     for plan in &mut env.clients {
-        plan.retry = Retry { ask_again_for_lock: Some(ms(2)), ..no_retry() };
+        plan.retry = Retry { lock_retry_interval: Some(ms(2)), ..no_retry() };
     }
     let run = run(&env);
     assert_eq!(run.history.records.len(), 180);

@@ -58,7 +58,7 @@ impl Drawing {
     pub fn of(figures: &[Figure]) -> Vec<&'static Self> {
         DRAWINGS
             .iter()
-            .filter(|drawing| figures.iter().any(|figure| figure.story == drawing.scenario))
+            .filter(|drawing| figures.iter().any(|figure| figure.scenario == drawing.scenario))
             .collect()
     }
 

@@ -7,7 +7,7 @@ use serde_json::{Value as Json, json};
 use super::edit::{Edit, MILLISECOND, Script, items, nanos, time_text};
 
 /// The fields that any fault or command may have. The remaining one is its type.
-const COMMON_FIELDS: [&str; 5] = ["at", "until", "lasting", "label", "tell"];
+const COMMON_FIELDS: [&str; 5] = ["at", "until", "lasting", "label", "send_to"];
 
 /// The parameters of faults that are durations, and those that are probabilities.
 const DELAYS: [&str; 3] = ["extra", "by", "each"];

@@ -39,12 +39,12 @@ const MAX_FIRST_EDITS: usize = 12;
 
 /// The fields that are costly to parse, and do not affect a run.
 const TEXTS: [&str; 11] = [
-    "story",
-    "notice",
+    "setup",
+    "result",
     "lesson",
     "why",
     "rule",
-    "cure",
+    "fix",
     "claims",
     "in_practice",
     "question",
@@ -325,7 +325,7 @@ impl<'r, 'a> Search<'r, 'a> {
         let mut experiment = self.report.source().prepare(&scenario, &scenario.variants[0]).ok()?;
         experiment.world.step_limit = 2 * MAX_STEPS_PER_RUN;
         if !scenario.simulation_settings().final_reads {
-            experiment.world.afterwards = None;
+            experiment.world.recovery = None;
         }
         let (result, coverage) =
             experiment.run_accounted(self.report.runner.seed, self.limits(), self.report.interrupt);
@@ -335,7 +335,7 @@ impl<'r, 'a> Search<'r, 'a> {
         }
         let mut observed = Observed::new(&result, &coverage);
         // Liveness cannot be decided without the recovery phase.
-        observed.has_run_failure &= experiment.world.afterwards.is_some();
+        observed.has_run_failure &= experiment.world.recovery.is_some();
         let strategy = Rc::clone(&self.origin.script.strategy);
         Some(Neighbour {
             edit,

@@ -80,7 +80,7 @@ impl Script {
         let scenario = &self.scenario;
         let duration =
             time_text(scenario.duration.0.saturating_mul(2).div_ceil(SECOND).saturating_mul(SECOND));
-        let settle = time_text(scenario.afterwards.settle.0.saturating_mul(5).max(2 * SECOND));
+        let settle = time_text(scenario.recovery.settle.0.saturating_mul(5).max(2 * SECOND));
         let mut edits = Vec::from_iter(self.latest_engine());
         edits.extend(self.changed_plans());
         edits.push(Edit::new(format!("the workload lasts {duration}"), "duration", duration));

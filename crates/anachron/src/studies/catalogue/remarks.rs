@@ -156,10 +156,10 @@ impl VariantResult<'_> {
 
     fn run_failure(&self, warning: &Warning) -> Remark {
         let (field, remedy) = match warning.finding().evidence {
-            Some(Evidence::Silent { .. }) => ("falls_silent", Some("set `expect.stalls` to true")),
+            Some(Evidence::Silent { .. }) => ("stalls", Some("set `expect.stalls` to true")),
             Some(Evidence::Unanswered(_)) => ("available", Some("declare it in `expect.available`")),
             Some(Evidence::Diverged) => ("converges", Some("set `expect.converges` to false")),
-            Some(Evidence::LostValues(_)) => ("keeps", Some("remove what is lost from `expect.retains`")),
+            Some(Evidence::LostValues(_)) => ("retains", Some("remove what is lost from `expect.retains`")),
             Some(Evidence::Stuck | Evidence::LockedOut(_)) => {
                 ("progresses", Some("set `expect.progresses` to false"))
             }

@@ -6,7 +6,7 @@ use anachron_page::grid::{self, Cell, Finding, Grid, Row, Run, Section, Subject}
 use anachron_report::Style;
 use anachron_report::notice::{self, Account, Level};
 use anachron_report::number::count;
-use anachron_scenario::{ExpectedVerdict, documented_name};
+use anachron_scenario::ExpectedVerdict;
 
 use super::claims::ClaimResult;
 use super::remarks::Remark;
@@ -121,9 +121,8 @@ impl<'s> VariantResult<'s> {
                 run.fingerprint = Some(fingerprint.to_string());
             }
             first_problem.get_or_insert_with(|| run.clone());
-            let cause = field.map_or("not exercised".to_owned(), |field| {
-                format!("unmet expectation: {}", documented_name(field))
-            });
+            let cause =
+                field.map_or("not exercised".to_owned(), |field| format!("unmet expectation: {}", field));
             let command = Some(replay.clone());
             grid.findings.push(Finding { cause, status, label: self.name(), text, runs: vec![run], command });
         }
@@ -138,13 +137,13 @@ impl<'s> VariantResult<'s> {
 
     fn expected_anomalies(&self) -> Vec<String> {
         let expect = &self.variant.expect;
-        let anomaly = expect.kind.as_deref().and_then(AnomalyKind::from_name);
+        let anomaly = expect.anomaly.as_deref().and_then(AnomalyKind::from_name);
         let violation = anomaly.map_or("not linearizable".to_owned(), |kind| kind.title().to_lowercase());
         let anomalies = [
             (expect.verdict == ExpectedVerdict::NotLinearizable, &*violation),
-            (!expect.breaks.is_empty(), "violates an invariant"),
+            (!expect.violates.is_empty(), "violates an invariant"),
             (expect.converges == Some(false), "diverges"),
-            (expect.progresses == Some(false) || expect.falls_silent == Some(true), "stalls"),
+            (expect.progresses == Some(false) || expect.stalls == Some(true), "stalls"),
             (!self.verification.unanswered.is_empty(), "unavailable"),
         ];
         anomalies.iter().filter(|(is_expected, _)| *is_expected).map(|&(_, text)| text.to_owned()).collect()

@@ -4,7 +4,7 @@ use std::fs;
 use std::io::{self, ErrorKind};
 use std::path::{Path, PathBuf};
 
-use anachron_history::format::raw::RawModel;
+use anachron_history::format::raw::{RawModel, raw_model};
 
 use crate::check::input::read_file;
 use crate::check::{Error, Input, ReadOptions};
@@ -44,7 +44,7 @@ pub(in crate::check) fn read_etcd_report(path: &Path, options: &ReadOptions) -> 
             && let Ok(files) = Input::etcd_files(report)
             && files.contains(&file)
             && files.iter().any(|other| *other != file && other.ends_with("operations.json"))
-            && RawModel::of(Input::parse(&read_file(path)?, options)?.history()) == Some(RawModel::Etcd)
+            && raw_model(Input::parse(&read_file(path)?, options)?.history()) == Some(RawModel::Etcd)
         {
             let hint = format!("hint: check the directory `{}`", report.display());
             return Err(Error::Model(format!("this file is only a part of an etcd report\n{hint}")));

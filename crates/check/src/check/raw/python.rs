@@ -9,7 +9,7 @@ use anachron_checker::{Budget, Event, Limit, Progress, Specification, Verdict};
 use anachron_history::Record;
 use anachron_history::format::option;
 use anachron_history::format::raw::{
-    RawModel, RawOperation, declaration_hint, is_metadata, null_means_absent, to_json,
+    RawModel, declaration_hint, fields_json, is_metadata, null_means_absent, raw_operation, to_json,
 };
 use anachron_sorted::SortedMap;
 use anachron_vocabulary::{Key, Outcome};
@@ -128,17 +128,17 @@ impl Operations {
     fn new(history: &History) -> Result<Self, Error> {
         let (mut operations, mut known) = (Self::default(), BTreeMap::new());
         for (id, record) in history.iter().filter(|(_, record)| record.outcome != Outcome::Failed) {
-            let raw = RawOperation::get(history, id, RawModel::Custom).map_err(|error| invalid(&error))?;
+            let raw = raw_operation(history, id, RawModel::Custom).map_err(|error| invalid(&error))?;
             let is_unknown = record.outcome == Outcome::Unknown;
             let fields = raw.named_fields().filter(|(name, value)| {
                 let is_cause = is_unknown && matches!(*name, "error" | "exception");
-                let is_argument = *name == "value" && *value == raw.arg;
+                let is_argument = *name == "value" && **value == raw.arg;
                 !is_cause && !is_argument && (**value != Value::Null || null_means_absent(name))
             });
             operations.fields.extend(fields.map(|(name, _)| name.to_owned()));
-            let (key, ret) = (to_json(raw.key), to_json(if is_unknown { &Value::Null } else { raw.ret }));
-            let (f, arg, client) = (json!(raw.f), to_json(raw.arg), to_json(raw.client));
-            let text = format!("[{f},{key},{arg},{ret},{is_unknown},{client},{}]", raw.fields_json());
+            let (key, ret) = (to_json(&raw.key), to_json(if is_unknown { &Value::Null } else { &raw.ret }));
+            let (f, arg, client) = (json!(raw.f), to_json(&raw.arg), to_json(&raw.client));
+            let text = format!("[{f},{key},{arg},{ret},{is_unknown},{client},{}]", fields_json(raw));
             let index = *known.entry(text).or_insert_with_key(|text| {
                 operations.distinct.push(text.clone());
                 operations.distinct.len() - 1
@@ -217,12 +217,7 @@ fn require_read(history: &History, objects: &[Checked], unread: &BTreeSet<String
             && matches!(record.outcome, Outcome::Ok(_))
             && (is_pass || Some(record.call) <= latest)
     };
-    for raw in history
-        .records
-        .iter()
-        .filter(is_relevant)
-        .filter_map(|record| RawOperation::unpack(&record.operation))
-    {
+    for raw in history.records.iter().filter(is_relevant).filter_map(|record| record.operation.as_raw()) {
         for (name, value) in raw.named_fields().filter(|(name, _)| unread.contains(*name)) {
             if let Some((meaning, rule)) = declaration_hint(&raw, name, value) {
                 return Err(Error::Model(format!(

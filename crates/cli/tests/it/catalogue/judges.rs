@@ -155,7 +155,7 @@ fn saved_failure_lists_every_invariant_that_it_violates() {
 
         // Earlier releases saved only the known failure.
         let mut older = anachron::Scenario::parse(&dir.read("s.json")).unwrap();
-        older.variants[0].expect.breaks.clear();
+        older.variants[0].expect.violates.clear();
         dir.write("s.json", older.to_json().unwrap());
         dir.anachron("catalogue s.json")
             .run()

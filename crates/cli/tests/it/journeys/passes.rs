@@ -36,7 +36,7 @@ const UNMET: [&str; 4] =
 /// Returns whether a word names a built-in scenario that expects an invariant to be violated.
 fn lists_violated_invariants(word: &str) -> bool {
     anachron::scenarios::built_in(word).is_some_and(|built_in| {
-        built_in.scenario().unwrap().variants.iter().any(|variant| !variant.expect.breaks.is_empty())
+        built_in.scenario().unwrap().variants.iter().any(|variant| !variant.expect.violates.is_empty())
     })
 }
 

@@ -31,7 +31,7 @@ fn is_checkable(interval: VirtualDuration, environment: &Environment) -> bool {
     // The network's own loss outlasts the faults, and could defeat every round.
     let max_loss = Ratio::new(1, 5).expect("a fifth is a probability");
     let mut links =
-        environment.special_links.iter().map(|special| &special.link).chain([&environment.network]);
+        environment.link_overrides.iter().map(|special| &special.link).chain([&environment.network]);
     interval <= MAX_INTERVAL && !links.any(|link| max_loss.is_less_than(link.drop))
 }
 
@@ -75,7 +75,7 @@ pub(super) fn unfinished_work(
         }
         Task::Purge => ("purge", format!("tombstone of {key}")),
     };
-    let (node, allowed) = (&experiment.nodes[work.node.index()], longer.afterwards?.settle);
+    let (node, allowed) = (&experiment.nodes[work.node.index()], longer.recovery?.settle);
     let text = format!("{node} has stored a {what} since {since}, and still does {allowed} after healing");
     Some(Finding { nodes: vec![work.node], ..finding(rule, backlog.healed, text) })
 }
@@ -91,7 +91,7 @@ struct Intervals {
 fn with_time_to_finish(environment: &Environment, intervals: Intervals) -> Option<Environment> {
     let interval = intervals.handoff.max(intervals.purge)?;
     let mut longer = environment.clone();
-    let afterwards = longer.afterwards.as_mut()?;
+    let afterwards = longer.recovery.as_mut()?;
     afterwards.settle = afterwards.settle + interval.saturating_mul(ROUNDS) + SLACK;
     longer.step_limit = longer.step_limit.saturating_mul(ROUNDS);
     Some(longer)

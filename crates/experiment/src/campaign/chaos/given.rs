@@ -26,7 +26,7 @@ const ENVIRONMENT: [&str; 11] = [
     "fault_plan",
     "operator",
     "duration",
-    "afterwards",
+    "recovery",
     "model",
     "initial",
     "keys",
@@ -45,7 +45,7 @@ const SIZE_INDEPENDENT: [&str; 12] = [
     "clients.timeout",
     "clients.retry",
     "duration",
-    "afterwards",
+    "recovery",
     "model",
 ];
 
@@ -286,7 +286,7 @@ impl Given {
     }
 
     pub(super) fn heals(&self) -> Option<bool> {
-        self.names("afterwards.heal").then_some(self.scenario.afterwards.heal)
+        self.names("recovery.heal").then_some(self.scenario.recovery.heal)
     }
 
     pub(super) fn fixes_faults(&self) -> bool {
@@ -319,8 +319,8 @@ impl Given {
 
     /// Returns the time to recover, which grows with the user's delays and timeouts.
     fn settle(&self, drawn: VirtualDuration, slowdown: u64) -> VirtualDuration {
-        if self.names("afterwards.settle") {
-            return self.scenario.afterwards.settle;
+        if self.names("recovery.settle") {
+            return self.scenario.recovery.settle;
         }
         if self.version.adapts {
             let is_usual = !self.fixes_faults() && self.breaks(Assumption::Deadlines, 1).is_none();
@@ -374,13 +374,13 @@ impl Given {
             scenario.cluster.disks.fill(disk);
         }
         if !self.leaves_timing_free() {
-            scenario.afterwards.settle = self.settle(scenario.afterwards.settle, draft.slowdown);
+            scenario.recovery.settle = self.settle(scenario.recovery.settle, draft.slowdown);
         }
         if self.fixes_data() {
             scenario.model = given.model;
             scenario.keys.clone_from(&given.keys);
             scenario.initial.clone_from(&given.initial);
-            scenario.own_initial.clone_from(&given.own_initial);
+            scenario.initial_by_key.clone_from(&given.initial_by_key);
         }
         if !draft.shape.is_short() {
             return self.apply_to_script(draft);
@@ -528,7 +528,7 @@ impl Given {
 
     /// Removes the kinds of fault that would change something that the user has named.
     pub(super) fn limit(&self, swarm: &mut Swarm, draft: &Draft) {
-        let heals = draft.scenario.afterwards.heal;
+        let heals = draft.scenario.recovery.heal;
         swarm.timeout = swarm.timeout.saturating_mul(draft.slowdown);
         swarm.max_crashed = swarm.max_crashed.min(self.max_crashed(&draft.scenario));
         if self.version.adapts && !self.allows(Kind::ClockDrift) {

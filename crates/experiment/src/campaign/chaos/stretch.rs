@@ -28,8 +28,8 @@ impl Chaos<'_> {
 
         let scenario = &mut draft.scenario;
         scale.duration(&mut scenario.duration);
-        if !self.names("afterwards.settle") {
-            scale.duration(&mut scenario.afterwards.settle);
+        if !self.names("recovery.settle") {
+            scale.duration(&mut scenario.recovery.settle);
         }
         for action in &mut scenario.operator {
             scale.time(&mut action.at);

@@ -478,7 +478,7 @@ const SHORT_GRACE: Need = Feature {
     what: "a `tombstone_grace` that ends within the run",
     is_present: |subject| {
         // The probes after healing may take as long again.
-        let length = (subject.scenario.duration + subject.scenario.afterwards.settle).saturating_mul(2);
+        let length = (subject.scenario.duration + subject.scenario.recovery.settle).saturating_mul(2);
         subject.duration("tombstone_grace") < Some(length)
     },
     remedy: |subject| subject.set("options.tombstone_grace=100ms"),

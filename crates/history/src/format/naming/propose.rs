@@ -15,7 +15,7 @@ use crate::format::aliases::parse_outcome_word;
 use crate::format::details::is_zero_value;
 use crate::format::json_fields::ReportedOutcome;
 use crate::format::note::quote_list;
-use crate::format::raw::RawModel;
+use crate::format::raw::raw_model;
 use crate::format::verb::Verb;
 use crate::format::{Note, ParseError, Parsed, ReadOptions, Reading, Successes, parse_with, read};
 
@@ -206,7 +206,7 @@ pub fn propose_mapping(bytes: &[u8], options: &ReadOptions, unread: &[String]) -
     }
 
     // Raw operations include their ignored fields, so declaring those would make the histories differ.
-    let is_raw = RawModel::of(&original.history).is_some();
+    let is_raw = raw_model(&original.history).is_some();
     let holds = |inferred: &str| {
         read_with(&format!("{inferred}{}", if is_raw { "" } else { &ignored }))
             .is_some_and(|reread| undeclared(&reread).all(|path| paths.contains(&path)))

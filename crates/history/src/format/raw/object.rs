@@ -31,7 +31,7 @@ pub fn null_means_absent(name: &str) -> bool {
 
 /// Returns what a built-in model would take one of an operation's other fields for, and the option that declares it.
 pub fn declaration_hint(
-    operation: &RawOperation<'_>,
+    operation: &RawOperation,
     name: &str,
     value: &Value,
 ) -> Option<(&'static str, String)> {
@@ -41,8 +41,8 @@ pub fn declaration_hint(
         .map(|_| parse_outcome_hint(name, &Node::from_value(0, value), parse_outcome_word));
     // A name such as `val` fits both an argument and a result.
     let needs_argument =
-        Verb::from_alias(operation.f).is_some_and(|verb| verb.argument_shape() != ArgumentShape::Ignored);
-    let may_be_argument = is_strong(Field::Arg) && *operation.arg == Value::Null && value != operation.ret;
+        Verb::from_alias(&operation.f).is_some_and(|verb| verb.argument_shape() != ArgumentShape::Ignored);
+    let may_be_argument = is_strong(Field::Arg) && operation.arg == Value::Null && *value != operation.ret;
     Some(match hint {
         Some(OutcomeHint::Outcome(outcome)) if outcome != ReportedOutcome::Ok => (
             "outcome",
@@ -52,10 +52,10 @@ pub fn declaration_hint(
                 option("outcome", name)
             },
         ),
-        _ if is_strong(Field::Key) && *operation.key == Value::Null => ("key", option("key", name)),
+        _ if is_strong(Field::Key) && operation.key == Value::Null => ("key", option("key", name)),
         _ if is_strong(Field::Ret)
-            && *operation.ret == Value::Null
-            && value != operation.arg
+            && operation.ret == Value::Null
+            && *value != operation.arg
             && !(may_be_argument && needs_argument) =>
         {
             ("result", option(&format!("{}.ret", operation.f), name))

@@ -5,7 +5,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use anachron_vocabulary::{ClientId, Key, OperationId, Outcome, Value};
+use anachron_vocabulary::{ClientId, Key, Operation, OperationId, Outcome, Value};
 
 use super::object::is_metadata;
 use super::translate::name_of;
@@ -393,8 +393,6 @@ impl Line {
     }
 
     fn push(&self, model: RawModel, parsed: &mut Parsed) {
-        let fields: Vec<Value> =
-            self.fields.iter().flat_map(|(name, value)| [name.as_str().into(), value.clone()]).collect();
         let shown = self.fields.iter().filter(|(name, value)| {
             !is_metadata(name) && **value != Value::Null && (*name != "value" || **value != self.arg)
         });
@@ -403,8 +401,18 @@ impl Line {
             arg.into_iter().chain(shown.map(|(name, value)| format!("{name}={value}"))).collect();
         let label = format!("{}({})", self.f, arguments.join(", "));
         let f = if model == RawModel::Watch { watch::standard_name(&self.f) } else { &self.f };
-        let [client, key] = &self.recorded;
-        let raw = RawOperation { model, f, client, key, arg: &self.arg, ret: &self.ret, fields: &fields };
+        let [client, key] = self.recorded.clone();
+        let raw = RawOperation {
+            model,
+            f: f.into(),
+            client,
+            key,
+            arg: self.arg.clone(),
+            ret: self.ret.clone(),
+            fields: self.fields.iter().map(|(name, value)| (name.as_str().into(), value.clone())).collect(),
+            label: label.into(),
+            is_read: matches!(f, "read" | "get" | "watch" | "watch-next"),
+        };
         let has_error = self
             .fields
             .get("error")
@@ -423,7 +431,7 @@ impl Line {
         history.records.push(Record {
             client: ClientId(history.clients.intern(&self.client)),
             key: Key(history.keys.intern(&self.key)),
-            operation: raw.pack(&label, matches!(f, "read" | "get" | "watch" | "watch-next")),
+            operation: Operation::Raw(raw.into()),
             call: Timestamp(self.times[0].expect("an operation has a call time")),
             end: self.times[1].map(Timestamp),
             outcome,

@@ -165,7 +165,7 @@ export class ScenarioSource implements EditableSource {
     if (removesOperations(edits) && isObject(file)) {
       // Placeholders such as `{B#2}` may refer to a removed operation.
       const stripPlaceholders = (object: Record<string, Json>): void => {
-        for (const name of ["story", "notice"])
+        for (const name of ["setup", "result"])
           if (typeof object[name] === "string") object[name] = object[name].replace(/\{[^}]*\}/g, "…");
       };
       stripPlaceholders(file);

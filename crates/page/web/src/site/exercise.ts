@@ -94,7 +94,7 @@ export type SettingsField = { says: string } & (
 export interface SettingsExercise extends BaseExercise {
   kind: "settings";
   /** The contents of the scenario file. */
-  story: string;
+  scenario: string;
   variant?: string;
   edits?: Edits;
   fields: SettingsField[];
@@ -458,7 +458,7 @@ async function runSettings(
 ): Promise<Grade | undefined> {
   const changes = exercise.fields.map((field, index) => fieldEdits(field, values[index] ?? ""));
   if (values.length !== changes.length || changes.includes(undefined)) return undefined;
-  const scenario = new ScenarioSource(exercise.story);
+  const scenario = new ScenarioSource(exercise.scenario);
   const file = scenario.toFile(Object.assign({}, exercise.edits, ...changes) as Edits);
   const variants = asList(getPath(file, "variants")).filter(isObject);
   const variant = variants.find((candidate) => candidate.name === exercise.variant) ?? variants[0];

@@ -52,7 +52,7 @@ pub(crate) fn cluster(nodes: u16) -> Environment {
         nodes,
         network: Link::reliable(constant(1)),
         client_network: Link::reliable(constant(1)),
-        special_links: Vec::new(),
+        link_overrides: Vec::new(),
         clocks: Vec::new(),
         disks: Vec::new(),
         clients: Vec::new(),
@@ -61,7 +61,7 @@ pub(crate) fn cluster(nodes: u16) -> Environment {
         operator: Vec::new(),
         duration: ms(1_000),
         step_limit: 1_000_000,
-        afterwards: None,
+        recovery: None,
     }
 }
 
@@ -82,7 +82,7 @@ pub(crate) fn no_retry() -> Retry {
         backoff_multiplier: None,
         max_backoff: None,
         after_timeout: AfterTimeout::GiveUp,
-        ask_again_for_lock: None,
+        lock_retry_interval: None,
         deadline: None,
     }
 }

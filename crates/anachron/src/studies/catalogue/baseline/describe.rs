@@ -9,7 +9,7 @@ use std::path::Path;
 use std::sync::atomic::AtomicBool;
 
 use anachron_experiment::campaign::with_stated_checks;
-use anachron_scenario::{Claims, Script, canonical_json, documented_name, parse_duration};
+use anachron_scenario::{Claims, Script, canonical_json, parse_duration};
 use anachron_sorted::SortedSet;
 use anachron_trace::{Event, EventKind};
 use anachron_vocabulary::{Endpoint, NodeId};
@@ -27,7 +27,8 @@ use crate::studies::catalogue::VariantResult;
 const UNUSED_FIELDS: [&str; 3] = ["id", "settings", "claims"];
 
 /// The lists of a variant whose order has no meaning.
-const VARIANT_SETS: [&str; 4] = ["/strategy/weakenings", "/expect/holds", "/expect/breaks", "/expect/keeps"];
+const VARIANT_SETS: [&str; 4] =
+    ["/strategy/injected_bugs", "/expect/holds", "/expect/violates", "/expect/retains"];
 
 /// Returns the entry for the results of one scenario, in the baseline at this path.
 pub(super) fn entry(results: &[VariantResult<'_>], baseline: &Path) -> Entry {
@@ -173,19 +174,12 @@ fn first_receiver(events: &[Event], step: &ScriptStep) -> Option<NodeId> {
 }
 
 fn add_variant(lines: &mut Lines, mut variant: Json) {
-    for field in ["name", "title", "notice"] {
+    for field in ["name", "title", "result"] {
         take(&mut variant, field);
     }
     sort_lists(&mut variant, &VARIANT_SETS);
     if let Some(options) = variant.pointer_mut("/strategy/options") {
         normalize_durations(options);
-    }
-
-    for field in ["strategy", "expect"] {
-        if let Some(Json::Object(fields)) = variant.get(field) {
-            variant[field] =
-                fields.iter().map(|(name, value)| (documented_name(name), value.clone())).collect();
-        }
     }
     lines.add_fields(&variant);
 }

@@ -1,6 +1,5 @@
 //! Formats JSON values as the `label: value` lines of a baseline, so that a small edit changes one short line.
 
-use anachron_scenario::documented_name;
 use serde_json::{Map, Value as Json};
 
 use crate::sha256::sha256;
@@ -16,10 +15,10 @@ const MAX_VALUE_LENGTH: usize = 240;
 pub(super) struct Lines(pub(super) Vec<String>);
 
 impl Lines {
-    /// Adds each field of an object under its documented name.
+    /// Adds each field of an object.
     pub(super) fn add_fields(&mut self, object: &Json) {
         for (name, value) in object.as_object().into_iter().flat_map(sorted_fields) {
-            self.add(documented_name(name), value);
+            self.add(name, value);
         }
     }
 

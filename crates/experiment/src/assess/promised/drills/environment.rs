@@ -54,14 +54,14 @@ pub(super) fn to_scenario(environment: Environment, original: &Scenario, variant
     let mut scenario = Scenario {
         model: Model::Register,
         initial: Value::Null,
-        own_initial: [].into(),
+        initial_by_key: [].into(),
         keys: original.keys[..1].to_vec(),
         clients,
         faults,
         fault_plan: FaultPlan::default(),
         operator,
         duration,
-        afterwards: Recovery { heal: false, ..Recovery::default() },
+        recovery: Recovery { heal: false, ..Recovery::default() },
         variants: vec![Variant { seed, node_choices: Vec::new(), operator: None, ..variant.clone() }],
         ..original.clone()
     };
@@ -85,7 +85,7 @@ fn idle_cluster(original: &Environment, seed: u64, period: VirtualDuration) -> E
         nodes: original.nodes,
         network: Link::reliable(LATENCY),
         client_network: Link::reliable(LATENCY),
-        special_links: Vec::new(),
+        link_overrides: Vec::new(),
         clocks: Vec::new(),
         disks: vec![disk; original.nodes.into()],
         clients: Vec::new(),
@@ -94,7 +94,7 @@ fn idle_cluster(original: &Environment, seed: u64, period: VirtualDuration) -> E
         operator: Vec::new(),
         duration: period,
         step_limit: u64::MAX,
-        afterwards: None,
+        recovery: None,
     }
 }
 
@@ -179,7 +179,7 @@ fn add_client(
             backoff_multiplier: None,
             max_backoff: None,
             after_timeout: AfterTimeout::GiveUp,
-            ask_again_for_lock: None,
+            lock_retry_interval: None,
             deadline: None,
         },
     });

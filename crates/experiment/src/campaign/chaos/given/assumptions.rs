@@ -243,7 +243,7 @@ impl Given {
     /// Turns the network's message loss into a fault, because no deadline holds while messages are lost at any rate.
     pub(in crate::campaign::chaos) fn end_loss(&self, draft: &mut Draft, until: Option<VirtualTime>) {
         let scenario = &mut draft.scenario;
-        if !self.has_loss() || !scenario.afterwards.heal || !scenario.cluster.network.exceptions.is_empty() {
+        if !self.has_loss() || !scenario.recovery.heal || !scenario.cluster.network.exceptions.is_empty() {
             return;
         }
         let network = &mut scenario.cluster.network;
