@@ -84,8 +84,7 @@ def test_formats_agree_on_every_metric(variant: str, scenario: Path, tmp_path: P
         "rate = took > 9ms",
     ]
     files = ["--out", tmp_path / "out.csv", "--plot", tmp_path / "plot.svg"]
-    compact = anachron("sweep", scenario, *options, *files, "-v", "--width", 200)
-    terminal = anachron("sweep", scenario, *options, "--long-tables", "--width", 200)
+    terminal = anachron("sweep", scenario, *options, *files, "-v", "--width", 200)
     lines = anachron("sweep", scenario, *options, "--output", "jsonl").splitlines()
     [record] = [record for record in map(json.loads, lines) if record["kind"] == "sweep"]
     columns, cells = csv.reader((tmp_path / "out.csv").read_text().splitlines())
@@ -115,17 +114,18 @@ def test_formats_agree_on_every_metric(variant: str, scenario: Path, tmp_path: P
         # These need open-loop clients, clients that finish before the end of the run, or versions.
         assert has_value or metric in ("queued", "idle-messages", "siblings", "version-bytes"), metric
     for name, estimate in record["measures"].items():
-        pattern = rf"^{re.escape(name)} +{variant} +(\S+)(?: %| ms)?(?: \((\S+?)(?:–| to )(\S+)\))?$"
+        pattern = rf"^{re.escape(name)} +{variant} +(\S+)(?: %| ms)?(?: \((\S+?)(?:–| to )(\S+)\))?\*?$"
         printed = re.search(pattern, terminal, re.MULTILINE)
-        assert printed, (name, terminal)
-        if not name.endswith((".p90", ".p95", ".p99.9", ".p999", ".max")):
-            assert printed[0].split(variant, 1)[1].strip() in " ".join(compact.split()), (name, compact)
-        for text, (field, suffix) in zip(printed.groups(), FIELDS.items(), strict=True):
+        # The table omits most percentiles.
+        assert printed or name.endswith((".p90", ".p95", ".p99.9", ".p999", ".max")), (name, terminal)
+        for index, (field, suffix) in enumerate(FIELDS.items(), start=1):
             column, value = name + suffix, estimate[field]
             assert number(table.get(f"metric.{column}", table[column])) == value, column
             assert number(summary.get(f"metric.{column}", summary[column])) == value, column
             assert number(plotted.loc[name, field]) == number(wide[column]) == value, column
-            if text is None:
+            if not printed:
+                continue
+            if (text := printed[index]) is None:
                 is_constant_share = estimate["unit"] == "share" and sweep.runs[name].nunique() == 1
                 assert value is None or is_constant_share, column
             else:

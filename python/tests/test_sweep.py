@@ -229,19 +229,17 @@ def test_cancelled_shard_ends_the_sweep() -> None:
 
 
 def test_a_directory_continues_under_its_saved_version_of_chaos(tmp_path: Path) -> None:
-    assert "--chaos=1" in an.run(strategy="raft", seed=0, chaos=1).replay
+    with pytest.raises(an.AnachronError, match="release 2eaee26b"):
+        an.run(strategy="raft", seed=0, chaos=1)
 
     with ThreadPoolExecutor(1) as pool:
         shared: dict[str, Any] = {"strategy": "raft", "directory": tmp_path, "executor": pool, "shards": 2}
-        an.sweep(seeds=2, chaos=1, **shared)
-        # Release 09d7463a wrote the flag without a version.
-        command = tmp_path / "sweep.json"
-        command.write_text(command.read_text().replace("--chaos=1", "--chaos"))
+        an.sweep(seeds=2, chaos=3, **shared)
         continued = an.sweep(seeds=4, chaos=True, **shared)
 
-    whole = an.sweep(strategy="raft", seeds=4, chaos=1)
+    whole = an.sweep(strategy="raft", seeds=4, chaos=3)
     assert continued.summary.equals(whole.summary)
-    assert '"chaos":1' in continued.file.read_text()
+    assert '"chaos":3' in continued.file.read_text()
 
 
 def test_a_sweep_shows_what_it_has_not_tested() -> None:

@@ -18,11 +18,9 @@ const MAIN_SEEDS: u64 = 20_000;
 const OTHER_SEEDS: u64 = 2_000;
 
 /// The option that selects each generator, and the number of seeds in each mode.
-const GENERATORS: [(&str, u64); 6] = [
+const GENERATORS: [(&str, u64); 4] = [
     ("--generator=full", MAIN_SEEDS),
     ("--chaos=3", MAIN_SEEDS),
-    ("--chaos=2", OTHER_SEEDS),
-    ("--chaos=1", OTHER_SEEDS),
     ("--generator=swarm", OTHER_SEEDS),
     ("--generator=classic", OTHER_SEEDS),
 ];

@@ -13,7 +13,7 @@ use anachron::strategy::{
     Campaign, Declared, Failure, Generator, Mode, Quorums, Replica, VirtualDuration, campaign,
 };
 
-const USAGE: &str = "usage: protocol-benchmarks [--undeclared] (chaos1 | chaos2 | chaos3) TIMEOUT_MS SEEDS \
+const USAGE: &str = "usage: protocol-benchmarks [--undeclared] chaos3 TIMEOUT_MS SEEDS \
                      [original | blind | unseen] [PROTOCOL [BUG | none]]";
 
 /// The flag that withholds the optional declarations of every protocol.
@@ -133,9 +133,7 @@ fn main() -> Result<(), Box<dyn Error>> {
     let (flags, arguments): (Vec<String>, Vec<String>) =
         std::env::args().skip(1).partition(|argument| argument == UNDECLARED);
     let [generator, timeout, seeds, filters @ ..] = &arguments[..] else { return Err(USAGE.into()) };
-    let generator = [Generator::Chaos1, Generator::Chaos2, Generator::Chaos]
-        .into_iter()
-        .find(|known| known.name() == generator);
+    let generator = Generator::from_name(generator).filter(|generator| generator.is_chaos());
     let search = Search {
         generator: generator.ok_or(USAGE)?,
         timeout: VirtualDuration::millis(timeout.parse()?),

@@ -31,11 +31,11 @@
 //!
 //! [`published`] reruns the experiments of other papers and compares the results with their numbers.
 
-mod catalogue;
 mod checksum;
 pub(crate) mod command;
 mod compare;
 mod create;
+mod migrate;
 mod policy;
 pub mod published;
 mod results;
@@ -51,10 +51,11 @@ use anachron_sorted::SortedMap;
 use serde::{Deserialize, Serialize};
 
 use crate::output::{self, display_path};
-use command::Command;
+use crate::scenarios::MissingGenerator;
 pub use command::Executable;
 pub use compare::Differences;
 pub use create::{Bundle, Options, Progress};
+use migrate::StoredCommand;
 pub use policy::{Argument, ParsedCommand, Role, role};
 use sandbox::{Sandbox, check_path, read_inside};
 
@@ -62,23 +63,6 @@ use sandbox::{Sandbox, check_path, read_inside};
 const MANIFEST: &str = "artefact.json";
 /// The revision of human-readable output. Increase it when wording or layout changes without a new version number.
 const TEXT_FORMAT: u32 = 15;
-/// The first [`TEXT_FORMAT`] with the current defaults: campaigns use the `swarm` fault generator, and comparisons
-/// include pipelined Raft. Older artefacts are rerun with the defaults that created them.
-const SWARM_TEXT_FORMAT: u32 = 5;
-/// The first [`TEXT_FORMAT`] in which a comparison keeps the routing and the operator commands of its scenario.
-const FAITHFUL_TEXT_FORMAT: u32 = 7;
-/// The first [`TEXT_FORMAT`] in which shrinking keeps the cause of a violation.
-const SAME_CAUSE_TEXT_FORMAT: u32 = 9;
-/// The first [`TEXT_FORMAT`] in which `--chaos` means version 2, and a sweep prints the details of its rows only with `--verbose`.
-const CHAOS_2_TEXT_FORMAT: u32 = 10;
-/// The first [`TEXT_FORMAT`] in which the tables of a sweep have a column for each varied field and each statistic.
-const WIDE_TABLES_TEXT_FORMAT: u32 = 11;
-/// The first [`TEXT_FORMAT`] in which `--chaos` means version 3.
-const CHAOS_3_TEXT_FORMAT: u32 = 12;
-/// The first [`TEXT_FORMAT`] in which an artefact has the summaries of its sweeps as JSON, so that their text is not compared.
-const SUMMARIES_TEXT_FORMAT: u32 = 14;
-/// The first [`TEXT_FORMAT`] in which `--seeds N` is always a count, and the exit code of `merge` is that of the search.
-const COUNTED_SEEDS_TEXT_FORMAT: u32 = 15;
 
 /// An error from creating or reproducing an artefact.
 #[derive(Debug, thiserror::Error)]
@@ -235,7 +219,7 @@ impl Artefact {
     }
 
     /// Returns whether the artefact was created with this build's version number and revision of human-readable output. If
-    /// not, a rerun compares only the results, and ignores wording and layout.
+    /// not, a rerun compares only exit codes and data.
     pub fn is_from_this_release(&self) -> bool {
         self.manifest.anachron == env!("CARGO_PKG_VERSION") && self.manifest.text_format == TEXT_FORMAT
     }
@@ -252,8 +236,10 @@ impl Artefact {
                 path: self.directory.join(MANIFEST),
                 reason: format!("figure {number}: {reason}"),
             };
-            let command = Command::parse(&figure.command, executable).map_err(invalid)?;
-            commands.push(command.with_defaults_of(self.manifest.text_format));
+            commands.push(
+                migrate::read_command(&figure.command, self.manifest.text_format, executable)
+                    .map_err(invalid)?,
+            );
             figure
                 .files
                 .keys()
@@ -264,7 +250,11 @@ impl Artefact {
         for name in self.manifest.inputs.keys() {
             sandbox.write(name, &read_inside(&self.directory, name)?)?;
         }
-        commands.iter().try_for_each(|command| command.inputs(sandbox.path()).map(drop))?;
+        for command in &commands {
+            if let StoredCommand::Runnable(command) = command {
+                command.inputs(sandbox.path())?;
+            }
+        }
         Ok(Reproduction { artefact: self, executable, commands, sandbox })
     }
 }
@@ -273,7 +263,7 @@ impl Artefact {
 pub struct Reproduction<'a> {
     artefact: &'a Artefact,
     executable: &'a Executable,
-    commands: Vec<Command>,
+    commands: Vec<StoredCommand>,
     sandbox: Sandbox,
 }
 
@@ -284,8 +274,31 @@ impl Reproduction<'_> {
     /// Fails if the command cannot be started, a file cannot be read or written, or `interrupted` is set. A command that
     /// runs and fails is reported in the [`Differences`] instead.
     pub fn rerun(&mut self, index: usize, interrupted: &AtomicBool) -> Result<Differences, Error> {
-        let command = &self.commands[index];
+        let figure = &self.artefact.figures()[index];
+        let command = match &self.commands[index] {
+            StoredCommand::Runnable(command) => command,
+            StoredCommand::Needs(missing) => return self.skip(figure, missing),
+        };
+        if let Some(missing) = migrate::missing_generator_of_input(command, self.sandbox.path())? {
+            return self.skip(figure, &missing);
+        }
         let run = command.run(self.executable, &self.sandbox, index + 1, interrupted)?;
-        Differences::find(self.artefact, &self.artefact.figures()[index], &run, self.sandbox.path())
+        Differences::find(self.artefact, figure, &run, self.sandbox.path())
+    }
+
+    /// Reports a figure whose command needs something `missing`. Later commands get its recorded files.
+    fn skip(&self, figure: &Figure, missing: &str) -> Result<Differences, Error> {
+        for (name, sum) in &figure.files {
+            if let Ok(bytes) = read_inside(&self.artefact.directory, name)
+                && checksum::matches(sum, &bytes)
+            {
+                self.sandbox.write(name, &bytes)?;
+            }
+        }
+        let reason = format!(
+            "its command needs {missing}, which release {} was the last to have",
+            MissingGenerator::LAST_RELEASE
+        );
+        Ok(Differences { not_compared: Some(reason), ..Differences::default() })
     }
 }

@@ -43,6 +43,7 @@ pub use anachron_scenario::canonical_json;
 pub use anachron_scenario::{Change, ExpectedVerdict, ScenarioError, parse_duration};
 pub(crate) use built_in::{LECTURE_THEME, built_in_sources_with};
 pub use built_in::{built_in_ids, built_in_sources};
+pub use chaos::MissingGenerator;
 pub(crate) use chaos::undrawable;
 #[doc(hidden)]
 pub use delays::Delays;

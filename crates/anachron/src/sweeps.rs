@@ -42,6 +42,7 @@ mod header;
 mod identity;
 mod merge;
 pub mod metrics;
+mod migrate;
 mod modes;
 mod notes;
 mod options;
@@ -58,7 +59,6 @@ mod saved;
 mod saved_notes;
 mod selection;
 mod tally;
-#[doc(hidden)]
 pub mod text;
 mod warnings;
 
@@ -66,32 +66,25 @@ pub use anachron_experiment::check::Limits;
 #[cfg(feature = "clusters")]
 pub(crate) use anachron_experiment::intern;
 pub use anachron_experiment::sweep::Summary;
-#[doc(hidden)]
+#[doc(hidden)] // a module of an internal crate, which the command line shares
 pub use anachron_page::grid;
 pub use anachron_report::plot::{Axis, Size as PlotSize};
 pub use compare::Comparison;
-pub(crate) use compare::released_comparison_modes;
-#[doc(hidden)]
 pub use criterion::Criterion;
 pub(crate) use entry::Entry;
 pub use error::{Error, MergeProblem, Mismatch};
 pub use merge::Merge;
-#[doc(hidden)]
-pub use modes::ModeSettings;
-pub(crate) use modes::{ANSWERED, FALLBACKS};
+pub use modes::RecordedModes;
+pub(crate) use modes::{ANSWERED, FALLBACKS, ModeSettings};
 pub use options::{Options, Parameter, Shard, StopAt, Storage};
 pub use plot::{ImageFile, PlotFiles, PlotStyle};
 pub(crate) use provenance::FileHashes;
-#[cfg(feature = "clusters")]
-pub(crate) use provenance::hash_file;
 #[cfg(any(feature = "programs", feature = "clusters"))]
 pub(crate) use provenance::is_script;
 pub use provenance::{HOST_SIMULATION, RunIdentity};
 pub use records::RunRecord;
-#[doc(hidden)]
 pub use replay::Recorded;
 pub use results::{Results, Row};
-#[doc(hidden)]
 pub use rows::SmallCase;
 #[cfg(feature = "clusters")]
 pub(crate) use run::Repeat;

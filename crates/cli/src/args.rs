@@ -165,9 +165,6 @@ pub(crate) struct OutputArgs {
     /// Output width [default: terminal width, or 80]
     #[arg(long, global = true, value_name = "COLUMNS", value_parser = clap::value_parser!(u16).range(40..=1000), help_heading = "Output")]
     pub width: Option<u16>,
-    /// Print each statistic of a sweep on its own line, for rerunning the artefacts of earlier releases
-    #[arg(long, global = true, hide = true)]
-    pub long_tables: bool,
 }
 
 /// The values of `--output`.

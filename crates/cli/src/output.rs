@@ -64,8 +64,7 @@ impl Output {
             Format::Human => Style { width: width.unwrap_or(80), ascii, colour },
             Format::Jsonl => Style::default(),
         };
-        let layout = Layout { has_long_tables: args.long_tables, ..Layout::default() };
-        Self { format: args.format, layout, is_silent: false, ..Self::silent(style) }
+        Self { format: args.format, is_silent: false, ..Self::silent(style) }
     }
 
     /// Returns an output for work whose notices are not about the command's result, such as trying another command line.

@@ -25,7 +25,7 @@ const SWEEP_HEADER: &[u8] = br#"{"v":1,"kind":"header","#;
 pub(crate) struct SingleRun<'a> {
     pub scenario: Option<&'a OsStr>,
     flags: &'a FlagArgs,
-    chaos: ChaosArg,
+    chaos: &'a ChaosArg,
     program: &'a ProgramArgs,
     overrides: &'a OverrideArgs,
     variant: Option<&'a str>,
@@ -38,7 +38,7 @@ impl<'a> From<&'a RunArgs> for SingleRun<'a> {
         Self {
             scenario: scenario.as_deref(),
             flags,
-            chaos: chaos.replaying(args.expect_run),
+            chaos,
             program,
             overrides,
             variant: variant.as_deref(),
@@ -53,7 +53,7 @@ impl<'a> From<&'a ShrinkArgs> for SingleRun<'a> {
         Self {
             scenario: scenario.as_deref(),
             flags,
-            chaos: chaos.replaying(args.expect_run),
+            chaos,
             program,
             overrides,
             variant: variant.as_deref(),
@@ -69,7 +69,7 @@ impl SingleRun<'_> {
             return self.load_saved(path, output);
         }
         let loaded = self.request(self.scenario, self.flags.to_flags()).load(output)?;
-        Ok((loaded.select(self.overrides, &self.chaos, self.variant, self.seed, output)?, self.seed))
+        Ok((loaded.select(self.overrides, self.chaos, self.variant, self.seed, output)?, self.seed))
     }
 
     /// Returns the files that no output may overwrite: those of the loaded `source`, and a sweep file.
@@ -87,6 +87,7 @@ impl SingleRun<'_> {
     /// Loads a run of a sweep file. A flag that the sweep has varied selects a row.
     fn load_saved(&self, path: &Path, output: &Output) -> Result<(Loaded, Option<u64>), CliError> {
         let all = Results::open(path)?;
+        all.ensure_generator()?;
         let first = all.rows().next().expect("a sweep has a row");
         let (mut flags, mut selectors) = self.flags.split(&|name| first.parameters().contains_key(name));
         let lists_strategies = !flags.strategies.is_empty();
@@ -107,15 +108,6 @@ impl SingleRun<'_> {
         if self.chaos.is_set() && all.rows().all(|row| row.broken_guarantees().is_none()) {
             return Err(CliError::usage(format!(
                 "the sweep in `{}` did not use `--chaos`",
-                display_path(path)
-            ))
-            .with_hint("remove the flag; a sweep file records how its runs were made"));
-        }
-        if let Some((named, saved)) = self.chaos.version().zip(row.chaos_version())
-            && named != saved
-        {
-            return Err(CliError::usage(format!(
-                "the sweep in `{}` used `--chaos={saved}`, not `--chaos={named}`",
                 display_path(path)
             ))
             .with_hint("remove the flag; a sweep file records how its runs were made"));
@@ -141,7 +133,7 @@ impl SingleRun<'_> {
             let swept = load(Placement::BesideVariants).or_else(|_| load(Placement::Alone))?;
             Loaded::of_row(row.source(&swept)?, row.variant(), self.program.to_program()?)
         };
-        let chaos = ChaosArg::of_version(row.chaos_version());
+        let chaos = ChaosArg::new(row.chaos_version().is_some());
         Ok((loaded.select(self.overrides, &chaos, unswept, Some(seed), output)?, Some(seed)))
     }
 

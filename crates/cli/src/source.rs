@@ -97,14 +97,12 @@ pub(crate) fn open_or_build(
 ) -> Result<(Source, Flags), Error> {
     if let Some(name) = name {
         let mut source = open_with(name, table, output)?;
-        chaos.pin(&mut source)?;
         source.use_saved_delays(flags);
         output.notify_all(source.replaced_options(&flags.strategies));
         return Ok((source, flags.clone()));
     }
     let mut source = flags.to_source(table)?;
     source.executable = executable(output.style);
-    chaos.pin(&mut source)?;
     let faults = source.scenario.random_faults();
     if faults.clock_drift_ppm().is_none() && flags.faults.iter().any(|name| name.contains("clock-drift")) {
         output.notify(

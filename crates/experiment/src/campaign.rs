@@ -37,7 +37,7 @@ pub use crate::requirements::incomplete_after_healing;
 use crate::strategy::mode::options;
 use crate::strategy::{Mode, OptionError, StrategyEntry, built_in_strategies, configure};
 use crate::{Experiment, ExperimentError};
-pub use chaos::{CHAOS_VERSION, WITHOUT_STANDBY};
+pub use chaos::CHAOS_VERSION;
 pub use check::Cause;
 #[doc(hidden)]
 pub use digest::Digest;

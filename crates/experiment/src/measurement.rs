@@ -20,8 +20,6 @@ pub(crate) struct Setup {
     pub(crate) default_max_wait: OnceLock<u64>,
     /// Whether a caller may read [`RunResult::events`](crate::RunResult::events).
     pub(crate) keeps_events: bool,
-    /// Whether requests are followed beyond the end of the run.
-    pub(crate) follows_requests: bool,
 }
 
 impl Setup {
@@ -42,7 +40,6 @@ impl Setup {
             max_wait: scenario.max_wait(),
             default_max_wait: OnceLock::new(),
             keeps_events: true,
-            follows_requests: true,
         }
     }
 

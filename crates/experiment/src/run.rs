@@ -145,12 +145,6 @@ pub(crate) fn with_storm_limit(environment: &Environment) -> Environment {
 }
 
 impl Experiment {
-    /// Leaves the requests that are in flight at the end unfinished, as the releases did whose artefacts must still be reproduced.
-    #[doc(hidden)]
-    pub fn cut_off_requests(&mut self) {
-        self.measurement.follows_requests = false;
-    }
-
     /// Declares that the scenario's duration is only a default, on which no metric may depend.
     #[doc(hidden)]
     pub fn ignore_duration(&mut self) {

@@ -149,7 +149,7 @@ impl<'a> Comparison<'a> {
             .try_for_each(|line| command_output(&mut self.on_linux(line)).map(drop));
         self.record("reproducing on Linux", result);
         self.expect("reproduce ../linux/native", 0, "2 of 2 figures reproduced");
-        self.expect("reproduce released", 0, "2 of 2 figures reproduced");
+        self.expect("reproduce released", 3, "1 of 2 figures reproduced, 1 not compared");
         let _ = fs::remove_dir_all(self.dir().with_file_name("foreign"));
     }
 

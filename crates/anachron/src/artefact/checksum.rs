@@ -1,23 +1,15 @@
-//! File checksums: SHA-256, and the legacy 128-bit hash found in older artefacts.
+//! The checksums of files.
 
 use std::collections::BTreeMap;
 use std::fs;
-use std::hash::Hasher as _;
 use std::path::Path;
 
-use anachron_trace::FingerprintHasher;
-
-use super::Error;
+use super::{Error, migrate};
 use crate::sha256::sha256;
 
-/// Returns whether `bytes` matches a recorded checksum, whose length identifies the algorithm.
+/// Returns whether `bytes` matches a recorded checksum.
 pub(super) fn matches(recorded: &str, bytes: &[u8]) -> bool {
-    if recorded.len() != 32 {
-        return sha256(bytes) == recorded;
-    }
-    let mut hasher = FingerprintHasher::default();
-    hasher.write(bytes);
-    hasher.fingerprint().to_string() == recorded
+    migrate::matches_short_checksum(recorded, bytes) || sha256(bytes) == recorded
 }
 
 /// Returns the SHA-256 hash of every file under `root`, by relative path.

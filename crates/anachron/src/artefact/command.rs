@@ -39,12 +39,12 @@ impl Executable {
 /// A command line that has passed the allow-list.
 pub(super) struct Command {
     /// The arguments, without the program name.
-    arguments: Vec<String>,
-    approved: Approved,
-    /// Whether the summaries of its sweep are among the command's files. An earlier artefact has only its text.
-    keeps_summaries: bool,
-    /// Whether the recorded exit code says anything about the result. That of an earlier `merge` was always 0.
-    has_recorded_code: bool,
+    pub arguments: Vec<String>,
+    pub approved: Approved,
+    /// Whether the summaries of its sweep are among the command's files.
+    pub keeps_summaries: bool,
+    /// Whether the recorded exit code says anything about the result.
+    pub has_recorded_code: bool,
 }
 
 /// The results of running a [`Command`].
@@ -57,8 +57,6 @@ pub(super) struct Run<'a> {
     pub stderr: Option<String>,
     /// The name of the file that holds standard output.
     pub stdout_file: String,
-    /// The files that only present results which another file has, so that their wording may change.
-    pub presentations: Vec<PathBuf>,
     /// The checksums of the files that the command created or changed, by path.
     pub files: BTreeMap<String, String>,
 }
@@ -93,66 +91,7 @@ impl Command {
         ["sweep", "merge", "campaign", "compare"].contains(&&*self.approved.subcommand)
     }
 
-    /// Adds arguments that select the defaults of older releases, unless the command overrides them: the `classic` fault
-    /// generator for `campaign` and `mutants`, and the original list of modes and treatment of the scenario for `compare`.
-    pub(super) fn with_defaults_of(mut self, text_format: u32) -> Self {
-        let is_classic = text_format < super::SWARM_TEXT_FORMAT;
-        let mut arguments: Vec<&str> = match &*self.approved.subcommand {
-            "campaign" | "mutants" if is_classic && !self.approved.has("--generator") => {
-                vec!["--generator", "classic"]
-            }
-            "compare" if is_classic && !self.approved.has("MODE") => {
-                crate::sweeps::released_comparison_modes()
-            }
-            "shrink" if text_format < super::SAME_CAUSE_TEXT_FORMAT => vec!["--any-cause"],
-            "sweep" if text_format < super::CHAOS_2_TEXT_FORMAT => vec!["--verbose"],
-            _ => Vec::new(),
-        };
-        if self.approved.subcommand == "compare" && text_format < super::FAITHFUL_TEXT_FORMAT {
-            arguments.push("--rewrite-scenario");
-        }
-        let has_tables = ["sweep", "merge", "campaign"].contains(&&*self.approved.subcommand);
-        if has_tables && text_format < super::WIDE_TABLES_TEXT_FORMAT {
-            arguments.push("--long-tables");
-        }
-        // Only the text of an earlier artefact has its results, so the rerun must print all of them.
-        if self.is_sweep() && text_format < super::SUMMARIES_TEXT_FORMAT {
-            self.keeps_summaries = false;
-            arguments.push("--full-tables");
-        }
-        if text_format < super::COUNTED_SEEDS_TEXT_FORMAT {
-            self.has_recorded_code = self.approved.subcommand != "merge" || self.approved.has("--strict");
-            self.select_single_seed();
-        }
-        let end = self.end_of_options();
-        if text_format < super::CHAOS_3_TEXT_FORMAT {
-            let version = if text_format < super::CHAOS_2_TEXT_FORMAT { "=1" } else { "=2" };
-            let flags = self.arguments[..end].iter_mut().filter(|argument| *argument == "--chaos");
-            flags.for_each(|flag| flag.push_str(version));
-        }
-        self.arguments.splice(end..end, arguments.into_iter().map(str::to_owned));
-        self
-    }
-
-    /// Rewrites `--seeds N` to `--seed N` in the commands in which it selected one seed.
-    fn select_single_seed(&mut self) {
-        let selected_one = match &*self.approved.subcommand {
-            "sweep" => self.approved.has("SCENARIO"),
-            subcommand => ["campaign", "compare"].contains(&subcommand),
-        };
-        if !selected_one {
-            return;
-        }
-        for index in 0..self.end_of_options() {
-            let Some(rest) = self.arguments[index].strip_prefix("--seeds") else { continue };
-            let value = rest.strip_prefix('=').or(self.arguments.get(index + 1).map(String::as_str));
-            if value.is_some_and(|value| !value.contains("..")) {
-                self.arguments[index] = format!("--seed{rest}");
-            }
-        }
-    }
-
-    fn end_of_options(&self) -> usize {
+    pub(super) fn end_of_options(&self) -> usize {
         self.arguments.iter().position(|argument| argument == "--").unwrap_or(self.arguments.len())
     }
 
@@ -216,15 +155,8 @@ impl Command {
         let stderr = (!RESULT_CODES.contains(&code))
             .then(|| String::from_utf8_lossy(&output.stderr).trim_end().to_owned());
 
-        let mut presentations = Vec::new();
-        // The report on a campaign of modes has the digests of its runs. That on a scenario, which runs under `--chaos`, has no data.
-        if self.approved.subcommand == "campaign" && is_chaos_sweep(&sandbox.path().join(&summaries_file)) {
-            presentations.extend(self.approved.report.iter().map(|report| sandbox.path().join(report)));
-        }
         if !self.keeps_summaries {
             files.remove(&summaries_file);
-        } else if files.contains_key(&summaries_file) {
-            presentations.push(sandbox.path().join(&stdout_file));
         }
         Ok(Run {
             subcommand: &self.approved.subcommand,
@@ -232,16 +164,9 @@ impl Command {
             has_recorded_code: self.has_recorded_code,
             stderr,
             stdout_file,
-            presentations,
             files,
         })
     }
-}
-
-fn is_chaos_sweep(summaries: &Path) -> bool {
-    let text = std::fs::read_to_string(summaries).unwrap_or_default();
-    let first = text.lines().next().and_then(|line| serde_json::from_str::<serde_json::Value>(line).ok());
-    first.is_some_and(|summary| summary.get("chaos").is_some())
 }
 
 /// Returns the scenarios of a catalogue's directory, relative to `root`. Any other name is returned unchanged.
@@ -275,20 +200,6 @@ mod tests {
             assert!(parse(change).is_err_and(|message| message.contains("file of delays")), "{change}");
         }
         assert!(parse(r#"latency.empirical=["1ms"]"#).is_ok());
-    }
-
-    #[test]
-    fn an_earlier_sweep_keeps_its_chaos_and_its_details() {
-        let executable =
-            Executable::new("anachron".into(), |words| Ok(ParsedCommand::new(&words[1], Vec::new())));
-        let arguments = |format| {
-            Command::parse("anachron sweep --chaos", &executable).unwrap().with_defaults_of(format).arguments
-        };
-        assert_eq!(arguments(9), ["sweep", "--chaos=1", "--verbose", "--long-tables", "--full-tables"]);
-        assert_eq!(arguments(10), ["sweep", "--chaos=2", "--long-tables", "--full-tables"]);
-        assert_eq!(arguments(11), ["sweep", "--chaos=2", "--full-tables"]);
-        assert_eq!(arguments(13), ["sweep", "--chaos", "--full-tables"]);
-        assert_eq!(arguments(14), ["sweep", "--chaos"]);
     }
 
     #[test]

@@ -1,29 +1,58 @@
 //! Compares a figure's files with those recorded in the artefact.
 //!
 //! Files from the same release must be identical, except for wall-clock times, layout and colours in the standard
-//! output of `check` and `run`. Wording and layout change between releases, so files from another release are compared by
-//! their results instead: see [`super::results`]. Its plots and HTML reports are not compared, and its CSV and `.dat` files
-//! must hold the same values, to which a later release may add. Nor is the text of a sweep compared, if the artefact has its
-//! summaries as JSON.
+//! output of `check` and `run`. Wording and layout change between releases, so a figure from another release is compared by its
+//! exit code and its data: its JSON, CSV and `.dat` files must hold the same values, to which a later release may add. Its text,
+//! plots and HTML reports are not compared. If its text differs and it has no data, the figure counts as not compared.
 
 use std::path::Path;
 
 use super::command::Run;
 use super::sandbox::read_inside;
-use super::{Artefact, Error, Figure, catalogue, checksum, results};
+use super::{Artefact, Error, Figure, checksum, results};
 use crate::scenarios::Number;
 
 /// The differences between a rerun figure and the recorded one.
 #[derive(Clone, Debug, Default)]
 #[non_exhaustive]
 pub struct Differences {
-    /// A description of each difference in the results. It is empty if the figure was reproduced.
+    /// A description of each difference in the results. It is empty if the figure was reproduced or not compared.
     pub results: Vec<String>,
-    /// The files that differ from those of another release, but have the same results. Plots and HTML reports are assumed
-    /// to have the same results.
+    /// The reason why the results could not be compared, if there is one.
+    pub not_compared: Option<String>,
+    /// The files that differ from those of another release, but have the same results. Text, plots and HTML reports are assumed
+    /// to have the results of the data.
     pub reformatted: Vec<String>,
     /// The command's standard error, if it failed.
     pub error: Option<String>,
+}
+
+/// What a file of a figure holds.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Content {
+    /// A plot or an HTML report.
+    Picture,
+    /// Values with this delimiter.
+    Table(u8),
+    Json,
+    /// Anything else, whose wording may change.
+    Text,
+}
+
+impl Content {
+    fn of(name: &str, bytes: &[u8]) -> Self {
+        match Path::new(name).extension().unwrap_or_default().to_ascii_lowercase().to_str() {
+            Some("svg" | "pdf" | "png" | "html") => Self::Picture,
+            Some("csv") => Self::Table(b','),
+            Some("dat") => Self::Table(b'\t'),
+            _ if str::from_utf8(bytes).ok().and_then(results::parse).is_some() => Self::Json,
+            _ => Self::Text,
+        }
+    }
+
+    fn is_data(self) -> bool {
+        matches!(self, Self::Table(_) | Self::Json)
+    }
 }
 
 impl Differences {
@@ -41,6 +70,9 @@ impl Differences {
                 .results
                 .push(format!("the command failed with exit code {}, also when it was recorded", run.code));
         }
+
+        let mut has_data = false;
+        let mut has_other_text = false;
         for name in run.files.keys() {
             let Some(sum) = figure.files.get(name) else {
                 differences.results.push(format!("{name} is new"));
@@ -48,9 +80,12 @@ impl Differences {
             };
             let new = read_inside(sandbox, name)?;
             if checksum::matches(sum, &new) {
+                has_data |= Content::of(name, &new).is_data();
                 continue;
             }
             let old = read_inside(&artefact.directory, name).ok();
+            let content = Content::of(name, old.as_deref().unwrap_or(&new));
+            has_data |= content.is_data();
             let texts =
                 old.as_deref().and_then(|old| str::from_utf8(old).ok()).zip(str::from_utf8(&new).ok());
             // Compare with the recorded file only if it still matches its checksum in the manifest.
@@ -62,10 +97,10 @@ impl Differences {
             }
             // A sweep file names its build, and one release can have several.
             let is_sweep_file = intact.is_some_and(|(old, _)| old.starts_with(r#"{"v":1,"kind":"header","#));
-            let is_only_presentation = intact.is_some() && run.presentations.contains(&sandbox.join(name));
             if (is_sweep_file || !artefact.is_from_this_release())
-                && (is_only_presentation || has_same_results(name, is_stdout, run.subcommand, intact))
+                && has_same_results(content, run.subcommand, intact)
             {
+                has_other_text |= content == Content::Text;
                 differences.reformatted.push(name.clone());
             } else {
                 let location = texts.and_then(|(old, new)| first_difference(old, new));
@@ -74,34 +109,25 @@ impl Differences {
         }
         let missing = figure.files.keys().filter(|name| !run.files.contains_key(*name));
         differences.results.extend(missing.map(|name| format!("{name} is missing")));
+
+        if differences.results.is_empty() && has_other_text && !has_data {
+            differences.reformatted.clear();
+            differences.not_compared =
+                Some("its results are only in text, which differs between releases".to_owned());
+        }
         Ok(differences)
     }
 }
 
-/// Returns whether a regenerated file has the same results as the one that another release recorded. `texts` holds the
+/// Returns whether a regenerated file may have the same results as the one that another release recorded. `texts` holds the
 /// recorded and the regenerated text, if both are available.
-fn has_same_results(name: &str, is_stdout: bool, subcommand: &str, texts: Option<(&str, &str)>) -> bool {
-    let extension = Path::new(name).extension().unwrap_or_default().to_ascii_lowercase();
-    match (extension.to_str(), texts) {
-        // Plots and HTML reports only present results that the command also prints.
-        (Some("svg" | "pdf" | "png" | "html"), _) => true,
-        (_, None) => false,
-        (_, Some((old, new))) if subcommand == "catalogue" => catalogue::has_recorded_results(old, new),
-        (Some("csv"), Some((old, new))) => has_recorded_values(old, new, b','),
-        (Some("dat"), Some((old, new))) => has_recorded_values(old, new, b'\t'),
-        (_, Some((old, new))) => results::is_same_json(old, new).unwrap_or_else(|| {
-            let extract = |text| {
-                if is_stdout {
-                    results::extract_from_stdout(subcommand, text)
-                } else {
-                    results::extract_from_report(text)
-                }
-            };
-            let old = extract(old);
-            // `shrink --out` prints no results. Anywhere else, finding none means that the format is unknown.
-            (!old.is_empty() || (is_stdout && subcommand == "shrink"))
-                && results::are_same(&old, &extract(new))
-        }),
+fn has_same_results(content: Content, subcommand: &str, texts: Option<(&str, &str)>) -> bool {
+    let Some((old, new)) = texts else { return content == Content::Picture };
+    match content {
+        Content::Picture | Content::Text => true,
+        Content::Table(delimiter) => has_recorded_values(old, new, delimiter),
+        Content::Json if subcommand == "catalogue" => results::has_recorded_expectations(old, new),
+        Content::Json => results::is_same_json(old, new) == Some(true),
     }
 }
 
@@ -225,12 +251,6 @@ fn uncolored_words(line: &str) -> impl Iterator<Item = &str> {
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn only_the_standard_output_of_shrink_may_lack_results() {
-        assert!(has_same_results("stdout.txt", true, "shrink", Some(("", ""))));
-        assert!(!has_same_results("small.txt", false, "shrink", Some(("one text", "another text"))));
-    }
 
     #[test]
     fn data_files_may_only_gain_values() {

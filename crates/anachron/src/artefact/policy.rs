@@ -69,7 +69,7 @@ const COMMANDS: [(&str, Arguments); 11] = [
             (Value, EXPERIMENT),
             (Scenario, "SCENARIO"),
             (Output, "--plot"),
-            (Value, "MODE --seeds --seed --seed-count --set --strict --rewrite-scenario"),
+            (Value, "MODE --seeds --seed --seed-count --set --strict"),
         ],
     ),
     (
@@ -183,8 +183,6 @@ pub(super) struct Approved {
     pub scenarios: Vec<String>,
     /// The other files that the command reads.
     pub inputs: Vec<String>,
-    /// The value of `--report`.
-    pub report: Option<String>,
     /// The canonical names of the arguments.
     pub names: Vec<String>,
 }
@@ -217,7 +215,6 @@ pub(super) fn approve(ParsedCommand { subcommand, arguments }: ParsedCommand) ->
         match role {
             Scenario => approved.scenarios.extend(values),
             Input => approved.inputs.extend(values),
-            Output if name == "--report" => approved.report = values.into_iter().next(),
             Value | Output => {}
         }
         approved.names.push(name);

@@ -31,7 +31,6 @@ use serde_json::json;
 use crate::scenarios::{self, Source};
 use crate::sweeps::Limits;
 use crate::sweeps::metrics::Estimate;
-#[doc(hidden)]
 pub use drawing::Drawing;
 
 /// An error from measuring a figure.

@@ -6,8 +6,7 @@ use std::sync::atomic::AtomicBool;
 use anachron_trace::Fingerprint;
 
 use super::{ClusterRun, Error};
-use crate::sha256::sha256;
-use crate::sweeps::{FileHashes, RunIdentity, hash_file, is_script};
+use crate::sweeps::{FileHashes, RunIdentity, is_script};
 
 /// The result of running a seed more than once.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -50,16 +49,6 @@ impl ClusterRun {
         // A file that the run changes is not one of its inputs.
         let reads = outcome.outside_reads.difference(&outcome.outside_writes).map(|path| source_file(path));
         FileHashes::new(&file.directory, reads.filter(is_own).chain(outcome.binaries.iter().cloned()))
-    }
-
-    /// Returns a short hash of the executables, libraries and Java archives that the run has loaded. A replay is guaranteed to
-    /// match only while they are unchanged.
-    pub fn binaries_hash(&self) -> String {
-        let mut hashes: Vec<String> =
-            self.outcome.binaries.iter().filter_map(|path| hash_file(path)).collect();
-        anachron_sorted::by(&mut hashes, Ord::cmp);
-        hashes.dedup();
-        sha256(hashes.concat().as_bytes())[..12].to_owned()
     }
 
     /// Tests that the seed replays, by running it again unless an `earlier` run had the same fingerprint. If any of the runs

@@ -109,7 +109,11 @@ impl Cluster {
 
     fn case_path(&self, case: &SavedCase, directory: &Path) -> PathBuf {
         // The hash keeps the files of different searches apart.
-        let hash = sha256(format!("{} {} {:?}", self.digest(), case.seed, case.schedule).as_bytes());
+        let schedule = case
+            .schedule
+            .as_ref()
+            .map_or("None".to_owned(), |text| format!("Some({})", serde_json::json!(text)));
+        let hash = sha256(format!("{} {} {schedule}", self.digest(), case.seed).as_bytes());
         directory.join(format!("{}-{}-{}.toml", self.name(), case.number, &hash[..6]))
     }
 

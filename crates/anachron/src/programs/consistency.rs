@@ -27,7 +27,7 @@ use crate::check::{Guarantee, History, IsolationLevel, Model};
 /// A consistency model for transactions: an [`IsolationLevel`] or a session guarantee.
 ///
 /// A session guarantee holds if the history is causally consistent, and is otherwise undecided.
-#[derive(Clone, Copy, PartialEq, Eq)]
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct ConsistencyModel(Guarantee);
 
 impl ConsistencyModel {
@@ -91,17 +91,6 @@ impl ConsistencyModel {
 impl From<IsolationLevel> for ConsistencyModel {
     fn from(level: IsolationLevel) -> Self {
         Self(level.into())
-    }
-}
-
-/// Sweep files identify a test by a hash that includes this text.
-impl fmt::Debug for ConsistencyModel {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("ConsistencyModel")
-            .field("name", &self.name())
-            .field("title", &self.to_string())
-            .field("level", &self.0.isolation_level())
-            .finish()
     }
 }
 

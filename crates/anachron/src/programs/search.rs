@@ -7,9 +7,11 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Mutex, OnceLock, PoisonError};
 use std::{env, fs};
 
+use anachron_program::{Test as TestGenerator, to_file_form};
 use anachron_report::Style;
+use serde_json::{Value as Json, json};
 
-use super::{Error, Generator, Test, TestRun};
+use super::{Error, Generator, Nemesis, Test, TestRun, Topology};
 use crate::runs::Status;
 use crate::sha256::sha256;
 use crate::sweeps::{
@@ -65,14 +67,13 @@ impl Test {
     ///
     /// # Errors
     /// Fails if there are no seeds, or if the file is unusable or belongs to another program or test.
-    #[doc(hidden)]
     pub fn plan(&self, options: &Options, inputs: &[&Path]) -> Result<Sweep, sweeps::Error> {
         let mut options = Options { limits: self.limits, ..options.clone() };
         if self.is_live {
             // Live runs would disturb each other's timing.
             options.limits.threads = NonZeroUsize::MIN;
         }
-        let digest = options.storage.path().map(|_| self.digest()).unwrap_or_default();
+        let digest = options.storage.path().map(|_| self.digest()).transpose()?.unwrap_or_default();
         let inputs: Vec<&Path> = self.program.files().chain(inputs.iter().copied()).collect();
         let programs = options.storage.path().map(|_| Programs {
             directory: working_directory(),
@@ -93,7 +94,6 @@ impl Test {
     ///
     /// # Errors
     /// Fails if a seed cannot be run, or if the results cannot be saved.
-    #[doc(hidden)]
     pub fn search<'a>(
         &'a self,
         mut sweep: Sweep,
@@ -153,16 +153,78 @@ impl Test {
     }
 
     /// Returns a hash of the program's files and of the settings that affect a run.
-    fn digest(&self) -> String {
+    fn digest(&self) -> Result<String, sweeps::Error> {
         let files: Vec<String> =
             self.program.files().map(|path| sha256(&fs::read(path).unwrap_or_default())).collect();
-        let settings = (
-            (self.program.command_line(Style::default()), files, self.is_live),
-            (&self.scenario, &self.scenario_generator, self.fault_generator == Some(Generator::Classic)),
-            (self.topology, self.clients, self.clients_per_node, self.rate, &self.operations),
-            (&self.models, self.availability, self.allows_services, self.checks_reported_state),
-        );
-        sha256(format!("{settings:?}").as_bytes())
+        let scenario = self.scenario.clone().map(|scenario| to_file_form(self.workload, scenario).to_json());
+        let scenario = scenario.transpose().map_err(|error| {
+            sweeps::Error::Syntax(format!("cannot save a search of this scenario: {error}"))
+        })?;
+        let models: Vec<&str> = self.models.iter().map(|model| model.name()).collect();
+
+        let settings = json!({
+            "command": self.program.command_line(Style::default()),
+            "files": files,
+            "live": self.is_live,
+            "scenario": scenario,
+            "generated": generator_settings(&self.scenario_generator),
+            "classic": self.fault_generator == Some(Generator::Classic),
+            "topology": topology_name(self.topology),
+            "clients": self.clients,
+            "clients_per_node": self.clients_per_node,
+            "rate": self.rate,
+            "operations": self.operations,
+            "models": models,
+            "availability": self.availability,
+            "services": self.allows_services,
+            "reported_state": self.checks_reported_state,
+        });
+        Ok(sha256(settings.to_string().as_bytes()))
+    }
+}
+
+/// Returns the settings from which each seed generates its scenario.
+fn generator_settings(generator: &TestGenerator) -> Json {
+    let TestGenerator {
+        workload,
+        nodes,
+        clients,
+        pause,
+        time,
+        latency,
+        loss,
+        nemeses,
+        nemesis_interval,
+        keys,
+        steps,
+        writes,
+    } = generator;
+    let nemesis_name =
+        |nemesis: &Nemesis| Nemesis::ALL.iter().find(|(_, listed)| listed == nemesis).map(|(name, _)| *name);
+    // Three quantiles tell apart all the distributions that a test can have.
+    let latencies = [1, 2, 3].map(|quarters| latency.sample([u64::MAX / 4 * quarters; 2]).0);
+    json!({
+        "workload": workload.name(),
+        "nodes": nodes,
+        "clients": clients,
+        "pause_ns": pause.map(|pause| pause.0),
+        "time_ns": time.0,
+        "latency_quartiles_ns": latencies,
+        "loss": loss.to_string(),
+        "nemeses": nemeses.iter().map(nemesis_name).collect::<Vec<_>>(),
+        "nemesis_interval_ns": nemesis_interval.0,
+        "keys": keys,
+        "steps": steps,
+        "writes": writes,
+    })
+}
+
+fn topology_name(topology: Topology) -> String {
+    match topology {
+        Topology::Grid => "grid".to_owned(),
+        Topology::Line => "line".to_owned(),
+        Topology::Total => "total".to_owned(),
+        Topology::Tree(children) => format!("tree{children}"),
     }
 }
 

@@ -290,34 +290,7 @@ impl Test {
         self.run_with(self.fault_generator.unwrap_or(Generator::Swarm), seed, interrupt)
     }
 
-    /// Like [`run`](Self::run), but for a seed from a replay command, which may not record the fault generator.
-    ///
-    /// If no [`generator`](Self::generator) was set and the seed does not fail with the default generator, the
-    /// seed is run again with the classic generator, and the second run is returned if it fails. There is no
-    /// second run for a live test, or if both generators would produce the same faults.
-    ///
-    /// # Errors
-    /// Fails as [`run`](Self::run) does.
-    pub fn replay<'a>(&'a self, seed: u64, interrupt: &'a AtomicBool) -> Result<TestRun<'a>, Error> {
-        let run = self.run(seed, interrupt)?;
-        Ok(self.classic_failure(&run)?.unwrap_or(run))
-    }
-
-    /// Returns the second run of [`replay`](Self::replay), if there is one and it fails.
-    ///
-    /// # Errors
-    /// Fails as [`run`](Self::run) does.
-    #[doc(hidden)]
-    pub fn classic_failure<'a>(&'a self, run: &TestRun<'a>) -> Result<Option<TestRun<'a>>, Error> {
-        if run.assessment.has_failed() || self.implicit_generator().is_none() || self.is_live {
-            return Ok(None);
-        }
-        let classic = self.run_with(Generator::Classic, run.seed(), run.interrupt)?;
-        Ok(classic.assessment.has_failed().then_some(classic))
-    }
-
     /// Returns the fault generator if it was chosen by default and affects the runs, so that a replay command must name it.
-    #[doc(hidden)]
     pub fn implicit_generator(&self) -> Option<Generator> {
         let matters = self.scenario.is_none()
             && self.scenario_generator.nemeses.iter().any(|&nemesis| nemesis != Nemesis::Partition);
@@ -369,7 +342,7 @@ impl Test {
         Ok(Scenario { variants: vec![only], ..scenario.clone() })
     }
 
-    /// Asserts that every seed passes. If `ANACHRON_SEED` is set, only that seed is [replayed](Self::replay), with the
+    /// Asserts that every seed passes. If `ANACHRON_SEED` is set, only that seed is run, with the
     /// generator that `ANACHRON_GENERATOR` names, if any.
     ///
     /// # Panics
@@ -380,10 +353,9 @@ impl Test {
     pub fn assert(&self, seeds: Range<u64>) {
         let interrupt = AtomicBool::new(false);
         let result = match (replayed_seed(), replayed_generator()) {
-            (Ok(Some(seed)), Ok(Some(named))) => {
-                self.run_with(self.fault_generator.unwrap_or(named), seed, &interrupt)
+            (Ok(Some(seed)), Ok(named)) => {
+                self.run_with(self.fault_generator.or(named).unwrap_or(Generator::Swarm), seed, &interrupt)
             }
-            (Ok(Some(seed)), Ok(None)) => self.replay(seed, &interrupt),
             (Ok(None), _) => match self.search_until_failure(seeds, &interrupt, &|| {}) {
                 Ok((run, totals)) if run.status() == Status::Pass && totals.status() != Status::Pass => {
                     let account = totals.account(false);

@@ -3,11 +3,9 @@
 use std::collections::BTreeSet;
 use std::fmt::Display;
 use std::sync::Arc;
-use std::sync::atomic::AtomicBool;
 
-use anachron_experiment::campaign::{
-    CHAOS_VERSION, Generator, Runner, WITHOUT_STANDBY, find_mode, with_stated_checks,
-};
+use anachron_experiment::campaign::{CHAOS_VERSION, Generator, Runner, find_mode, with_stated_checks};
+use anachron_report::{Style, text};
 use anachron_scenario::{Change, Variant, canonical_json};
 use anachron_sorted::SortedMap;
 use anachron_trace::Fingerprint;
@@ -17,8 +15,63 @@ use serde_json::Value as Json;
 use super::text_cache::TextCache;
 use super::{Error, Flags, Source};
 
-/// The name that sweep files record for the release which drew by the [earlier rule](WITHOUT_STANDBY).
-const BUILD_WITHOUT_STANDBY: &str = "0.1.0+78a96d8f4b49";
+/// A generator that a command or a file names, but that this build does not have. Its seeds are refused, because any other
+/// generator would give them other runs.
+#[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
+#[error("this build does not have {description}\nhint: {}", self.hint())]
+pub struct MissingGenerator {
+    description: String,
+    /// Whether [`Self::LAST_RELEASE`] has it.
+    is_removed: bool,
+}
+
+impl MissingGenerator {
+    /// The last release that has the generators which have been removed.
+    pub const LAST_RELEASE: &str = "2eaee26b";
+
+    const REMOVED: [&str; 2] = ["chaos1", "chaos2"];
+
+    /// Returns the generator with a [name](Generator::name).
+    ///
+    /// # Errors
+    /// Fails if this build does not have it.
+    pub fn find(name: &str) -> Result<Generator, Self> {
+        Generator::from_name(name).ok_or_else(|| Self::named(name))
+    }
+
+    /// Returns the removed generator of a case such as `chaos1-abd-3`, or of its bare name.
+    pub(crate) fn of_case(id: &str) -> Option<Self> {
+        let name = id.split('-').next()?;
+        Self::REMOVED.contains(&name).then(|| Self::named(name))
+    }
+
+    /// Describes something that [`Self::LAST_RELEASE`] was the last to have.
+    pub(crate) fn removed(description: &str) -> Self {
+        Self { description: description.to_owned(), is_removed: true }
+    }
+
+    fn named(name: &str) -> Self {
+        let option = text::sanitize(&Generator::option_for(name), Style::default());
+        Self { description: format!("the generator `{option}`"), is_removed: Self::REMOVED.contains(&name) }
+    }
+
+    /// Returns a noun phrase for the generator.
+    pub fn description(&self) -> &str {
+        &self.description
+    }
+
+    /// Returns how its runs can be replayed.
+    pub fn hint(&self) -> String {
+        if self.is_removed {
+            format!(
+                "use release {}, whose `shrink` also saves a failure as a scenario that this build runs",
+                Self::LAST_RELEASE
+            )
+        } else {
+            "replay a run with the release that found it".to_owned()
+        }
+    }
+}
 
 /// The fields that flags and overrides have named.
 #[derive(Clone, Default)]
@@ -26,10 +79,6 @@ pub(super) struct Named {
     paths: BTreeSet<String>,
     /// Whether flags generated the text, so that its other fields are only defaults.
     ignores_text: bool,
-    /// The version of `--chaos`, if the user has named one.
-    version: Option<u32>,
-    /// Whether seeds draw by the [earlier rule](WITHOUT_STANDBY) for manual failover.
-    omits_standby: bool,
     in_text: TextCache<Arc<PathsByVariant>>,
 }
 
@@ -115,81 +164,11 @@ impl Source {
         Ok(drawn)
     }
 
-    /// Like [`with_chaos`](Self::with_chaos), for the replay of a run that any release has printed with this fingerprint.
-    ///
-    /// # Errors
-    /// See [`with_chaos`](Self::with_chaos).
-    pub fn with_chaos_of_run(&self, variant: &Variant, seed: u64, run: Fingerprint) -> Result<Self, Error> {
-        let earlier = self.with_earlier_rule(variant, [seed], &|_, fingerprint| fingerprint == run, None);
-        earlier.as_ref().unwrap_or(self).with_chaos(variant, seed)
-    }
-
-    /// Returns a copy that draws by the earlier rule for manual failover, if the recorded runs of `seeds` were drawn by that.
-    ///
-    /// Two releases called their rules version 3. The first seed on which the rules differ tells which one applies. If there is
-    /// none, the `build` that made the runs decides.
-    pub(crate) fn with_earlier_rule(
-        &self,
-        variant: &Variant,
-        seeds: impl IntoIterator<Item = u64>,
-        is_recorded: &dyn Fn(u64, Fingerprint) -> bool,
-        build: Option<&str>,
-    ) -> Option<Self> {
-        let rules = self.experiment(variant).ok()?.strategy.declared().rules(&self.scenario, variant)?;
-        if !rules.has_manual_failover {
-            return None;
-        }
-        let mut earlier = self.clone();
-        earlier.named.omits_standby = true;
-
-        let runners = [self.chaos_runner(variant).ok()?, earlier.chaos_runner(variant).ok()?];
-        for seed in seeds {
-            let [current_run, earlier_run] = runners.each_ref().map(|runner| {
-                runner.case(seed).experiment.run_unobserved(seed, &AtomicBool::new(false)).fingerprint
-            });
-            if current_run != earlier_run {
-                return is_recorded(seed, earlier_run).then_some(earlier);
-            }
-        }
-        (build == Some(BUILD_WITHOUT_STANDBY)).then_some(earlier)
-    }
-
-    /// Makes [`with_chaos`](Self::with_chaos) and chaos sweeps use a version other than the current one.
-    ///
-    /// # Errors
-    /// Fails if this build does not have that version.
-    pub fn set_chaos_version(&mut self, version: u32) -> Result<(), Error> {
-        if Generator::of_chaos_version(version).is_none() {
-            return Err(Error::Flag(format!(
-                "this build has no version {version} of `--chaos`\nhint: replay a run with the release that found it"
-            )));
-        }
-        self.named.version = Some(version);
-        Ok(())
-    }
-
-    /// Returns the version of `--chaos`: the one that the user has named, or else that of a saved sweep or the current one.
-    pub(crate) fn chaos_version(&self, saved: Option<u32>) -> u32 {
-        let saved = saved.filter(|&version| Generator::of_chaos_version(version).is_some());
-        self.named.version.or(saved).unwrap_or(CHAOS_VERSION)
-    }
-
-    /// Returns a copy that draws with the version that a sweep has recorded.
-    pub(crate) fn with_chaos_version(&self, version: Option<u32>) -> Self {
-        let mut copy = self.clone();
-        copy.named.version = version;
-        copy
-    }
-
-    /// Returns the named fields of a variant, and the name of the generator's version.
-    pub(super) fn chaos_paths(&self, variant: &Variant) -> Vec<String> {
-        let mut paths = self.named_paths(variant);
-        paths.extend(
-            Generator::of_chaos_version(self.chaos_version(None))
-                .map(|generator| generator.name().to_owned()),
-        );
-        paths.extend(self.named.omits_standby.then(|| WITHOUT_STANDBY.to_owned()));
-        paths
+    /// Returns whether only an operator can replace a variant's leader.
+    pub fn has_manual_failover(&self, variant: &Variant) -> bool {
+        let declared = self.experiment(variant).map(|experiment| experiment.strategy.declared());
+        let rules = declared.ok().and_then(|declared| declared.rules(&self.scenario, variant));
+        rules.is_some_and(|rules| rules.has_manual_failover)
     }
 
     pub(crate) fn chaos_replay_command(
@@ -202,7 +181,7 @@ impl Source {
     }
 
     fn options_with_chaos(&self) -> String {
-        format!("{} --chaos={}", self.options, self.chaos_version(None))
+        format!("{} --chaos={CHAOS_VERSION}", self.options)
     }
 
     pub(crate) fn chaos_runner(&self, variant: &Variant) -> Result<Runner<'static>, Error> {
@@ -223,7 +202,7 @@ impl Source {
         let source = self.without_operator_of_flags();
         let variant =
             if self.added_promotions.is_empty() { variant } else { source.variant(Some(&variant.name))? };
-        Runner::around(entry, &source.scenario, variant, self.chaos_paths(variant)).map_err(|error| {
+        Runner::around(entry, &source.scenario, variant, self.named_paths(variant)).map_err(|error| {
             Error::Flag(format!("`--chaos` cannot run `{}` on this cluster: {error}", entry.name))
         })
     }
@@ -258,7 +237,6 @@ impl Source {
     }
 
     /// Lists what every seed has in common although the user has not named it. Returns `None` unless the workload is random.
-    #[doc(hidden)]
     pub fn held_fixed(&self) -> Option<String> {
         let scenario = &self.scenario;
         let is_random =
@@ -284,7 +262,6 @@ impl Source {
     }
 
     /// Lists the named settings that can take a strategy outside its assumptions.
-    #[doc(hidden)]
     pub fn named_assumptions(&self) -> Vec<&'static str> {
         let named: Vec<String> =
             self.scenario.variants.iter().flat_map(|variant| self.named_paths(variant)).collect();
@@ -305,7 +282,6 @@ impl Source {
     }
 
     /// Returns the shell command that sweeps this scenario with `--chaos`.
-    #[doc(hidden)]
     pub fn chaos_command(&self) -> String {
         format!("{} sweep {}{} --chaos", self.executable, self.name, self.options)
     }

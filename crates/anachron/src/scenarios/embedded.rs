@@ -49,7 +49,7 @@ impl Source {
         let mut subject = Subject {
             variant: variant.name.clone(),
             arguments: format!("{}{}", self.name, self.options),
-            chaos: is_chaos.then(|| self.chaos_paths(variant)),
+            chaos: is_chaos.then(|| self.named_paths(variant)),
             replay: replay_template(&command),
             ..Subject::default()
         };

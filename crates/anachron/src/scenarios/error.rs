@@ -65,6 +65,9 @@ pub enum Error {
     /// The strategies or faults of some [`Flags`](super::Flags) are unknown, or cannot be combined.
     #[error("{}", escape_keeping_hints(.0))]
     Flag(String),
+    /// The runs were drawn by a generator that this build does not have.
+    #[error(transparent)]
+    Generator(#[from] super::MissingGenerator),
 }
 
 /// A suggestion for an unknown scenario name.

@@ -112,6 +112,8 @@ impl Source {
             Self::read(path)?
         } else if let Some(script) = id.and_then(scripts::find) {
             Self::of_script(script)?
+        } else if let Some(missing) = id.and_then(super::MissingGenerator::of_case) {
+            return Err(missing.into());
         } else {
             let name = path.to_string_lossy().into_owned();
             return Err(Error::NotFound { suggestion: suggest(path, &name, strategies), name });

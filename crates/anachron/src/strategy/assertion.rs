@@ -238,11 +238,10 @@ impl Campaign {
 /// Returns the generator that `ANACHRON_GENERATOR` names, or `None` if it is unset or empty. Fails if there is no such generator.
 pub(crate) fn replayed_generator() -> Result<Option<Generator>, String> {
     let Some(text) = env::var_os(GENERATOR_VARIABLE).filter(|text| !text.is_empty()) else { return Ok(None) };
-    let found = Generator::NAMED
-        .into_iter()
-        .chain(Generator::CHAOS_VERSIONS.map(|generator| (generator.name(), generator)))
-        .find(|(name, _)| text == *name);
-    found.map(|(_, generator)| Some(generator)).ok_or_else(|| {
+    if let Some(missing) = text.to_str().and_then(crate::scenarios::MissingGenerator::of_case) {
+        return Err(missing.to_string());
+    }
+    text.to_str().and_then(Generator::from_name).map(Some).ok_or_else(|| {
         let names = Generator::NAMED.map(|(name, _)| name).join(", ");
         format!("{GENERATOR_VARIABLE} must be one of {names}, but is `{}`", text.display())
     })

@@ -22,7 +22,6 @@ const MAX_UNTESTED_SHOWN: usize = 3;
 
 impl Results {
     /// Returns the account of the sweep. If `is_strict`, a warning fails it.
-    #[doc(hidden)]
     pub fn account(&self, is_strict: bool) -> Account {
         let mut subjects: Vec<Subject> = self.rows().map(Row::subject).collect();
         let minor = self.minor_untested();
@@ -42,7 +41,6 @@ impl Results {
     }
 
     /// Like [`account`](Self::account), but each failure also has its causes and replay commands from the [`grid`](Self::grid).
-    #[doc(hidden)]
     pub fn detailed_account(&self, is_strict: bool, grid: &Grid) -> Account {
         let mut account = self.account(is_strict);
         // GitLab keeps only one test case of each name, and a job may run several sweeps of a scenario.

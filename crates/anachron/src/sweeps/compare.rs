@@ -7,7 +7,7 @@ use std::sync::LazyLock;
 
 use anachron_experiment::metrics::statistic_names;
 use anachron_experiment::strategy::mode::{Cluster, Object};
-use anachron_experiment::strategy::{Mode, StrategyEntry, built_in_strategies, modes_in};
+use anachron_experiment::strategy::{Mode, StrategyEntry, modes_in};
 use anachron_experiment::{Experiment, campaign};
 use anachron_report::notice::{Account, Failure, Level, Notice};
 use anachron_report::number::count;
@@ -17,7 +17,6 @@ use anachron_scenario::{Change, Model};
 use super::fixed::FixedRow;
 use super::header::{Case, Header};
 use super::plot::{display_estimate, distortion_note};
-use super::rows::Cases;
 use super::{Error, Limits, Options, Results, Row, Sweep};
 use crate::grouping::group;
 use crate::scenarios::Source;
@@ -76,36 +75,6 @@ impl Comparison {
         seeds: Range<u64>,
         limits: Limits,
     ) -> Result<(Self, Sweep), Error> {
-        Self::plan_with(adapt::adapt, source, modes, seeds, limits)
-    }
-
-    /// Like [`plan`](Self::plan), but replaces the clients' routing and removes the operator commands, as earlier releases did.
-    ///
-    /// # Errors
-    /// See [`plan`](Self::plan).
-    #[doc(hidden)]
-    pub fn plan_rewritten(
-        source: &Source,
-        modes: &[String],
-        seeds: Range<u64>,
-        limits: Limits,
-    ) -> Result<(Self, Sweep), Error> {
-        let (comparison, mut sweep) = Self::plan_with(adapt::rewrite, source, modes, seeds, limits)?;
-        for row in &mut sweep.rows {
-            if let Cases::Fixed(row) = row {
-                row.experiment.cut_off_requests();
-            }
-        }
-        Ok((comparison, sweep))
-    }
-
-    fn plan_with(
-        adapt: fn(&Source, &StrategyEntry, &Mode) -> adapt::Adaptation,
-        source: &Source,
-        modes: &[String],
-        seeds: Range<u64>,
-        limits: Limits,
-    ) -> Result<(Self, Sweep), Error> {
         let mut header = Header::new(source, &Options { seeds: Some(seeds), ..Options::default() }, None)?;
         if !matches!(source.scenario.model, Model::Register | Model::CasRegister | Model::KeyValue) {
             return Err(Error::UnsupportedModel(source.scenario.model));
@@ -114,7 +83,7 @@ impl Comparison {
         let mut experiments = Vec::new();
         let mut all_overrides = Vec::new();
         for (strategy, mode) in select_modes(source.strategies, modes)? {
-            let (changes, overrides) = adapt(source, strategy, mode);
+            let (changes, overrides) = adapt::adapt(source, strategy, mode);
             match build_experiment(source, &changes) {
                 Ok(experiment) => {
                     experiments.push(experiment);
@@ -145,7 +114,6 @@ impl Comparison {
 
     /// Returns the account of this comparison's sweep. Violations are among its results, so only a panic or the step
     /// limit fails it: those end a run early, and so distort the metrics.
-    #[doc(hidden)]
     pub fn account(&self, results: &Results, is_strict: bool) -> Account {
         let mut account = results.account(is_strict);
         for (row, subject) in results.rows().zip(&mut account.subjects) {
@@ -216,12 +184,6 @@ fn all_modes(
         std::iter::once((entry, mode))
             .chain((mode.name == "raft-read-index").then(|| (entry, &*PIPELINED_RAFT)))
     })
-}
-
-/// Returns the modes that early releases compared by default, for rerunning their artefacts.
-pub(crate) fn released_comparison_modes() -> Vec<&'static str> {
-    let names = select_modes(built_in_strategies(), &[]).into_iter().flatten().map(|(_, mode)| mode.name);
-    names.filter(|&name| name != PIPELINED_RAFT.name).collect()
 }
 
 fn select_modes(

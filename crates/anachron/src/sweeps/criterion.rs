@@ -17,7 +17,6 @@ pub(super) const NO_FAILOVER: &str = "no-failover";
 /// What a sweep requires of each run.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
-#[doc(hidden)]
 pub enum Criterion {
     /// The expected verdict on linearizability, as in `sweep`.
     #[default]
@@ -48,10 +47,15 @@ pub(super) fn parse_expectation(text: &str) -> Result<Expectation, Error> {
 }
 
 impl Header {
-    /// Returns the criterion, which an earlier release's file may only imply.
-    pub(super) fn criterion(&self) -> Criterion {
-        let is_campaign = self.modes().is_some() || self.stop_at == Some(super::StopAt::BrokenGuarantee);
-        self.criterion.unwrap_or(if is_campaign { Criterion::Guarantees } else { Criterion::Verdict })
+    /// Sets the criterion, and states it in the file.
+    pub(super) fn state_criterion(&mut self, criterion: Criterion) {
+        self.criterion = criterion;
+        self.stated_criterion = Some(criterion);
+    }
+
+    /// Returns whether this is a search of `test` or `cluster`.
+    pub(super) fn is_search_of_programs(&self) -> bool {
+        self.host.is_some() && self.behavior_hash.is_none() && self.campaign.is_none()
     }
 
     /// Returns whether each run is also checked against the guarantees of its own configuration.
@@ -60,11 +64,10 @@ impl Header {
     }
 
     pub(super) fn policy(&self) -> Policy {
-        let policy = match self.criterion() {
+        let policy = match self.criterion {
             Criterion::Guarantees => Policy::CAMPAIGN,
             Criterion::Verdict if self.chaos.is_some() => Policy::CHAOS_SWEEP,
-            // These are the searches of `test` and `cluster`.
-            Criterion::Verdict if self.host.is_some() && self.behavior_hash.is_none() => Policy::RUN,
+            Criterion::Verdict if self.is_search_of_programs() => Policy::RUN,
             Criterion::Verdict => Policy::SWEEP,
         };
         policy.expecting(self.expect.as_deref().and_then(|text| parse_expectation(text).ok()))
@@ -83,17 +86,17 @@ impl Severities {
         Self { worst: self.worst.max(other.worst), empty: self.empty.saturating_add(other.empty) }
     }
 
-    /// Derives the severities from totals that do not have them, as in the file of an earlier release.
-    fn implied_by(tally: &Tally, header: &Header) -> Self {
+    /// Derives the severities from the other totals, under the header's criterion.
+    pub(super) fn of_totals(tally: &Tally, header: &Header) -> Self {
         let summary = &tally.summary;
-        let is_campaign = header.criterion() == Criterion::Guarantees;
+        let is_campaign = header.criterion == Criterion::Guarantees;
         let permits_anomalies = is_campaign && header.checks_guarantees();
         let (violations, undecided) = if header.expect.is_some() {
             (tally.unexpected, tally.unconfirmed)
         } else {
             (summary.violations, summary.undecided)
         };
-        // Only the releases that tolerate empty runs record the first of them.
+        // A sweep that tolerates empty runs records the first of them.
         let tolerates_empty = is_campaign || tally.first_seeds.contains_key(EMPTY_RUN);
         let counts = [
             (Severity::Violation, if permits_anomalies { 0 } else { violations }),
@@ -103,7 +106,7 @@ impl Severities {
             (Severity::Empty, if tolerates_empty { 0 } else { summary.nothing_observed }),
         ];
         let occurred = counts.into_iter().filter(|&(_, runs)| runs > 0);
-        let is_untested_mode = header.modes().is_some() && tally.count(ANSWERED) == 0;
+        let is_untested_mode = header.campaign.is_some() && tally.count(ANSWERED) == 0;
         Self {
             worst: occurred.map(|(severity, _)| severity).fold(Severity::Pass, Ord::max),
             empty: if is_untested_mode { summary.seeds } else { summary.nothing_observed },
@@ -112,13 +115,9 @@ impl Severities {
 }
 
 impl Tally {
-    pub(super) fn severities(&self, header: &Header) -> Severities {
-        self.severities.unwrap_or_else(|| Severities::implied_by(self, header))
-    }
-
     /// Returns whether more runs had nothing to check than the policy tolerates.
     pub(super) fn has_too_many_empty_runs(&self, header: &Header, is_strict: bool) -> bool {
-        let Severities { worst, empty } = self.severities(header);
+        let Severities { worst, empty } = self.severities;
         worst == Severity::Empty
             || !header.policy().tolerates_empty_runs(empty, self.summary.seeds, is_strict)
     }
@@ -143,8 +142,8 @@ impl Tally {
             || self.lacks_failover(header)
             || policy.needs_tolerable_run && self.is_outside_fault_model();
 
-        // The severities that an earlier release has saved omit false statements and the step limit.
-        self.severities(header)
+        // Severities that are derived from the totals omit false statements and the step limit.
+        self.severities
             .worst
             .max(policy.severity_of_coverage(&self.coverage))
             .max(if self.summary.cut_off > 0 { policy.severity_if_cut_short() } else { Severity::Pass })

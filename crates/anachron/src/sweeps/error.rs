@@ -134,6 +134,12 @@ pub enum Error {
     UnsupportedMode { mode: &'static str, reason: String },
 }
 
+impl From<scenarios::MissingGenerator> for Error {
+    fn from(missing: scenarios::MissingGenerator) -> Self {
+        Self::Scenario(missing.into())
+    }
+}
+
 impl Error {
     pub(super) fn reading(path: &Path) -> impl Fn(io::Error) -> Self + Copy {
         move |error| Self::Read { path: path.to_owned(), error }

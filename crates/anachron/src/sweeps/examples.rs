@@ -16,7 +16,6 @@ const MAX_EXAMPLES: usize = 4;
 
 impl Results {
     /// Describes a shrunk failure of each of the first variants that had one. `source` is the scenario that was swept.
-    #[doc(hidden)]
     pub fn small_examples(
         &self,
         source: &Source,
@@ -31,7 +30,6 @@ impl Results {
     }
 
     /// Describes a shrunk version of the most important failure, followed by the command that replays the original run. Empty if there is none.
-    #[doc(hidden)]
     pub fn first_example(
         &self,
         source: &Source,

@@ -10,13 +10,13 @@ use anachron_report::{Style, text};
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value as Json};
 
-use super::modes::StoredModes;
+use super::modes::RecordedModes;
 use super::options::change;
 use super::provenance::FileHashes;
 use super::replay::Replay;
 use super::saved_notes::SavedNote;
 use super::{Criterion, Error, Mismatch, Options, Parameter, Shard, StopAt, identity};
-use crate::scenarios::{Change, FlagList, Source};
+use crate::scenarios::{CHAOS_VERSION, Change, FlagList, MissingGenerator, Source};
 
 /// A change to the definitions of some metrics.
 struct Revision {
@@ -58,10 +58,10 @@ const UNLIMITED_SEEDS: Range<u64> = 0..u64::MAX;
 #[allow(clippy::struct_excessive_bools)] // the flags are independent
 pub(crate) struct Header {
     pub engine: u32,
-    /// The version of the host simulation. Absent unless the sweep runs programs, and from the files of earlier builds.
+    /// The version of the host simulation. Absent unless the sweep runs programs.
     #[serde(rename = "host_simulation", default, skip_serializing_if = "Option::is_none")]
     pub host: Option<u32>,
-    /// The version of `--chaos`, if the sweep uses it.
+    /// The version of `--chaos`, if the sweep uses it. This build may not have that version.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub chaos: Option<u32>,
     /// Whether a row has a `crash-all` without a limit. In a file without this field, that crashed only a minority.
@@ -76,7 +76,7 @@ pub(crate) struct Header {
     pub scenario: String,
     #[serde(rename = "digest")]
     pub text_hash: String,
-    /// Absent from the files of earlier builds.
+    /// The hash of the scenario without its descriptions, if the sweep has one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub behavior_hash: Option<String>,
     /// The hash of the delay files that the varied values name, if they name any.
@@ -111,19 +111,22 @@ pub(crate) struct Header {
     pub flag_lists: Vec<FlagList>,
     /// Present if the cases are modes, for which a generator draws whole scenarios.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub campaign: Option<StoredModes>,
+    pub campaign: Option<RecordedModes>,
     /// The names of the warnings that `--strict` accepts.
     #[serde(rename = "allow_idle", default, skip_serializing_if = "BTreeSet::is_empty")]
     pub accepted_warnings: BTreeSet<String>,
     /// The titles of the variants whose title differs from their name, for plots.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub titles: BTreeMap<String, String>,
-    /// Absent unless the sweep runs a scenario, and from the files of earlier builds.
+    /// The arguments that repeat the runs of a scenario, if they are recorded.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub replay: Option<Replay>,
-    /// Absent from the searches of `test` and `cluster`, and from the files of earlier builds.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub criterion: Option<Criterion>,
+    /// What is required of each run.
+    #[serde(skip)]
+    pub criterion: Criterion,
+    /// The criterion, if the file states it. The searches of `test` and `cluster` do not.
+    #[serde(rename = "criterion", default, skip_serializing_if = "Option::is_none")]
+    pub stated_criterion: Option<Criterion>,
     /// The build that made all the runs. Also absent if several did.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub build: Option<String>,
@@ -235,7 +238,7 @@ impl Header {
             program: program.map(|program| program.command.trim_start().to_owned()),
             titles: titled.map(|variant| (variant.name.clone(), variant.title.clone())).collect(),
             engine: source.scenario.engine_version(),
-            chaos: is_chaos.then(|| source.chaos_version(resumed.and_then(|old| old.chaos))),
+            chaos: is_chaos.then_some(CHAOS_VERSION),
             behavior_hash: Some(hashes.behavior),
             cases: match resumed {
                 Some(old)
@@ -309,7 +312,15 @@ impl Header {
 
     /// Returns the scenario of a row. `swept` is that of the sweep.
     pub(super) fn source_of(&self, case: &Case, swept: &Source) -> Result<Source, Error> {
-        Ok(case.source(swept, &self.injected_bugs)?.with_chaos_version(self.chaos))
+        self.ensure_generator()?;
+        case.source(swept, &self.injected_bugs)
+    }
+
+    /// Fails if this build does not have the generator that draws the runs.
+    pub(super) fn ensure_generator(&self) -> Result<(), MissingGenerator> {
+        self.chaos.map(|version| MissingGenerator::find(&format!("chaos{version}"))).transpose()?;
+        self.campaign.as_ref().map(RecordedModes::settings).transpose()?;
+        Ok(())
     }
 
     pub(super) fn seeds(&self) -> Range<u64> {
@@ -414,8 +425,8 @@ impl Header {
         }
         let checks = [
             (
-                self.modes().is_some() == other.modes().is_some(),
-                Mismatch::Command { is_campaign: other.modes().is_some() },
+                self.campaign.is_some() == other.campaign.is_some(),
+                Mismatch::Command { is_campaign: other.campaign.is_some() },
             ),
             (self.engine == other.engine, Mismatch::Engine { found: other.engine, expected: self.engine }),
             (

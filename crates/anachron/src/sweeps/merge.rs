@@ -9,15 +9,16 @@ use std::time::Instant;
 
 use anachron_report::notice::Notice;
 
+use super::criterion::Severities;
 use super::file::{Format, StoredSweep, SweepFile};
 use super::header::Header;
-use super::plan::finished_seeds;
+use super::plan::{finished_seeds, sources_of_rows};
 use super::report::SeedMap;
 use super::saved::{CONFIRMATION_TIME, Loaded, describe_build};
-use super::{Criterion, Error, MergeProblem, Mismatch, Results, Sweep};
+use super::{Criterion, Error, MergeProblem, Mismatch, Results, Sweep, Tally};
 use crate::evaluator::Evaluator;
 use crate::output::Outputs;
-use crate::scenarios::Source;
+use crate::scenarios::{self, Source};
 
 /// A set of sweep files that have been validated and are ready to be merged into one.
 pub struct Merge {
@@ -47,7 +48,6 @@ impl Merge {
     ///
     /// # Errors
     /// See [`new`](Self::new).
-    #[doc(hidden)]
     pub fn open(inputs: &[impl AsRef<Path>]) -> Result<Self, Error> {
         let inputs: Vec<&Path> = inputs.iter().map(AsRef::as_ref).collect();
         let mut shards = inputs.iter().map(|path| StoredSweep::open(path)).collect::<Result<Vec<_>, _>>()?;
@@ -59,14 +59,12 @@ impl Merge {
     ///
     /// # Errors
     /// See [`Results::select`].
-    #[doc(hidden)]
     pub fn select(&mut self, variants: &[String], baseline: &[String]) -> Result<(), Error> {
         self.results = self.results.select(variants, baseline)?;
         Ok(())
     }
 
     /// Accepts warnings by their names, in the results and in the file that is written.
-    #[doc(hidden)]
     pub fn accept_warnings(&mut self, names: Vec<String>) {
         self.results.header.accepted_warnings.extend(names);
     }
@@ -75,7 +73,6 @@ impl Merge {
     ///
     /// # Errors
     /// See [`new`](Self::new).
-    #[doc(hidden)]
     pub fn set_output(&mut self, output: &Path, replace: bool) -> Result<(), Error> {
         self.ensure_no_gaps()?;
         let format = self.shards[0].format;
@@ -108,7 +105,6 @@ impl Merge {
     ///
     /// # Errors
     /// Fails if the runs of some files differ from those of the others, or may differ and cannot be compared.
-    #[doc(hidden)]
     pub fn confirm(
         &self,
         source: Option<&Source>,
@@ -116,6 +112,12 @@ impl Merge {
     ) -> Result<Option<Notice>, Error> {
         let [first, _, ..] = &self.shards[..] else { return Ok(None) };
         let other_build = self.shards.iter().find(|shard| shard.header.build != first.header.build);
+        // The runs of one build belong together, even if this build cannot draw them.
+        if other_build.is_none()
+            && source.is_some_and(|source| self.shards.iter().any(|shard| lacks_generator(shard, source)))
+        {
+            return Ok(None);
+        }
         let sweep =
             if first.header.host.is_none() { Sweep::of_saved(first, source, evaluator) } else { None };
         let Some(sweep) = sweep else {
@@ -173,7 +175,6 @@ impl Merge {
     ///
     /// # Errors
     /// Fails if a file cannot be read, or if one of several is unfinished.
-    #[doc(hidden)]
     pub fn map_seeds(&mut self) -> Result<(), Error> {
         self.ensure_no_gaps()?;
         self.results.seed_map = Some(SeedMap::new(&self.results.header, &self.shards)?);
@@ -201,14 +202,20 @@ impl Merge {
     }
 }
 
+/// Returns whether this build lacks the generator of a row. `source` is the scenario that was swept.
+fn lacks_generator(file: &StoredSweep, source: &Source) -> bool {
+    sources_of_rows(source, &file.header, file.totals())
+        .any(|row| matches!(row, Err(Error::Scenario(scenarios::Error::Generator(_)))))
+}
+
 /// Sums the totals of files that are sorted by seed, after validating each file and checking that their seeds have
 /// no gaps or overlaps.
 fn merge_totals(shards: &[StoredSweep]) -> Result<Results, Error> {
     let (first, last) = shards.first().zip(shards.last()).ok_or(Error::NothingToMerge)?;
     let end_seed = last.header.shard.map_or(end_of(last), |sharding| sharding.end_seed);
     let seeds = first.header.all_seeds().start..end_seed;
-    // Files from earlier builds do not have this hash.
     let behavior_hash = shards.iter().find_map(|shard| shard.header.behavior_hash.clone());
+    let stated_criterion = shards.iter().find_map(|shard| shard.header.stated_criterion);
     let header = Header {
         shard: None,
         first_seed: seeds.start,
@@ -216,7 +223,8 @@ fn merge_totals(shards: &[StoredSweep]) -> Result<Results, Error> {
         behavior_hash,
         replay: shards.iter().find_map(|shard| shard.header.replay.clone()),
         titles: shards.iter().flat_map(|shard| shard.header.titles.clone()).collect(),
-        criterion: shards.iter().find_map(|shard| shard.header.criterion),
+        criterion: stated_criterion.unwrap_or(first.header.criterion),
+        stated_criterion,
         build: first
             .header
             .build
@@ -236,7 +244,9 @@ fn merge_totals(shards: &[StoredSweep]) -> Result<Results, Error> {
         if shards.len() > 1 && shard.is_complete() && finished_seeds(shard).end < end_of(shard) {
             return Err(error(MergeProblem::StoppedEarly));
         }
-        if let Some(criterion) = shard.header.criterion.filter(|&criterion| criterion != header.criterion()) {
+        if let Some(criterion) =
+            shard.header.stated_criterion.filter(|&criterion| criterion != header.criterion)
+        {
             let is_campaign = criterion == Criterion::Guarantees;
             return Err(error(MergeProblem::Mismatch(Mismatch::Command { is_campaign })));
         }
@@ -254,7 +264,14 @@ fn merge_totals(shards: &[StoredSweep]) -> Result<Results, Error> {
             return Err(error(MergeProblem::Mismatch(Mismatch::Program(file))));
         }
         total.next_seed = progress.next_seed;
-        total.tallies.iter_mut().zip(&progress.tallies).for_each(|(sum, tally)| sum.merge(tally, header));
+        for (sum, tally) in total.tallies.iter_mut().zip(&progress.tallies) {
+            // A file that states no criterion takes that of the others.
+            if shard.header.criterion == header.criterion {
+                sum.merge(tally);
+            } else {
+                sum.merge(&Tally { severities: Severities::of_totals(tally, header), ..tally.clone() });
+            }
+        }
     }
     if covered_until < seeds.end {
         return Err(Error::MissingSeeds(covered_until..seeds.end));
@@ -280,7 +297,7 @@ fn validate(shard: &StoredSweep, first: &StoredSweep) -> Result<(), MergeProblem
     if let Some(mismatch) = first.header.mismatch(&shard.header) {
         return Err(MergeProblem::Mismatch(mismatch));
     }
-    // Unlike resuming, merging cannot run a program to confirm a file from an earlier build.
+    // Unlike resuming, merging cannot run a program to confirm a file without this version.
     if let (found, expected) = (shard.header.host, first.header.host)
         && found != expected
     {

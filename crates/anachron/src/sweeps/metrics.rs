@@ -146,7 +146,6 @@ pub fn compute_for_run(
 }
 
 /// Like [`compute_for_run`], but the result also has the run's caveats and threshold.
-#[doc(hidden)]
 pub fn sums_of_run(
     experiment: &Experiment,
     run: &RunResult,
@@ -159,7 +158,6 @@ pub fn sums_of_run(
 }
 
 /// Returns a sentence that states the threshold of `available`.
-#[doc(hidden)]
 pub fn describe_max_wait(max_wait: VirtualDuration) -> String {
     format!("A wait of {max_wait} or more counts as unavailable (`measurement.max_wait`).")
 }

@@ -145,7 +145,7 @@ impl Row<'_> {
 
     /// `--chaos` gives the faults that the user has named its own durations, which are mostly shorter than an election.
     fn short_faults_note(self) -> Option<Notice> {
-        if self.header().chaos.is_none() || self.header().criterion() != Criterion::Verdict {
+        if self.header().chaos.is_none() || self.header().criterion != Criterion::Verdict {
             return None;
         }
         let hint = format!("run that too: anachron sweep {}", self.arguments_with_named_faults()?);

@@ -55,13 +55,10 @@ pub struct Options {
     /// Notes on how the sweep was set up. Its file keeps them, so that they qualify its results wherever those are read.
     pub notes: Vec<Notice>,
     /// What is required of each run. Only a chaos sweep can test guarantees.
-    #[doc(hidden)]
     pub criterion: Criterion,
     /// The names of the warnings to accept, in addition to those in a scenario's `allow_idle`.
-    #[doc(hidden)]
     pub accepted_warnings: Vec<String>,
     /// The commit of this build, if it is known.
-    #[doc(hidden)]
     pub commit: Option<&'static str>,
 }
 

@@ -21,12 +21,12 @@ use super::metrics::{self, CustomMetric};
 use super::modes::{CAMPAIGN, ModeSettings};
 use super::replay::Replay;
 use super::rows::Cases;
-use super::saved::{Loaded, Programs, with_earlier_rule};
+use super::saved::{Loaded, Programs};
 use super::saved_notes::When;
 use super::tally::{BROKEN_GUARANTEE, Tally};
 use super::{
     Criterion, Error, FileHashes, HOST_SIMULATION, Limits, Mismatch, Options, Results, StopAt, Storage,
-    Sweep, identity,
+    Sweep, identity, migrate,
 };
 use crate::evaluator::{Evaluator, StrategyMode};
 use crate::output::{Outputs, display_path};
@@ -40,10 +40,6 @@ impl Sweep {
     pub fn new(source: &Source, options: &Options) -> Result<Self, Error> {
         let resumed = read_resumed(options)?;
         let mut header = Header::new(source, options, resumed.as_ref().map(|stored| &stored.header))?;
-        let repeated = repeated_chaos_sweep(options);
-        if let Some(version) = repeated.as_ref().and_then(|stored| stored.header.chaos) {
-            header.chaos = Some(source.chaos_version(Some(version)));
-        }
         // The varied values of a resumed file may name any path, so their delays come from its copies.
         let mut source = Cow::Borrowed(source);
         if let Some(stored) = resumed.as_ref().filter(|_| options.parameters.is_empty()) {
@@ -51,7 +47,7 @@ impl Sweep {
             source.to_mut().restrict_delays(copies.unwrap_or(&Delays::new()));
         }
         let source = &*source;
-        let rows = prepare_rows(source, &header, resumed.as_ref().or(repeated.as_ref()))?;
+        let rows = prepare_rows(source, &header, resumed.as_ref())?;
         header.record_origin(source, &rows, options)?;
 
         let notices = option_notes(&rows);
@@ -84,7 +80,8 @@ impl Sweep {
             scripts: has_program.then(|| FileHashes::of_program(evaluator.program_files)),
             cases: modes.iter().map(|(_, mode)| Case::new(mode.name)).collect(),
             campaign: Some(settings.to_stored()),
-            criterion: Some(Criterion::Guarantees),
+            criterion: Criterion::Guarantees,
+            stated_criterion: Some(Criterion::Guarantees),
             build: Some(build_id(options.commit, modes.iter().any(|(entry, _)| is_linked_in(entry.name)))),
             ..Header::with_one_row(CAMPAIGN, &digest, options, resumed.as_ref().map(|stored| &stored.header))?
         };
@@ -122,14 +119,14 @@ impl Sweep {
         evaluator: &Evaluator<'_>,
     ) -> Option<Self> {
         let header = &stored.header;
-        let Some(settings) = header.modes() else {
-            let rows = prepare_rows(source?, header, Some(stored)).ok()?;
+        let Some(recorded) = &header.campaign else {
+            let rows = prepare_rows(source?, header, None).ok()?;
             return Self::from_rows(header.clone(), rows, evaluator.limits).ok();
         };
         let modes =
             header.cases.iter().map(|case| evaluator.find_mode(&case.variant)).collect::<Option<Vec<_>>>()?;
         let sweep = Self::from_header(header.clone(), Outputs::new(&[]), evaluator.limits).ok()?;
-        Some(Self { rows: mode_rows(&modes, settings).ok()?, ..sweep })
+        Some(Self { rows: mode_rows(&modes, recorded.settings().ok()?).ok()?, ..sweep })
     }
 
     /// Plans a sweep that has no file. `rows` has one element per case of the header.
@@ -176,7 +173,7 @@ impl Sweep {
     fn from_header(header: Header, outputs: Outputs, limits: Limits) -> Result<Self, Error> {
         header.expect.as_deref().map(parse_expectation).transpose()?;
         Ok(Self {
-            criterion: header.criterion(),
+            criterion: header.criterion,
             results: Results::new(header, None)?,
             rows: Vec::new(),
             runner: None,
@@ -269,9 +266,9 @@ impl Header {
     fn keep_origin(&mut self, saved: &Self) {
         (self.host, self.scripts) = (saved.host, saved.scripts.clone());
         self.build = self.build.take().filter(|build| saved.build.as_ref() == Some(build));
-        self.criterion = saved.criterion;
+        (self.criterion, self.stated_criterion) = (saved.criterion, saved.stated_criterion);
         self.is_unpaired = saved.is_unpaired;
-        // The command that resumes a sweep need not repeat the arguments that the notes are about. A release's file has no notes.
+        // The command that resumes a sweep need not repeat the arguments that the notes are about.
         if !saved.notes.is_empty() {
             self.notes.clone_from(&saved.notes);
         }
@@ -289,7 +286,7 @@ impl Header {
         }
         self.delay_hash = identity::delay_hash(source, &self.cases)?;
         self.replay = Replay::new(source, rows);
-        self.criterion = Some(options.criterion);
+        self.state_criterion(options.criterion);
         self.note_settings(&rows[0].source, &options.variants);
         self.build =
             Some(build_id(options.commit, rows.iter().any(|row| is_linked_in(&row.variant.strategy.name))));
@@ -309,7 +306,8 @@ fn option_notes(rows: &[FixedRow]) -> Vec<Notice> {
     warnings.map(|text| Notice::note("doubtful-options", text)).collect()
 }
 
-/// Applies the settings of each case of a header to `source`. `saved` describes the runs so far, if there are any.
+/// Applies the settings of each case of a header to `source`. `saved` describes the runs so far, if there are any,
+/// which this build must be able to draw.
 pub(super) fn sources_of_rows(
     source: &Source,
     header: &Header,
@@ -324,9 +322,12 @@ pub(super) fn sources_of_rows(
             None => Arc::new(header.source_of(case, source)?),
         };
         sources.insert(settings, Arc::clone(&source));
-        let earlier =
-            saved.and_then(|(old, tallies)| with_earlier_rule(&source, old, case, tallies.get(row)?));
-        Ok(earlier.map_or(source, Arc::new))
+        if let Some((old, tallies)) = saved
+            && let Some(tally) = tallies.get(row)
+        {
+            migrate::ensure_current_rule(&source, old, case, tally)?;
+        }
+        Ok(source)
     })
 }
 
@@ -339,7 +340,7 @@ fn prepare_rows(
     let custom = header.custom_metrics.iter().map(|text| CustomMetric::parse(text).map_err(Error::Syntax));
     let custom = custom.collect::<Result<Vec<_>, _>>()?;
 
-    let saved = stored.and_then(|stored| Some((&stored.header, &stored.progress.as_ref()?.tallies[..])));
+    let saved = stored.and_then(StoredSweep::totals);
     let rows = header.cases.iter().zip(sources_of_rows(source, header, saved)).map(|(case, source)| {
         let source = source?;
         let variant = source.variant(Some(&case.variant))?.clone();
@@ -392,19 +393,14 @@ pub(super) fn finished_seeds(stored: &StoredSweep) -> Range<u64> {
     first..stored.progress.as_ref().map_or(first, |progress| progress.next_seed)
 }
 
+/// Reads the file to resume, if there is one. Fails if this build does not have its generator.
 fn read_resumed(options: &Options) -> Result<Option<StoredSweep>, Error> {
-    match &options.storage {
-        Storage::Resume(path) => StoredSweep::read(path),
-        _ => Ok(None),
+    let Storage::Resume(path) = &options.storage else { return Ok(None) };
+    let stored = StoredSweep::read(path)?;
+    if let Some(stored) = &stored {
+        stored.header.ensure_generator()?;
     }
-}
-
-/// Reads the output file of a chaos sweep. A sweep that is repeated draws as that one did.
-fn repeated_chaos_sweep(options: &Options) -> Option<StoredSweep> {
-    match &options.storage {
-        Storage::Create(path) if options.chaos => StoredSweep::read_existing_output(path).ok()?,
-        _ => None,
-    }
+    Ok(stored)
 }
 
 /// Reads the file at `path` if it holds this sweep in full, and fails if it holds anything else. Returns `None`

@@ -35,7 +35,6 @@ const UNNAMED_VARIANT: &str = "default";
 
 impl Results {
     /// Returns the plot of the metrics as SVG, or of the violations if the sweep has no metrics.
-    #[doc(hidden)]
     pub fn plot(&self, style: &PlotStyle) -> String {
         Figure::new(self, style).image.svg
     }

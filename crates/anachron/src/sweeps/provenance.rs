@@ -29,7 +29,7 @@ use crate::sha256::sha256;
 
 /// The version of the simulation in which node programs and clusters run. It increases whenever a seed may give another run or
 /// another result for an unchanged program.
-pub const HOST_SIMULATION: u32 = 9;
+pub const HOST_SIMULATION: u32 = 10;
 
 /// The number of hexadecimal digits that are kept of a hash.
 const HASH_DIGITS: usize = 12;
@@ -232,7 +232,7 @@ fn named_scripts(text: &str, directory: &Path, extension: &str) -> BTreeSet<Path
 }
 
 /// Returns the SHA-256 hash of a regular file. A large file is read again only if it has been modified.
-pub(crate) fn hash_file(path: &Path) -> Option<String> {
+fn hash_file(path: &Path) -> Option<String> {
     const LARGE: u64 = 100_000;
     type Key = (PathBuf, u64, SystemTime);
     static CACHE: Mutex<SortedMap<Key, String>> = Mutex::new(SortedMap::new());

@@ -42,7 +42,6 @@ impl<'a> RunRecord<'a> {
     }
 
     /// Returns whether the sweep counts the run as a failure.
-    #[doc(hidden)]
     pub fn has_failed(self) -> bool {
         self.entry.severity >= Severity::Failure
     }
@@ -57,7 +56,7 @@ impl<'a> RunRecord<'a> {
         self.entry.severity > Severity::Empty
             || self.entry.cause.is_some()
             || self.is_unanswered()
-            || self.is_violation() && self.header.criterion() == Criterion::Guarantees
+            || self.is_violation() && self.header.criterion == Criterion::Guarantees
     }
 
     /// Returns the run as a JSON Lines record of kind `seed`.
@@ -153,7 +152,7 @@ pub fn summary_json(row: Row<'_>) -> String {
     if header.chaos.is_some() {
         extra_fields["states"] = row.states().collect();
     }
-    if header.criterion.is_some() {
+    if header.stated_criterion.is_some() {
         extra_fields["result"] = json!(row.severity());
     }
     if let Some(max_wait) = row.max_wait() {
@@ -175,7 +174,7 @@ pub fn summary_json(row: Row<'_>) -> String {
     if row.excused().next().is_some() {
         extra_fields["excused"] = row.excused().collect();
     }
-    // The records of a file from an earlier release stay as they were.
+    // Totals without coverage may not have counted these either.
     if row.coverage().runs() > 0 {
         extra_fields["failed"] = row.failed().into();
         extra_fields["no_pass_without_violation"] = summary.unsound.into();
@@ -227,7 +226,7 @@ pub(super) fn csv_header_row(header: &Header) -> String {
     let statistics =
         header.statistics.iter().flat_map(|name| value_columns(name).into_iter().take(columns_per_statistic));
     let mut names = with_metric_columns(names.map(str::to_owned).collect(), statistics);
-    // These come last, so that the other columns keep their released positions.
+    // These come last, because scripts may select the other columns by position.
     if !header.every_run {
         names.extend(header.checks_guarantees().then(|| "broken_guarantees".to_owned()));
         names.extend(["anomalies", "notices"].map(str::to_owned));
@@ -277,20 +276,6 @@ pub(super) fn parameter_number(header: &Header, path: &str, value: &Json) -> Opt
         parse(&case.parameters[path]).is_some_and(|other| other.is_duration == number.is_duration)
     };
     header.cases.iter().all(is_alike).then_some(number)
-}
-
-/// Returns a function that rewrites the CSV record of a run from release 0.1.0, in which ratios and durations are text.
-pub(super) fn csv_upgrader(header: &Header) -> impl Fn(&mut Vec<u8>) {
-    let prefixes = header.cases.iter().map(|case| {
-        let text = [case.variant.clone()].into_iter().chain(case.parameters.values().map(unquoted));
-        (csv_line(text) + ",", csv_line(case_cells(header, case)) + ",")
-    });
-    let changed: Vec<_> = prefixes.filter(|(old, new)| old != new).collect();
-    move |line| {
-        if let Some((old, new)) = changed.iter().find(|(old, _)| line.starts_with(old.as_bytes())) {
-            line.splice(..old.len(), new.bytes());
-        }
-    }
 }
 
 /// Formats a JSON value, omitting the quotes around a string.

@@ -11,9 +11,8 @@ use serde::{Deserialize, Serialize};
 use super::drawn::DrawnRow;
 use super::file::StoredSweep;
 use super::fixed::FixedRow;
-use super::saved::with_earlier_rule;
 use super::selection::pick;
-use super::{Error, ModeSettings, Results, Row};
+use super::{Error, RecordedModes, Results, Row, migrate};
 use crate::evaluator::Evaluator;
 use crate::scenarios::{Delays, FlagList, Flags, Source, quote, split_quoted};
 
@@ -36,7 +35,6 @@ pub(crate) struct Replay {
 }
 
 /// What a sweep file records of the command that created it.
-#[doc(hidden)]
 pub enum Recorded<'a> {
     /// A sweep of a scenario or of flags.
     Scenario {
@@ -52,8 +50,8 @@ pub enum Recorded<'a> {
         flag_lists: &'a [FlagList],
     },
     /// A campaign of modes, whose names are those of the variants.
-    Modes(ModeSettings<'a>),
-    /// The file is from `test`, `cluster` or an early build.
+    Modes(&'a RecordedModes),
+    /// The file records no arguments, as after `test` and `cluster`.
     Unknown,
 }
 
@@ -106,15 +104,13 @@ impl Results {
     ///
     /// # Errors
     /// Fails if it is not a sweep file.
-    #[doc(hidden)]
     pub fn open_header(path: &Path) -> Result<Option<Self>, Error> {
         StoredSweep::read(path)?.map(|stored| Self::new(stored.header, None)).transpose()
     }
 
     /// Returns what is recorded of the command. That never includes a node program, because the file may be untrusted.
-    #[doc(hidden)]
     pub fn recorded(&self) -> Recorded<'_> {
-        if let Some(settings) = self.header.modes() {
+        if let Some(settings) = &self.header.campaign {
             return Recorded::Modes(settings);
         }
         let row = self.rows().next().expect("a sweep has a row");
@@ -162,7 +158,6 @@ impl Results {
     }
 
     /// Sets the path of the scenario's file in replay commands, unless flags have built the scenario.
-    #[doc(hidden)]
     pub fn set_scenario_path(&mut self, path: &Path) {
         let Some(replay) = &mut self.header.replay else { return };
         if let ([scenario], Some(path)) = (&mut replay.scenario[..], path_argument(path)) {
@@ -174,7 +169,6 @@ impl Results {
     ///
     /// # Errors
     /// Fails if that is not a sweep file, or has no such copy.
-    #[doc(hidden)]
     pub fn open_scenario_copy(path: &Path, strategies: &'static [StrategyEntry]) -> Result<Source, Error> {
         let header = StoredSweep::open(path)?.header;
         let Some(Replay { text: Some(text), delays, .. }) = header.replay else {
@@ -189,8 +183,15 @@ impl Results {
         Ok(source)
     }
 
+    /// Checks that the seeds of the sweep can run again.
+    ///
+    /// # Errors
+    /// Fails if this build does not have the generator that drew them.
+    pub fn ensure_generator(&self) -> Result<(), Error> {
+        Ok(self.header.ensure_generator()?)
+    }
+
     /// Returns whether the sweep runs a node program or a cluster.
-    #[doc(hidden)]
     pub fn has_programs(&self) -> bool {
         self.header.host.is_some()
     }
@@ -200,32 +201,33 @@ impl Row<'_> {
     /// Returns the scenario of the row. `swept` is that of the sweep.
     ///
     /// # Errors
-    /// Fails if the row's values do not apply to it.
-    #[doc(hidden)]
+    /// Fails if the row's values do not apply to it, or if this build cannot draw its runs.
     pub fn source(self, swept: &Source) -> Result<Source, Error> {
-        let source = self.header().source_of(self.case(), swept)?;
-        let mut source =
-            with_earlier_rule(&source, self.header(), self.case(), self.tally()).unwrap_or(source);
+        let mut source = self.header().source_of(self.case(), swept)?;
+        migrate::ensure_current_rule(&source, self.header(), self.case(), self.tally())?;
         // Any further override is the user's, and may name a file.
         source.delay_files = Arc::default();
         Ok(source)
     }
 
     /// Returns the version of `--chaos` with which each seed draws from the [`source`](Self::source), if it does.
-    #[doc(hidden)]
     pub fn chaos_version(self) -> Option<u32> {
         self.header().chaos
     }
 
     /// Returns the name under which `anachron run` finds the scenario of a seed, if the row is a mode that `evaluator` has.
-    #[doc(hidden)]
     pub fn case_name(self, seed: u64, evaluator: &Evaluator<'_>) -> Option<String> {
         let mode = evaluator.find_mode(self.variant())?;
-        Some(DrawnRow::of_mode(mode, self.header().modes()?).ok()?.runner.case(seed).name())
+        Some(
+            DrawnRow::of_mode(mode, self.header().campaign.as_ref()?.settings().ok()?)
+                .ok()?
+                .runner
+                .case(seed)
+                .name(),
+        )
     }
 
     /// Returns the seed of the run that the row's replay command shows, if it has one.
-    #[doc(hidden)]
     pub fn example_seed(self) -> Option<u64> {
         let broken = self.causes().first().map(|&(.., seed)| seed);
         broken.or_else(|| self.tally().examples.into_iter().flatten().next().map(|(seed, _)| seed))

@@ -4,13 +4,13 @@ mod findings;
 mod result;
 mod seeds;
 
-use anachron_experiment::campaign;
+use anachron_experiment::campaign::{self, Generator};
 use anachron_page::grid::{self, Grid, ReplayTemplate, Subject};
 use anachron_report::Style;
 use anachron_report::number::{count, thousands};
 
 use super::plan::sources_of_rows;
-use super::{Error, ModeSettings, Results, Row, identity};
+use super::{Error, ModeSettings, RecordedModes, Results, Row, identity};
 use crate::scenarios::embedded::{EmbeddedSources, PLACEHOLDER_SEED, replay_template};
 use crate::scenarios::{Source, quote};
 pub(super) use seeds::SeedMap;
@@ -21,7 +21,6 @@ impl Results {
     ///
     /// # Errors
     /// Fails if a row's settings do not apply to `source`.
-    #[doc(hidden)]
     pub fn grid(&self, source: Option<&Source>, executable: &str, style: Style) -> Result<Grid, Error> {
         let mut grid = Grid { title: self.scenario().to_owned(), has_seeds: true, ..Grid::default() };
         let sources: Vec<_> = match source {
@@ -62,7 +61,6 @@ impl Results {
     }
 
     /// Returns whether `source` behaves like the scenario that was swept.
-    #[doc(hidden)]
     pub fn is_sweep_of(&self, source: &Source) -> bool {
         let header = &self.header;
         let hashes =
@@ -105,7 +103,18 @@ impl Row<'_> {
 
     /// Lets the browser draw and run the scenarios of a built-in mode.
     fn with_mode_scenario(self, subject: Subject, grid: &mut Grid) -> Subject {
-        let Some(ModeSettings { generator, bug }) = self.header().modes() else { return subject };
+        let Some(recorded) = &self.header().campaign else { return subject };
+        let ModeSettings { generator, bug } = match recorded.settings() {
+            Ok(settings) => settings,
+            Err(missing) => {
+                let hint = format!(
+                    "This report's simulator does not have {}, so {}.",
+                    missing.description(),
+                    missing.hint()
+                );
+                return Subject { hint, ..subject };
+            }
+        };
         let Some((_, mode)) = campaign::find(self.variant()) else {
             return Subject {
                 hint: "This report's simulator has only the built-in strategies.".to_owned(),
@@ -140,9 +149,11 @@ impl Row<'_> {
             return Subject { hint: hint.to_owned(), ..Subject::default() };
         }
         let option = |name: &str, value: &str| format!(" --{name}={}", quote(value.as_ref(), style));
-        if let Some(ModeSettings { generator, bug }) = header.modes() {
-            let generator = generator.option();
-            let bugs = bug.map(|bug| option("inject-bug", bug)).unwrap_or_default();
+        if let Some(RecordedModes { generator, bug }) = &header.campaign {
+            // The stored name may be any text.
+            let generator =
+                Generator::option_for(&generator.replace(|c: char| !c.is_ascii_alphanumeric(), "_"));
+            let bugs = bug.as_deref().map(|bug| option("inject-bug", bug)).unwrap_or_default();
             let mode = quote(variant.trim_start_matches('-').as_ref(), style);
             let start = format!("{executable} campaign {mode} {generator}{bugs}");
             let end =

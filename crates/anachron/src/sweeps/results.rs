@@ -75,9 +75,8 @@ impl Results {
     }
 
     /// Returns what is required of each run.
-    #[doc(hidden)]
     pub fn criterion(&self) -> Criterion {
-        self.header.criterion()
+        self.header.criterion
     }
 
     /// Returns the ID of the scenario.
@@ -111,7 +110,6 @@ impl Results {
     }
 
     /// Returns whether the first failure of a cluster's search is that its servers or its client did not run properly.
-    #[doc(hidden)]
     pub fn has_broken_test(&self) -> bool {
         self.rows().any(|row| {
             let broken = row.summary().troubles.get(TEST_ERROR).map(|(_, seed, _)| *seed);
@@ -126,7 +124,6 @@ impl Results {
     }
 
     /// Like [`status`](Self::status), in a form that can be aggregated.
-    #[doc(hidden)]
     pub fn severity(&self) -> Severity {
         let least = match self.runs() {
             _ if self.is_interrupted() || self.header.is_partial => Severity::Undecided,
@@ -150,7 +147,6 @@ impl Results {
     }
 
     /// Returns the path at which the search of a cluster has saved a run.
-    #[doc(hidden)]
     pub fn saved_file(&self, seed: u64) -> Option<&Path> {
         self.saved_cases().find(|case| case.number == seed).map(|case| Path::new(&case.file))
     }
@@ -223,7 +219,6 @@ impl Results {
     }
 
     /// Returns the first of the [`replay_commands`](Self::replay_commands) whose row does not pass.
-    #[doc(hidden)]
     pub fn first_failing_command(&self) -> Option<&str> {
         let mut commands = self.rows_of_commands.iter().zip(&self.replay_commands);
         let failing = commands.find(|&(&index, _)| Row { results: self, index }.severity() != Severity::Pass);
@@ -252,7 +247,6 @@ impl<'a> Row<'a> {
     }
 
     /// Returns the most severe result of any run.
-    #[doc(hidden)]
     pub fn severity(self) -> Severity {
         self.tally().severity(self.header())
     }
@@ -338,7 +332,6 @@ impl<'a> Row<'a> {
 
     /// Returns each cause of a run that did not pass, with its number of runs and its first seed, in seed order. For the sweep
     /// of a scenario, the list is empty and the [`summary`](Self::summary) has the groups.
-    #[doc(hidden)]
     pub fn causes(self) -> Vec<(&'a str, u64, u64)> {
         let mut causes: Vec<_> =
             self.tally().causes.iter().map(|(cause, &(runs, seed))| (&**cause, runs, seed)).collect();

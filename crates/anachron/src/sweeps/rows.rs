@@ -43,7 +43,6 @@ impl RunSettings<'_> {
 }
 
 /// A shrunk failure, and a name for its file.
-#[doc(hidden)]
 pub struct SmallCase {
     /// The name of the file.
     pub file_name: String,

@@ -116,7 +116,6 @@ impl Sweep {
     }
 
     /// Returns the same as [`warnings`](Self::warnings), with their parts.
-    #[doc(hidden)]
     pub fn notices(&self) -> &[Notice] {
         &self.notices
     }
@@ -137,7 +136,6 @@ impl Sweep {
     ///
     /// # Errors
     /// Fails if the file cannot be read.
-    #[doc(hidden)]
     pub fn map_seeds(&mut self) -> Result<(), Error> {
         self.results.seed_map = Some(SeedMap::new(&self.results.header, self.stored.as_slice())?);
         Ok(())
@@ -169,7 +167,6 @@ impl Sweep {
     ///
     /// # Errors
     /// See [`run_with`](Self::run_with).
-    #[doc(hidden)]
     pub fn search(&mut self, interrupted: &AtomicBool, observer: Observer<'_>) -> Result<Results, Error> {
         if let Some(runner) = self.runner.take() {
             let first = self.results.header.first_seed;

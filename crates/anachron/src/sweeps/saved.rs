@@ -15,12 +15,10 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value as Json;
 
 use super::file::StoredSweep;
-use super::header::{Case, Header};
 use super::provenance::FileHashes;
 use super::tally::Tally;
 use super::{Entry, Error, Limits, Mismatch};
 use crate::output::display_path;
-use crate::scenarios::Source;
 
 /// The number of a row's first seeds of which its totals keep a [`Sample`].
 pub(super) const SAMPLES: usize = 16;
@@ -54,7 +52,7 @@ pub(crate) enum Repeatability {
 pub(crate) struct Sample(Option<u32>, Option<bool>);
 
 impl Sample {
-    fn new(fingerprint: Option<Fingerprint>, has_failed: Option<bool>) -> Self {
+    pub(super) fn new(fingerprint: Option<Fingerprint>, has_failed: Option<bool>) -> Self {
         Self(fingerprint.and_then(|fingerprint| u32::try_from(fingerprint.0 >> 96).ok()), has_failed)
     }
 
@@ -72,7 +70,7 @@ impl Sample {
         self.1 = self.1.filter(|&has_failed| has_failed);
     }
 
-    fn agrees_with(self, Self(other_fingerprint, other_has_failed): Self) -> bool {
+    pub(super) fn agrees_with(self, Self(other_fingerprint, other_has_failed): Self) -> bool {
         let Self(fingerprint, has_failed) = self;
         fingerprint.zip(other_fingerprint).is_none_or(|(own, other)| own == other)
             && has_failed.zip(other_has_failed).is_none_or(|(own, other)| own == other)
@@ -83,8 +81,8 @@ impl Sample {
 #[derive(Clone, Copy)]
 pub(super) struct SavedRun {
     row: usize,
-    seed: u64,
-    sample: Sample,
+    pub seed: u64,
+    pub sample: Sample,
     /// Whether the run is the first of its cause.
     has_cause: bool,
 }
@@ -105,7 +103,7 @@ impl SavedRun {
     }
 
     /// Returns the first run of each kind of failure in a row.
-    fn failures(row: usize, tally: &Tally) -> Vec<Self> {
+    pub(super) fn failures(row: usize, tally: &Tally) -> Vec<Self> {
         let [_, violation, failure, ..] = tally.examples;
         let mut runs = Vec::new();
         for example @ (seed, fingerprint) in tally.examples.into_iter().flatten() {
@@ -125,41 +123,18 @@ impl SavedRun {
         runs
     }
 
-    /// Returns the first runs of a row. The file of an earlier release has no samples, but may show that those runs passed.
-    fn first(row: usize, first_seed: u64, tally: &Tally) -> Vec<Self> {
-        let summary = &tally.summary;
-        let mut samples = tally.samples.clone();
-        if samples.is_empty() && summary.violations + summary.unsound + summary.undecided == 0 {
-            let runs = usize::try_from(summary.seeds).map_or(SAMPLES, |seeds| seeds.min(SAMPLES));
-            samples = vec![Sample::new(None, Some(false)); runs];
-        }
+    /// Returns the first runs of a row.
+    pub(super) fn first(row: usize, first_seed: u64, tally: &Tally) -> Vec<Self> {
         let seeds = first_seed..=u64::MAX;
-        seeds.zip(samples).map(|(seed, sample)| Self { row, seed, sample, has_cause: false }).collect()
+        seeds
+            .zip(&tally.samples)
+            .map(|(seed, &sample)| Self { row, seed, sample, has_cause: false })
+            .collect()
     }
 
     fn matches(self, entry: &Entry) -> bool {
         self.sample.agrees_with(Sample::of(entry)) && (!self.has_cause || entry.severity > Severity::Empty)
     }
-}
-
-/// Returns a copy of a row's scenario that draws by the [earlier rule](Source::with_earlier_rule), if its saved runs did.
-pub(super) fn with_earlier_rule(
-    source: &Source,
-    header: &Header,
-    case: &Case,
-    tally: &Tally,
-) -> Option<Source> {
-    header.chaos?;
-    let mut runs = SavedRun::first(0, header.first_seed, tally);
-    runs.extend(SavedRun::failures(0, tally));
-    runs.retain(|run| run.sample.0.is_some());
-
-    let is_recorded = |seed, fingerprint| {
-        runs.iter()
-            .any(|run| run.seed == seed && run.sample.agrees_with(Sample::new(Some(fingerprint), None)))
-    };
-    let variant = source.variant(Some(&case.variant)).ok()?;
-    source.with_earlier_rule(variant, runs.iter().map(|run| run.seed), &is_recorded, header.build.as_deref())
 }
 
 /// Results that were loaded from a file, and are not confirmed until some of their seeds have run again.

@@ -3,6 +3,7 @@
 use anachron_experiment::metrics::Pairs;
 use serde_json::Value as Json;
 
+use super::criterion::Severities;
 use super::header::last_segment;
 use super::records::unquoted;
 use super::{Criterion, Error, Results, Row};
@@ -48,7 +49,6 @@ impl Results {
     ///
     /// # Errors
     /// Fails if the sweep lacks one of the variants or values, or if the selected rows lack the baseline.
-    #[doc(hidden)]
     pub fn select(&self, selectors: &[String], baseline: &[String]) -> Result<Self, Error> {
         let selectors = selectors.iter().map(|text| self.selector(text)).collect::<Result<Vec<_>, _>>()?;
         let is_selected = |row: &Row<'_>| {
@@ -134,9 +134,11 @@ impl Results {
 
     /// Assesses a chaos sweep by another criterion. Its totals count both the anomalies and the broken guarantees, so they suffice.
     pub(super) fn set_criterion(&mut self, criterion: Criterion) {
-        if self.header.criterion() != criterion {
-            self.header.criterion = Some(criterion);
-            self.progress.tallies.iter_mut().for_each(|tally| tally.severities = None);
+        if self.header.criterion != criterion {
+            self.header.state_criterion(criterion);
+            for tally in &mut self.progress.tallies {
+                tally.severities = Severities::of_totals(tally, &self.header);
+            }
         }
     }
 

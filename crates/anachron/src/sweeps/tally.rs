@@ -44,8 +44,7 @@ pub(crate) struct SavedCase {
 
 #[derive(Clone, PartialEq, Default, Debug)]
 pub(crate) struct Tally {
-    /// Absent if the other totals must imply it, as in the file of an earlier release.
-    pub severities: Option<Severities>,
+    pub severities: Severities,
     /// The first runs, for confirming a saved sweep.
     pub samples: Vec<Sample>,
     pub summary: Summary,
@@ -86,9 +85,9 @@ impl Tally {
 
     /// Counts the run of the next seed of a sweep.
     pub(super) fn add(&mut self, entry: &Entry, header: &Header) {
-        self.severities = Some(self.severities(header).plus(Severities::of_run(entry.severity)));
+        self.severities = self.severities.plus(Severities::of_run(entry.severity));
         // The searches of `test` and `cluster` record every run instead.
-        if header.criterion.is_some() {
+        if header.stated_criterion.is_some() {
             self.add_samples(&[Sample::of(entry)]);
         }
         self.add_totals(entry);
@@ -155,10 +154,8 @@ impl Tally {
     }
 
     /// Adds the totals of `later`, whose seeds follow those of this tally.
-    pub(super) fn merge(&mut self, later: &Self, header: &Header) {
-        if self.severities.or(later.severities).is_some() {
-            self.severities = Some(self.severities(header).plus(later.severities(header)));
-        }
+    pub(super) fn merge(&mut self, later: &Self) {
+        self.severities = self.severities.plus(later.severities);
         self.add_samples(&later.samples);
         self.summary.merge(&later.summary);
         self.unexpected += later.unexpected;
@@ -254,7 +251,7 @@ pub(super) struct StoredTally {
     #[serde(default, skip_serializing_if = "is_default")]
     failed_and_vacuous: u64,
     #[serde(default, skip_serializing_if = "is_default")]
-    severities: Option<Severities>,
+    pub severities: Option<Severities>,
     #[serde(default, skip_serializing_if = "is_default")]
     samples: Vec<Sample>,
 }
@@ -310,7 +307,7 @@ impl From<&Tally> for StoredTally {
             identities: tally.identities.clone(),
             coverage: tally.coverage.clone(),
             saved: tally.saved.clone(),
-            severities: tally.severities,
+            severities: (summary.seeds > 0).then_some(tally.severities),
             samples: tally.samples.clone(),
         }
     }
@@ -367,7 +364,7 @@ impl TryFrom<StoredTally> for Tally {
             unconfirmed: stored.unconfirmed,
             failed_and_vacuous: stored.failed_and_vacuous,
             saved: stored.saved,
-            severities: stored.severities,
+            severities: stored.severities.unwrap_or_default(),
             samples: stored.samples,
             examples,
             metrics: stored.metrics,

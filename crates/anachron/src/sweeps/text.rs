@@ -25,7 +25,6 @@ pub(super) use tables::{dash, failed, name_rows};
 
 /// What [`totals`] prints, and how.
 #[derive(Clone, Copy, Default)]
-#[doc(hidden)]
 #[allow(clippy::struct_excessive_bools)] // the parts of the output are independent
 pub struct Layout {
     /// Whether to omit the kinds of anomaly, and what the rows that passed have exercised.
@@ -36,9 +35,6 @@ pub struct Layout {
     pub omits_metrics: bool,
     /// Whether to print the columns of zeros, every legend and three digits of each figure.
     pub is_full: bool,
-    /// Whether to print every statistic on a line of its own, and a row's name in one column. The artefacts of earlier
-    /// releases are compared in this form.
-    pub has_long_tables: bool,
 }
 
 /// Returns the headline of the sweep's `account`, the tables and the remarks.
@@ -53,7 +49,7 @@ pub fn totals(results: &Results, account: &Account, layout: Layout, style: Style
     };
 
     let mut remarks = remarks::all_remarks(results, layout, style) + &notes(results, style);
-    if !layout.is_brief && (layout.has_long_tables || !layout.omits_exercised) {
+    if !layout.is_brief && !layout.omits_exercised {
         remarks += &exercised(results, style);
     }
     let mut counts = counts::columns(results, layout, style);
@@ -64,7 +60,7 @@ pub fn totals(results: &Results, account: &Account, layout: Layout, style: Style
         });
         sections.push(metrics::metrics_text(results, &counts, layout, style) + &remarks);
     } else {
-        sections.push(counts::table(results, &counts, layout, style));
+        sections.push(counts::table(results, &counts, style));
         sections.push(metrics::metrics_text(results, &[], layout, style));
         sections.push(remarks);
     }

@@ -44,7 +44,7 @@ impl Row<'_> {
         warnings.extend(self.unfinished_failure());
         warnings.extend(self.unrecorded_warning());
 
-        if self.header().modes().is_some() && self.severity() < Severity::Failure {
+        if self.header().campaign.is_some() && self.severity() < Severity::Failure {
             for (name, text) in coverage_text::failed_operations(coverage) {
                 if let Some(mut warning) =
                     self.named_warning(name, &text, "check that the strategy serves it")

@@ -1,12 +1,9 @@
 //! The `--chaos` flag, shared by `run`, `sweep`, `shrink` and `campaign`.
 
-use anachron::runs::Fingerprint;
-use anachron::scenarios::{CHAOS_VERSION, Error, Source};
+use anachron::scenarios::{Error, MissingGenerator, Source};
 use anachron::strategy::Generator;
+use anachron_report::notice::Notice;
 use clap::Args;
-
-/// The value of `--chaos` without a version.
-const CURRENT: &str = "current";
 
 /// Whether the seed draws the scenario.
 #[derive(Args, Debug, Default)]
@@ -15,64 +12,37 @@ pub(crate) struct ChaosArg {
     ///
     /// That includes the delays, faults, workload, retries, membership and strategy options. Each run is also checked against
     /// everything that its configuration promises. Without a version, the flag means version 3, also in later releases.
-    #[arg(long, value_name = "VERSION", num_args = 0..=1, require_equals = true, default_missing_value = CURRENT, value_parser = parse_version)]
-    chaos: Option<Version>,
-    /// The fingerprint of the run that is replayed.
-    #[arg(skip)]
-    replayed: Option<Fingerprint>,
+    #[arg(long, value_name = "VERSION", num_args = 0..=1, require_equals = true, default_missing_value = "3", value_parser = parse_version)]
+    chaos: Option<Generator>,
 }
 
-#[derive(Clone, Copy, Debug)]
-enum Version {
-    /// That of a saved sweep, or else 3.
-    Any,
-    Numbered(u32),
-}
-
-fn parse_version(text: &str) -> Result<Version, String> {
-    match text.parse() {
-        _ if text == CURRENT => Ok(Version::Any),
-        Ok(number) if Generator::of_chaos_version(number).is_some() => Ok(Version::Numbered(number)),
-        _ => Err(format!(
-            "this build has only versions 1 to {CHAOS_VERSION}; replay a run with the release that found it"
-        )),
-    }
+fn parse_version(text: &str) -> Result<Generator, MissingGenerator> {
+    MissingGenerator::find(&format!("chaos{text}"))
 }
 
 impl ChaosArg {
-    /// Returns the flag of a saved sweep, which is unset without a version.
-    pub(crate) fn of_version(version: Option<u32>) -> Self {
-        Self { chaos: version.map(Version::Numbered), replayed: None }
-    }
-
-    /// Returns the flag of a command that has this `--expect-run`.
-    pub(crate) fn replaying(&self, replayed: Option<Fingerprint>) -> Self {
-        Self { chaos: self.chaos, replayed }
+    pub(crate) fn new(is_set: bool) -> Self {
+        Self { chaos: is_set.then_some(Generator::Chaos) }
     }
 
     pub(crate) fn is_set(&self) -> bool {
         self.chaos.is_some()
     }
 
-    /// Returns the version that the flag names, if it names one.
-    pub(crate) fn version(&self) -> Option<u32> {
-        match self.chaos? {
-            Version::Any => None,
-            Version::Numbered(number) => Some(number),
-        }
+    /// Returns the generator, if the flag is set.
+    pub(crate) fn generator(&self) -> Option<Generator> {
+        self.chaos
     }
 
-    /// Returns the generator, if the flag is set. Without a version, that is the one of a `saved` chaos campaign.
-    pub(crate) fn generator(&self, saved: Option<Generator>) -> Option<Generator> {
-        match self.chaos? {
-            Version::Any => saved.filter(|generator| generator.is_chaos()).or(Some(Generator::Chaos)),
-            Version::Numbered(number) => Generator::of_chaos_version(number),
+    /// Adds a hint to the notice of a replay that differs, if it may come from a release that drew other runs of this `source`.
+    pub(crate) fn explain_divergence(&self, notice: Notice, source: &Source) -> Notice {
+        if !self.is_set() || !source.has_manual_failover(&source.scenario.variants[0]) {
+            return notice;
         }
-    }
-
-    /// Makes a scenario draw with the version that the flag names, if it names one.
-    pub(crate) fn pin(&self, source: &mut Source) -> Result<(), Error> {
-        self.version().map_or(Ok(()), |number| source.set_chaos_version(number))
+        notice.with_hint(format!(
+            "release 78a96d8f drew other runs under manual failover; replay one of those with release {}",
+            MissingGenerator::LAST_RELEASE
+        ))
     }
 
     /// Returns the scenario of a single run.
@@ -87,9 +57,6 @@ impl ChaosArg {
         }
         let variant = source.variant(variant)?;
         let seed = seed.unwrap_or(variant.seed);
-        match self.replayed {
-            Some(run) => source.with_chaos_of_run(variant, seed, run),
-            None => source.with_chaos(variant, seed),
-        }
+        source.with_chaos(variant, seed)
     }
 }

@@ -50,7 +50,7 @@ pub(crate) struct ClusterArgs {
     ///
     /// Some runs repeat an earlier one up to a rare assertion, log line, file access or leader change, and continue with new
     /// faults. This finds bugs that need several events in order. A failure is saved as a cluster file.
-    #[arg(long, conflicts_with_all = ["seed", "expect_run", "binaries", "attach", "until", "data"], help_heading = "Search")]
+    #[arg(long, conflicts_with_all = ["seed", "expect_run", "attach", "until", "data"], help_heading = "Search")]
     pub guided: bool,
     /// Directory for the cluster files that --guided and --keep-going save [default: cluster-runs]
     #[arg(long, value_name = "DIR", conflicts_with = "seed", help_heading = "Search")]
@@ -61,9 +61,6 @@ pub(crate) struct ClusterArgs {
     /// The option that confirms a replay.
     #[command(flatten)]
     pub replay: ReplayArgs,
-    /// Expected hash of the binaries that the run loads, as in the replay commands of earlier builds
-    #[arg(long, value_name = "HASH", conflicts_with_all = SEARCH_IDS, hide = true)]
-    pub binaries: Option<String>,
 
     /// Write an HTML report, or an .svg, .pdf or .png timeline
     #[arg(long, value_name = "FILE", help_heading = "Inspect a run")]

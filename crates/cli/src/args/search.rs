@@ -105,16 +105,12 @@ impl SearchArgs {
         self.out.as_ref().or(self.resume.as_ref())
     }
 
-    /// Returns the file to resume and the description of its search, if the file exists.
+    /// Returns the file to resume and the description of its search, if the file exists. Fails if this build cannot draw its runs.
     pub(crate) fn saved(&self) -> Result<Option<(&Path, Results)>, CliError> {
         let Some(path) = self.resume.as_deref().filter(|path| path.is_file()) else { return Ok(None) };
-        Ok(Results::open_header(path)?.map(|results| (path, results)))
-    }
-
-    /// Returns the description of the sweep whose results are kept, because it is resumed or because `--out` does not replace it.
-    pub(crate) fn kept(&self) -> Option<Results> {
-        let path = self.file().filter(|path| path.is_file() && !self.replace)?;
-        Results::open_header(path).ok().flatten()
+        let Some(results) = Results::open_header(path)? else { return Ok(None) };
+        results.ensure_generator()?;
+        Ok(Some((path, results)))
     }
 
     /// Returns the options for `sweep`.

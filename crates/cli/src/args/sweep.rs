@@ -185,9 +185,6 @@ impl VariedParameter {
 /// The options with which an artefact runs a command that prints the tables of a sweep.
 #[derive(Args, Debug)]
 pub(crate) struct TableArgs {
-    /// Print every column, for comparing with the text in the artefacts of earlier releases
-    #[arg(long, hide = true)]
-    pub full_tables: bool,
     /// Also write the summary of each row to this file, as JSON Lines
     #[arg(long, value_name = "FILE", hide = true)]
     pub summaries: Option<PathBuf>,
@@ -291,9 +288,6 @@ pub(crate) struct CompareArgs {
     /// Override a scenario field, e.g. cluster.network.latency=5ms
     #[arg(long = "set", value_name = "PATH=VALUE", value_parser = parse_change)]
     pub set: Vec<Change>,
-    /// Replace the clients' routing and drop operator commands, for rerunning the artefacts of earlier releases
-    #[arg(long, hide = true)]
-    pub rewrite_scenario: bool,
     /// Also show all columns and notes
     #[arg(short, long)]
     pub verbose: bool,

@@ -226,8 +226,6 @@ mod tests {
                             "--arg",
                             "--lockstep",
                             "--trial",
-                            "--long-tables",
-                            "--full-tables",
                             "--summaries",
                             "--clean-env",
                             "--env",

@@ -3,8 +3,7 @@
 use std::ffi::{OsStr, OsString};
 use std::path::Path;
 
-use anachron::scenarios::{Flags, built_in};
-use anachron::strategy::Generator;
+use anachron::scenarios::{Flags, MissingGenerator, built_in};
 use anachron::studies::CampaignOptions;
 use anachron::sweeps::{Criterion, Error, Mismatch, Recorded, StopAt};
 
@@ -25,7 +24,7 @@ const DEFAULT_CASES: &str = "failures";
 pub(crate) fn campaign(args: &CampaignArgs, output: &mut Output) -> Result<Exit, CliError> {
     let html = args.report.as_deref().filter(|path| report_kind(path) == Kind::Html);
     let markdown = args.report.as_deref().filter(|_| html.is_none());
-    super::sweep::set_detail(args.verbose, args.tables.full_tables, output);
+    super::sweep::set_detail(args.verbose, output);
     let requested = Requested {
         command: "campaign",
         html,
@@ -85,20 +84,6 @@ fn subject(args: &CampaignArgs) -> Subject<'_> {
     }
 }
 
-/// Returns whether `--set allow_idle` turns the named modes into a scenario from flags, on which the runs of the earlier versions
-/// of `--chaos` and of their saved files depend.
-fn accepts_warnings_in_scenario(args: &CampaignArgs) -> bool {
-    let Some(generator) =
-        args.chaos.generator(None).filter(|_| !args.set.is_empty() && !args.mode.is_empty())
-    else {
-        return false;
-    };
-    match args.search.kept() {
-        Some(results) => !matches!(results.recorded(), Recorded::Modes(_)),
-        None => generator != Generator::Chaos,
-    }
-}
-
 /// Interprets the names and flags, or else the file that is resumed.
 fn target<'a>(args: &'a CampaignArgs, mut subject: Subject<'a>, output: &Output) -> Result<Target, CliError> {
     let names: Vec<&OsString> =
@@ -111,7 +96,7 @@ fn target<'a>(args: &'a CampaignArgs, mut subject: Subject<'a>, output: &Output)
         subject.scenario = Some(name);
     }
     let mut settings = CampaignOptions::default();
-    let generator = args.chaos.generator(None).or(args.generator);
+    let generator = args.chaos.generator().or(args.generator);
     settings.generator = generator.unwrap_or_default();
     settings.bug.clone_from(&args.bug);
 
@@ -121,9 +106,9 @@ fn target<'a>(args: &'a CampaignArgs, mut subject: Subject<'a>, output: &Output)
         && let Some((path, results)) = args.search.saved()?
     {
         if let Recorded::Modes(recorded) = results.recorded() {
-            let generator = args.chaos.generator(Some(recorded.generator)).or(args.generator);
-            settings.generator = generator.unwrap_or(recorded.generator);
-            settings.bug = settings.bug.or(recorded.bug.map(str::to_owned));
+            settings.generator =
+                generator.unwrap_or(MissingGenerator::find(&recorded.generator).map_err(Error::from)?);
+            settings.bug = settings.bug.or(recorded.bug.clone());
             let names: Vec<OsString> = results.variants().into_iter().map(OsString::from).collect();
             return select_modes(args, &names, settings, output);
         }
@@ -137,12 +122,7 @@ fn target<'a>(args: &'a CampaignArgs, mut subject: Subject<'a>, output: &Output)
 
     let is_strategy = |name: &&OsString| Flags::is_strategy(&name.to_string_lossy(), crate::strategies());
     let are_strategies = !are_modes && args.chaos.is_set() && names.iter().all(is_strategy);
-    if subject.is_unspecified() && !are_strategies && !accepts_warnings_in_scenario(args) {
-        if let Some(results) = args.search.kept()
-            && let Recorded::Modes(recorded) = results.recorded()
-        {
-            settings.generator = args.chaos.generator(Some(recorded.generator)).unwrap_or(settings.generator);
-        }
+    if subject.is_unspecified() && !are_strategies {
         return select_modes(args, &args.mode, settings, output);
     }
     if !args.chaos.is_set() {

@@ -149,8 +149,7 @@ pub(crate) fn cluster(args: &ClusterArgs, output: &mut Output) -> Result<Exit, C
         run.repeat(earlier, &INTERRUPTED)?;
     }
     let is_deterministic = run.is_deterministic();
-    let is_replayed =
-        has_failed || args.report.is_some() || args.binaries.is_some() || args.replay.expect_run.is_some();
+    let is_replayed = has_failed || args.report.is_some() || args.replay.expect_run.is_some();
     // A run that stops early has another fingerprint, and may load fewer binaries.
     let is_whole = args.until.is_none();
     let identity = (is_replayed && is_whole && is_deterministic != Some(false)).then(|| run.identity());
@@ -206,19 +205,7 @@ fn confirm_replay(run: &ClusterRun, args: &ClusterArgs) -> Option<Notice> {
         let text = "`--expect-run` was not checked, because `--until` ends the run early";
         return expects_run.then(|| Notice::note("ignored-flag", text));
     }
-    match &args.binaries {
-        Some(hash) if *hash != run.binaries_hash() => {
-            let text = "the binaries differ from those of the original run, so this may be a different run";
-            let hint = "install the original versions, or omit `--binaries`";
-            Some(Notice::failure(Failure::Diverged, "different-run", text).with_hint(hint))
-        }
-        Some(_) if !expects_run => {
-            let text =
-                "this replay command is from an earlier build, whose run of the seed may have been different";
-            Some(Notice::note("earlier-build", text))
-        }
-        _ => args.replay.mismatch(|| run.identity()),
-    }
+    args.replay.mismatch(|| run.identity())
 }
 
 fn write_logs(run: &ClusterRun, directory: &Path, outputs: &mut Outputs) -> Result<(), CliError> {

@@ -15,11 +15,10 @@ use crate::output_target::Kind;
 use crate::program::{self, Loaded, Placement, Request};
 
 pub(crate) fn compare(args: &CompareArgs, output: &mut Output) -> Result<Exit, CliError> {
-    sweep::set_detail(args.verbose, args.tables.full_tables, output);
+    sweep::set_detail(args.verbose, output);
     let (source, modes) = load(args, output)?;
     let seeds = args.seeds.selected().map_or(DEFAULT_SEEDS, |seeds| seeds.first..seeds.end);
-    let plan = if args.rewrite_scenario { Comparison::plan_rewritten } else { Comparison::plan };
-    let planned = plan(&source, &modes, seeds, args.budget.limits());
+    let planned = Comparison::plan(&source, &modes, seeds, args.budget.limits());
     if let Ok((Comparison { skipped, .. }, _)) | Err(Error::NoModes { skipped, .. }) = &planned {
         for (mode, reason) in skipped {
             output.notify(Notice::note("skipped-mode", format!("skipping `{mode}`: {reason}")));

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::path::Path;
 
-use anachron::scenarios::{Change, Source, quote};
+use anachron::scenarios::{self, Change, MissingGenerator, Source, quote};
 use anachron::studies::Severity;
 use anachron::sweeps::grid::Grid;
 use anachron::sweeps::{Error, Merge, Recorded, Results, Row};
@@ -21,7 +21,7 @@ use crate::output::Output;
 use crate::{source, study};
 
 pub(crate) fn merge(args: &MergeArgs, output: &mut Output) -> Result<Exit, CliError> {
-    super::sweep::set_detail(args.verbose, args.tables.full_tables, output);
+    super::sweep::set_detail(args.verbose, output);
     // A path may be a named pipe, and opening one can block, so let a signal exit immediately.
     let mut merge = exit_on_signal(|| Merge::open(&args.files))?;
     if let Some(path) = &args.scenario {
@@ -76,6 +76,7 @@ pub(crate) fn merge(args: &MergeArgs, output: &mut Output) -> Result<Exit, CliEr
         &format!("{}: merged {seeds} from {files}", results.scenario()),
         output.style,
     ))?;
+    let missing_generator = args.report.as_ref().and_then(|_| missing_generator(&results, source.as_ref()));
     let source = source.filter(|source| replays_source && has_variants_of(source, &results));
     reports.add_results(&results, source.as_ref(), output)?;
     print_results(&results, output)?;
@@ -83,12 +84,28 @@ pub(crate) fn merge(args: &MergeArgs, output: &mut Output) -> Result<Exit, CliEr
     reports.grid.as_ref().map_or(Ok(()), |grid| print_replays(&results, grid, output))?;
 
     let has_scenario = matches!(results.recorded(), Recorded::Scenario { .. }) && !results.has_programs();
-    if args.report.is_some() && source.is_none() && has_scenario {
+    if let Some(missing) = missing_generator {
+        let text = format!(
+            "the report cannot open its runs, because this build does not have {}",
+            missing.description()
+        );
+        output.notify(Notice::note("missing-generator", text).with_hint(missing.hint()));
+    } else if args.report.is_some() && source.is_none() && has_scenario {
         let text = "the report cannot open its runs, because the sweep's scenario is missing or has changed";
         let hint = "merge in the sweep's directory, or pass the original file with `--scenario`";
         output.notify(Notice::note("missing-scenario", text).with_hint(hint));
     }
     reports.finish(&results, &Context::of_search(&results), output)
+}
+
+/// Returns the generator of the runs, if this build does not have it.
+fn missing_generator(results: &Results, source: Option<&Source>) -> Option<MissingGenerator> {
+    let error =
+        results.ensure_generator().err().or_else(|| results.rows().find_map(|row| row.source(source?).err()));
+    match error? {
+        Error::Scenario(scenarios::Error::Generator(missing)) => Some(missing),
+        _ => None,
+    }
 }
 
 /// Returns whether a scenario has the variant of every row. That of an edited file may not.

@@ -41,19 +41,21 @@ fn rerun_artefact(artefact: &Artefact, filters: &[String], output: &mut Output) 
         output.notify(Notice::note("changed-file", text));
     }
     output.notify_all(artefact.engine_warning().map(|text| Notice::note("other-engine", text)));
-    let (mut total, mut reproduced) = (0, 0);
+    let (mut total, mut reproduced, mut not_compared) = (0, 0, 0);
     for (index, figure) in artefact.figures().iter().enumerate().filter(|(_, figure)| figure.matches(filters))
     {
         let differences = reproduction.rerun(index, &INTERRUPTED)?;
         print_figure(figure, &differences, output)?;
         total += 1;
-        reproduced += u64::from(differences.results.is_empty());
+        reproduced += u64::from(differences.results.is_empty() && differences.not_compared.is_none());
+        not_compared += u64::from(differences.not_compared.is_some());
     }
     if total == 0 {
         return Err(CliError::Message(Exit::Empty, "no figure matches the filter".to_owned())
             .with_hint("the artefact's README.md lists the title and command of each figure"));
     }
-    output.line(&format!("{reproduced} of {} reproduced", count(total, "figure")))?;
+    let others = if not_compared == 0 { String::new() } else { format!(", {not_compared} not compared") };
+    output.line(&format!("{reproduced} of {} reproduced{others}", count(total, "figure")))?;
     if reproduced < total && !artefact.is_from_this_release() {
         output.line(
             "hint: another release of Anachron created this artefact; use that release for an exact comparison, \
@@ -64,12 +66,16 @@ fn rerun_artefact(artefact: &Artefact, filters: &[String], output: &mut Output) 
 }
 
 fn print_figure(figure: &Figure, differences: &Differences, output: &mut Output) -> Result<(), CliError> {
-    let (Differences { results, reformatted, error, .. }, style) = (differences, output.style);
+    let (Differences { results, not_compared, reformatted, error, .. }, style) = (differences, output.style);
     if let Some(error) = error {
         status(error);
     }
-    let mut subject =
-        Subject::new(figure.name(), if results.is_empty() { "reproduced" } else { "differs" }, []);
+    let summary = match not_compared {
+        Some(_) => "not compared",
+        None if results.is_empty() => "reproduced",
+        None => "differs",
+    };
+    let mut subject = Subject::new(figure.name(), summary, []);
     output.line(&format!("{}: {}", text::sanitize(figure.name(), style), subject.summary))?;
     for difference in results {
         let lines: Vec<String> = difference.lines().map(|line| text::sanitize(line, style)).collect();
@@ -77,6 +83,12 @@ fn print_figure(figure: &Figure, differences: &Differences, output: &mut Output)
         subject
             .notices
             .push(Notice::failure(Failure::Diverged, "differs", lines.join(" ")).shown(Shown::InResult));
+    }
+    if let Some(reason) = not_compared {
+        output.line(&format!("    {reason}"))?;
+        subject
+            .notices
+            .push(Notice::failure(Failure::Undecided, "not-compared", reason.clone()).shown(Shown::InResult));
     }
     if results.is_empty() && !reformatted.is_empty() {
         let names = text::sanitize(&reformatted.join(", "), style);

@@ -38,6 +38,7 @@ pub(crate) fn shrink(args: &ShrinkArgs, output: &mut Output) -> Result<Exit, Cli
             && let Some(mismatch) =
                 replay_mismatch(args.engine, args.expect_run, source.scenario.engine_version(), actual)
         {
+            let mismatch = args.chaos.explain_divergence(mismatch, &source);
             output.notify(args.program.explain_divergence(mismatch));
             return output.finish(None);
         }

@@ -30,7 +30,7 @@ pub(crate) use subject::{Subject, accepted_by};
 
 /// Loads the scenario, and hands it to the [stages of a search](Search::run).
 pub(crate) fn sweep(args: &SweepArgs, output: &mut Output) -> Result<Exit, CliError> {
-    set_detail(args.verbose, args.tables.full_tables, output);
+    set_detail(args.verbose, output);
     let (source, options, view) = load(args, output)?;
 
     output.layout.omits_exercised = options.chaos && !args.verbose && args.program.bin.is_none();
@@ -77,9 +77,9 @@ fn select_examples(args: &SweepArgs, output: &Output) -> Examples {
 }
 
 /// Sets how much of the results a command prints.
-pub(super) fn set_detail(is_verbose: bool, has_full_tables: bool, output: &mut Output) {
+pub(super) fn set_detail(is_verbose: bool, output: &mut Output) {
     output.is_verbose = is_verbose;
-    output.layout.is_full = is_verbose || has_full_tables || output.layout.has_long_tables;
+    output.layout.is_full = is_verbose;
 }
 
 /// Writes the summaries that an artefact keeps as the data of a command's text.

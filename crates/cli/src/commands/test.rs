@@ -88,7 +88,7 @@ pub(crate) fn test(args: &TestArgs, output: &mut Output) -> Result<Exit, CliErro
         }
     } else {
         let _progress = show_progress("testing");
-        match run_one(&test, args.seed, output) {
+        match test.run(args.seed.unwrap_or(test.default_seed()), &INTERRUPTED) {
             Err(Error::Interrupted) => {
                 status("The run was interrupted, so there is no verdict.");
                 return Ok(Exit::Interrupted);
@@ -160,18 +160,6 @@ fn print_exercised(run: &TestRun<'_>, totals: Option<&Results>, output: &mut Out
         })?;
     }
     Ok(output.print_notices()?)
-}
-
-fn run_one<'a>(test: &'a Test, seed: Option<u64>, output: &Output) -> Result<TestRun<'a>, Error> {
-    let run = test.run(seed.unwrap_or(test.default_seed()), &INTERRUPTED)?;
-    // A replay command that does not name its generator may refer to the other one.
-    if seed.is_some() && test.classic_failure(&run)?.is_some() {
-        let problem = format!("seed {} fails with the faults of the classic generator", run.seed());
-        output.notify(
-            Notice::note("classic-failure", problem).with_hint("add `--generator classic` to see that run"),
-        );
-    }
-    Ok(run)
 }
 
 /// Runs many seeds, and prints their totals unless the run that is returned says everything.

@@ -174,11 +174,9 @@ fn runs_outside_the_fault_model_are_no_pass() {
 #[test]
 fn a_broken_promise_is_shrunk_with_the_check_that_reports_it() {
     let dir = TestDir::new();
-    dir.anachron(
-        "campaign multi-paxos --chaos=2 --inject-bug paxos-promise-not-persisted --seed 3 --cases c",
-    )
-    .run()
-    .assert_code(1);
-    let case = "c/chaos2-multi-paxos-3-paxos-promise-not-persisted.json";
+    dir.anachron("campaign multi-paxos --chaos --inject-bug paxos-promise-not-persisted --seed 3 --cases c")
+        .run()
+        .assert_code(1);
+    let case = "c/chaos3-multi-paxos-3-paxos-promise-not-persisted.json";
     dir.anachron(&format!("run {case}")).run().assert_stdout_has("INVARIANT VIOLATED: Promise Keeping");
 }

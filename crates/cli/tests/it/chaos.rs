@@ -14,7 +14,7 @@ use anachron_experiment::strategy::modes_in;
 use anachron_scenario::Checks;
 use serde_json::{Value as Json, json};
 
-use crate::harness::{TestDir, anachron, runs_all_cases};
+use crate::harness::{TestDir, anachron, runs_all_cases, saved_case};
 
 fn source(strategy: &str, edit: impl FnOnce(&mut Flags)) -> Source {
     let mut flags = Flags::default();
@@ -63,16 +63,17 @@ fn a_file_keeps_its_script_and_its_faults() {
     assert_ne!(drawn.cluster.disks, source.scenario.cluster.disks);
 }
 
-/// The faults of an ambush follow what each variant does, so this uses the version that has none.
+/// The faults of an ambush follow what each variant does, so this skips the ambushes.
 #[test]
 fn variants_share_their_delays_and_partitions() {
-    let sources = ["single-leader", "lamport", "raft"].map(|name| {
-        let mut source = source(name, |_| ());
-        source.set_chaos_version(2).unwrap();
-        source
-    });
+    let sources = ["single-leader", "lamport", "raft"].map(|name| source(name, |_| ()));
     let mut partitions = 0;
-    for seed in 0..8 {
+    let is_ambush = |seed| {
+        sources
+            .iter()
+            .any(|source| draw(source, seed).faults.iter().any(|fault| fault.label.contains(" after ")))
+    };
+    for seed in (0..16).filter(|&seed| !is_ambush(seed)) {
         let [first, second, third] = sources.each_ref().map(|source| {
             let mut drawn = draw(source, seed);
             drawn.faults.retain(|scheduled| {
@@ -263,8 +264,9 @@ fn a_weak_configuration_is_held_to_its_promises() {
         ("raft-local-50", "smr-no-dedup", "the updates and the final reads are not linearizable"),
         ("raft-local-84", "smr-unknown-reported-as-fail", "Read Validity violated"),
     ] {
-        anachron(&format!("run chaos1-{case} --output jsonl")).run().assert_code(0);
-        anachron(&format!("run chaos1-{case}+{bug} --output jsonl"))
+        anachron("run --output jsonl").arg(&saved_case(case)).run().assert_code(0);
+        anachron(&format!("run --inject-bug {bug} --output jsonl"))
+            .arg(&saved_case(case))
             .run()
             .assert_code(1)
             .assert_stdout_has(message);
@@ -286,7 +288,7 @@ fn a_shrunk_liveness_failure_keeps_its_checks() {
 
 #[test]
 fn a_restarted_master_keeps_a_live_member_of_the_chain() {
-    anachron("run chaos1-chain-308").run().assert_code(0);
+    anachron("run").arg(&saved_case("chain-308")).run().assert_code(0);
 }
 
 #[test]
@@ -333,60 +335,22 @@ fn rare_but_correct_runs_pass() {
         "raft-log-701998",
         "raft-follower-read-index-706606",
     ] {
-        anachron(&format!("run chaos1-{case} --output jsonl")).run().assert_code(0);
+        anachron("run --output jsonl").arg(&saved_case(case)).run().assert_code(0);
     }
-}
-
-/// The fingerprints are those of the release that introduced version 1, whose replay commands must keep working.
-#[test]
-fn version_1_keeps_its_runs() {
-    let runs: Vec<_> =
-        include_str!("chaos1_runs.txt").lines().filter_map(|line| line.split_once(' ')).collect();
-    assert_eq!(runs.len(), 135);
-    for (fingerprint, arguments) in runs {
-        let output = anachron(&format!("run {arguments} --output jsonl")).run();
-        output.assert_stdout_has(&format!(r#""fingerprint":"{fingerprint}"#));
-    }
-}
-
-/// The sweeps name options that combine the choices of several modes, which select the clients and faults of their runs.
-#[test]
-fn version_2_keeps_its_runs() {
-    assert_fingerprints(include_str!("chaos2_runs.txt"), 89);
 }
 
 #[test]
 fn version_3_keeps_its_runs() {
-    assert_fingerprints(include_str!("chaos3_runs.txt"), 45);
-}
-
-/// Each of the `count` lines has the starts of some fingerprints, and the command that gives them.
-fn assert_fingerprints(lines: &str, count: usize) {
+    // Each line has the starts of some fingerprints, and the command that gives them.
+    let lines = include_str!("chaos3_runs.txt");
     let commands: Vec<_> = lines.lines().filter_map(|line| line.split_once(' ')).collect();
-    assert_eq!(commands.len(), count);
+    assert_eq!(commands.len(), 45);
     for (expected, command) in commands {
         let records = anachron(&format!("{command} --output jsonl")).run().json_objects();
         let runs = records.iter().filter(|record| record["kind"] == "run" || record["kind"] == "seed");
         let fingerprints: Vec<&str> = runs.map(|run| &run["fingerprint"].as_str().unwrap()[..6]).collect();
         assert_eq!(fingerprints.join(","), expected, "{command}");
     }
-}
-
-#[test]
-fn a_saved_sweep_continues_under_its_own_version() {
-    let dir = TestDir::new();
-    let sweep =
-        |flags: &str| dir.anachron(&format!("sweep --strategy single-leader --output jsonl {flags}")).run();
-    let row = |flags: &str| {
-        sweep(flags).json_objects().into_iter().find(|record| record["kind"] == "sweep").unwrap()
-    };
-
-    sweep("--chaos=1 --seed-count 4 --out a.jsonl").assert_stdout_has(r#""chaos":1"#);
-    let resumed = row("--chaos --seed-count 12 --resume a.jsonl");
-    assert_eq!(resumed["chaos"], 1);
-    assert_eq!(resumed["coverage"], row("--chaos=1 --seed-count 12")["coverage"]);
-    assert_ne!(resumed["coverage"], row("--chaos=2 --seed-count 12")["coverage"]);
-    sweep("--chaos=2 --seed-count 16 --resume a.jsonl").assert_code(2);
 }
 
 #[test]
@@ -560,6 +524,6 @@ fn an_unclaimed_check_reports_without_failing() {
 fn a_configuration_that_acknowledges_before_syncing_may_lose_commits() {
     let options = ["min_in_sync=2", "sessions=false", "shrink_rule=kafka"]
         .map(|option| format!("--set strategy.options.{option}"));
-    let output = anachron(&format!("campaign in-sync {} --chaos=2 --seed 45", options.join(" "))).run();
+    let output = anachron(&format!("campaign in-sync {} --chaos --seed 176", options.join(" "))).run();
     output.assert_code(0).assert_stdout_has("not linearizable, as expected");
 }

@@ -11,7 +11,7 @@ use std::path::Path;
 use anachron_experiment::mutants::Mutant;
 use serde_json::Value as Json;
 
-use crate::harness::{TestDir, anachron, runs_all_cases};
+use crate::harness::{TestDir, anachron, runs_all_cases, saved_case};
 use trace::Trace;
 
 /// A run that has a `failure` record.
@@ -71,9 +71,14 @@ fn explanations_of_injected_bugs_agree_with_their_traces() {
     assert!(runs >= 10 && statements >= 500, "{runs} runs, {statements} statements");
 }
 
+/// Returns the arguments of a run in which a chain stops making progress.
+fn stalled_chain() -> String {
+    format!("{} --inject-bug chain-sent-list-not-resent", saved_case("chain-1"))
+}
+
 #[test]
 fn a_stall_is_explained_by_the_last_progress_and_one_cycle() {
-    let explained = Explained::of("chaos1-chain-1+chain-sent-list-not-resent --seed 1").unwrap();
+    let explained = Explained::of(&stalled_chain()).unwrap();
     explained.check().unwrap();
 
     // Each kind of statement occurs, and the check notices if it is false.
@@ -122,8 +127,7 @@ fn a_stall_is_shown_at_the_node_that_holds_the_request_while_it_is_stuck() {
 
 #[test]
 fn a_slow_run_shows_one_instant_and_the_continuing_loss() {
-    let arguments = "--strategy vr --loss 0.4 --chaos=1 --seed 119";
-    let explained = Explained::of(arguments).unwrap();
+    let explained = Explained::of(&saved_case("lossy-viewstamped")).unwrap();
     explained.check().unwrap();
     assert!(explained.failure["sentences"].to_string().contains("Messages were still being lost"));
     assert!(!explained.failure.to_string().contains("cannot reach"));
@@ -156,16 +160,17 @@ fn a_divergence_is_traced_to_the_update_that_was_applied_again() {
 
 #[test]
 fn a_broken_guarantee_has_its_own_counterexample() {
-    let output = anachron("run chaos1-multi-leader-causal-0+lamport-not-merged-on-receive --seed 0").run();
+    let output = anachron("run --inject-bug lamport-not-merged-on-receive")
+        .arg(&saved_case("multi-leader-causal-0"))
+        .run();
     let output = output.assert_stdout_has("GUARANTEE VIOLATED: causal").assert_stdout_has("session order");
     assert!(!output.stdout.contains("stale read"), "{}", output.stdout);
 }
 
 #[test]
 fn built_in_source_is_cited_on_request() {
-    for run in ["run chaos1-chain-1+chain-sent-list-not-resent --seed 1", "run lost-acked-write-on-failover"]
-    {
-        let [brief, verbose] = ["", "-v"].map(|flag| anachron(&format!("{run} {flag}")).run().stdout);
+    for run in [&stalled_chain(), "lost-acked-write-on-failover"] {
+        let [brief, verbose] = ["", "-v"].map(|flag| anachron(&format!("run {run} {flag}")).run().stdout);
         assert!(!brief.contains(".rs:") && verbose.contains("crates/replication/src/"), "{verbose}");
     }
 }

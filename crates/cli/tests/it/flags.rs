@@ -1,7 +1,6 @@
 //! Experiments that are described by flags.
 
 mod benchmark;
-mod earlier_rule;
 mod fault_rows;
 
 use anachron_experiment::strategy::STRATEGIES;

@@ -55,6 +55,11 @@ impl Drop for TestDir {
     }
 }
 
+/// Returns the path of a generated scenario in `tests/data/cases`, which has a rare run that a test needs.
+pub(crate) fn saved_case(name: &str) -> String {
+    format!("{}/tests/data/cases/{name}.json", env!("CARGO_MANIFEST_DIR"))
+}
+
 /// Builds a command that runs in a shared temporary directory, for tests that need no files.
 pub(crate) fn anachron(arguments: &str) -> TestCommand {
     // `anachron test` leaves a store behind, which `cargo clean` should remove.

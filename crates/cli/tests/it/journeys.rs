@@ -118,14 +118,7 @@ fn a_shrunk_case_keeps_the_obligation_that_it_breaks() {
 
 #[test]
 fn saved_cases_of_every_generator_keep_their_result_when_moved() {
-    for generator in [
-        "--generator classic",
-        "--generator swarm",
-        "--generator full",
-        "--chaos=1",
-        "--chaos=2",
-        "--chaos=3",
-    ] {
+    for generator in ["--generator classic", "--generator swarm", "--generator full", "--chaos=3"] {
         let search = format!(
             "campaign abd --inject-bug abd-writer-skips-query {generator} --seeds 0..6 --cases cases"
         );

@@ -32,34 +32,22 @@ fn replace_after_last(text: &str, marker: &str, from: &str, to: &str) -> String 
 }
 
 #[test]
-fn old_sweep_files_can_be_resumed_and_merged() {
+fn old_sweep_files_can_be_merged() {
     let dir = fixture();
     let read_old = |name: &str| {
         let path = format!("{}/tests/data/sweeps-engine-2/{name}", env!("CARGO_MANIFEST_DIR"));
         fs::read_to_string(path).expect("the file exists")
     };
-    for (extension, options) in [("jsonl", "--measure stale-reads"), ("csv", "--every-run")] {
+    for extension in ["jsonl", "csv"] {
         let (first_shard, second_shard, partial) =
             (format!("part-1.{extension}"), format!("part-2.{extension}"), format!("cut.{extension}"));
         dir.write(&first_shard, read_old(&first_shard)).write(&second_shard, read_old(&second_shard));
         dir.anachron(&format!("merge {first_shard} {second_shard} --out merged.{extension}"))
             .run()
             .assert_code(1);
-        // Other engine versions produce different runs, so the bytes can be compared only under version 2.
-        let current_engine = format!("\"engine\":{ENGINE},");
-        dir.write(&partial, read_old(&partial).replace("\"engine\":2,", &current_engine));
+        dir.write(&partial, read_old(&partial));
         let resumed = dir.anachron(&format!("sweep scenario.json --resume {partial}")).run();
-        if options.contains("stale-reads") {
-            resumed.assert_code(2).assert_stderr_has("other definitions of these metrics: stale-reads");
-            continue;
-        }
-        assert!(resumed.code < 2 && resumed.stdout.contains("followers  12 "), "{}", resumed.stdout);
-        if ENGINE == 2 {
-            dir.anachron(&format!("{SWEEP} {options} --out whole.{extension}")).run().assert_code(1);
-            let complete = dir.read(&format!("whole.{extension}"));
-            assert_eq!(complete, dir.read(&format!("merged.{extension}")));
-            assert_eq!(complete, dir.read(&partial));
-        }
+        resumed.assert_code(2).assert_stderr_has("engine version 2");
     }
     let merge =
         dir.write("whole.jsonl", read_old("whole.jsonl")).anachron("merge whole.jsonl --out again.jsonl");
@@ -83,66 +71,22 @@ fn old_and_corrected_definitions_are_not_merged() {
     merged.assert_code(2).assert_stderr_has("other definitions of these metrics: stale-reads");
 }
 
-/// The shard was created from the text that `lamport-1-5-1` had in release 0.1.0. Only its prose has changed since.
+/// The shards have only a hash of the text of `lamport-1-5-1`, whose prose has changed since.
 #[test]
-fn rewording_a_built_in_scenario_keeps_its_sweep_files_valid() {
-    let dir = TestDir::new();
-    dir.write("old.jsonl", include_str!("../data/sweeps-released-scenario/shard-1.jsonl"));
-    let sweep = "sweep lamport-1-5-1 --seeds 0..4";
-    dir.anachron(&format!("{sweep} --shard 1/2 --resume old.jsonl")).run().assert_code(0);
-    dir.anachron(&format!("{sweep} --shard 2/2 --out new.jsonl")).run().assert_code(0);
-    dir.anachron("merge old.jsonl new.jsonl --out all.jsonl")
-        .run()
-        .assert_code(1)
-        .assert_stdout_has("merged 4 seeds");
+fn a_file_without_a_behavior_hash_opens_after_its_scenario_is_reworded() {
+    for text in [
+        include_str!("../data/sweeps-released-scenario/shard-1.jsonl"),
+        include_str!("../data/sweeps-released-scenario/shard-1-with-set.jsonl"),
+    ] {
+        let dir = TestDir::new();
+        dir.write("old.jsonl", text);
+        let results = anachron::sweeps::Results::open(dir.path().join("old.jsonl")).expect("the file opens");
+        assert_eq!(results.runs(), 6);
 
-    let changed = format!("{sweep} --set cluster.network.latency=7ms");
-    let resumed = dir.anachron(&format!("{changed} --shard 1/2 --resume old.jsonl")).run();
-    resumed.assert_code(2).assert_stderr_has("a different scenario");
-    dir.anachron(&format!("{changed} --shard 2/2 --out changed.jsonl")).run().assert_code(0);
-    let merged = dir.anachron("merge old.jsonl changed.jsonl --out mixed.jsonl").run();
-    merged.assert_code(2).assert_stderr_has("a different scenario");
-}
-
-/// The shard was created from the 0.1.0 text of `lamport-1-5-1`, modified with `--set`. The file does not
-/// record that option.
-#[test]
-fn rewording_keeps_the_sweep_files_of_a_modified_built_in_scenario_valid() {
-    let dir = TestDir::new();
-    dir.write("old.jsonl", include_str!("../data/sweeps-released-scenario/shard-1-with-set.jsonl"));
-    let sweep =
-        |latency: &str| format!("sweep lamport-1-5-1 --seeds 0..4 --set cluster.network.latency={latency}");
-    let resume =
-        |latency: &str| dir.anachron(&format!("{} --shard 1/2 --resume old.jsonl", sweep(latency))).run();
-    resume("7ms").assert_code(0);
-    resume("8ms").assert_code(2).assert_stderr_has("a different scenario");
-    dir.anachron(&format!("{} --shard 2/2 --out new.jsonl", sweep("7ms"))).run().assert_code(0);
-    dir.anachron("merge old.jsonl new.jsonl --out merged.jsonl").run().assert_code(1);
-    dir.anachron(&format!("{} --out whole.jsonl", sweep("7ms"))).run().assert_code(1);
-    // The old shard records neither its build, nor samples, nor what its two runs exercised.
-    let records = |file: &str, covered_runs: u64| -> Vec<serde_json::Value> {
-        let parse = |line: &str| {
-            let mut record: serde_json::Value = serde_json::from_str(line).expect("a record is JSON");
-            if record["kind"] == "header" {
-                record.as_object_mut().expect("an object").remove("build");
-            } else if record["kind"] == "seed" {
-                record.as_object_mut().expect("an object").remove("result");
-            } else if record["kind"] == "sweep" {
-                assert_eq!(record["coverage"].take()["runs"], covered_runs);
-                record["notices"].take();
-            } else if record["kind"] == "end" {
-                record["checksum"].take();
-                for sums in record["sums"].as_array_mut().expect("the sums of each variant") {
-                    assert_eq!(sums["coverage"].take()["runs"], covered_runs);
-                    sums.as_object_mut().expect("an object").remove("samples");
-                    sums.as_object_mut().expect("an object").remove("counts");
-                }
-            }
-            record
-        };
-        dir.read(file).lines().map(parse).collect()
-    };
-    assert_eq!(records("merged.jsonl", 2), records("whole.jsonl", 4));
+        let resumed = dir.anachron("sweep lamport-1-5-1 --seeds 0..4 --shard 1/2 --resume old.jsonl").run();
+        resumed.assert_code(2).assert_stderr_has("a different scenario");
+        assert_eq!(dir.read("old.jsonl"), text);
+    }
 }
 
 /// Returns a copy of an artefact that uses every command allowed in one. Its recorded output and scenario
@@ -158,12 +102,14 @@ fn old_artefact() -> TestDir {
 }
 
 #[test]
-fn artefact_with_different_wording_reproduces() {
+fn artefact_with_different_wording_is_compared_by_its_data() {
     old_artefact()
         .anachron("reproduce .")
         .run()
-        .assert_stdout_has("14 of 14 figures reproduced")
-        .assert_code(0);
+        .assert_stdout_has("8 of 14 figures reproduced, 6 not compared")
+        .assert_stdout_has("anachron matrix abd --seeds 1: not compared\n    its results are only in text")
+        .assert_stdout_has("its command needs `compare --rewrite-scenario`, which release 2eaee26b")
+        .assert_code(3);
 }
 
 #[test]
@@ -174,22 +120,9 @@ fn artefact_with_different_results_fails() {
         hasher.fingerprint().to_string()
     };
     let edits = [
-        ("output-1.txt", "616ebcca", "616ebccb"),
         ("output-2.txt", "\"lost\":3", "\"lost\":4"),
-        ("output-3.txt", "✓ read your writes", "✗ read your writes"),
-        ("output-4.txt", "66.7 %", "66.8 %"),
-        ("output-5.txt", "seeds 3", "seeds 4"),
-        ("output-6.txt", "stale-read 3", "phantom 3"),
-        ("output-7.txt", "14.2 ms", "14.3 ms"),
-        ("output-8.txt", "abd   2", "abd   3"),
-        ("output-10.txt", "abd   ✓", "abd   ✗"),
-        ("output-11.txt", "after 7 steps", "after 8 steps"),
-        ("output-13.txt", "✓  lost", "✗  lost"),
-        ("output-14.txt", "after 1 seeds", "after 2 seeds"),
         ("all.csv", "not-linearizable", "linearizable"),
         ("all.jsonl", "\"stale-read\"", "\"phantom\""),
-        ("campaign.md", "| abd | 1 |", "| abd | 2 |"),
-        ("junit.xml", "/>\n  </testsuite>", ">\n<failure/></testcase></testsuite>"),
         ("small.json", "\"nodes\": 2", "\"nodes\": 3"),
     ];
     let dir = old_artefact();

@@ -5,7 +5,7 @@ use std::io::Read as _;
 use base64::prelude::{BASE64_STANDARD, Engine as _};
 use serde_json::{Value as Json, json};
 
-use crate::harness::TestDir;
+use crate::harness::{TestDir, saved_case};
 use crate::input_paths::as_large;
 use crate::large_files::{read, write};
 use crate::run::{UNANSWERED, late_removals};
@@ -86,9 +86,7 @@ fn large_history_keeps_the_counterexample_and_counts_every_operation() {
 #[test]
 fn promotion_counts_as_a_fault_and_a_rejected_write_is_not_discarded() {
     let dir = TestDir::new();
-    dir.anachron("shrink --strategy single-leader --chaos=2 --seed 33 --any-cause -o s.json")
-        .run()
-        .assert_code(0);
+    dir.anachron("shrink --any-cause -o s.json").arg(&saved_case("promotion")).run().assert_code(0);
     dir.anachron("run s.json --small --report report.html").run().assert_code(1);
     let view = &report_data(&dir).0["views"][0];
     assert!(!view["cause"].to_string().contains("No fault"), "{}", view["cause"]);

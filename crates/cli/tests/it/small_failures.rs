@@ -2,7 +2,7 @@
 
 use serde_json::{Value as Json, json};
 
-use crate::harness::{TestDir, anachron};
+use crate::harness::{TestDir, anachron, saved_case};
 
 fn unwrapped(text: &str) -> String {
     text.split_whitespace().collect::<Vec<_>>().join(" ")
@@ -15,8 +15,8 @@ fn shrunk_files_pass_the_strict_catalogue_and_still_fail() {
         "multi-leader-wall-clock --clock-skew 50ms --faults none --seed 17100",
         "raft --inject-bug raft-apply-on-append --seed 24103",
         "chain --inject-bug chain-ack-at-head --seed 1",
-        "raft --inject-bug raft-vote-not-persisted --chaos=1 --seed 10205",
-        "single-leader --chaos=1 --seed 11308",
+        "raft --inject-bug raft-vote-not-persisted --chaos --seed 0",
+        "single-leader --chaos --seed 2",
         "transactions-local-snapshots --seed 14400",
         "redlock --model mutex --seed 14318",
     ] {
@@ -92,7 +92,7 @@ fn the_commands_after_a_sweep_save_its_example() {
 #[test]
 fn a_sweep_prints_its_table_one_example_and_one_command() {
     let sweep =
-        "sweep --strategy single-leader,lamport,version-vectors,raft --chaos=2 --seed-count 2 --width 80";
+        "sweep --strategy single-leader,lamport,version-vectors,raft --chaos --seed-count 2 --width 80";
     let output = anachron(sweep).run().assert_code(1).assert_stdout_has("Example: single-leader");
     let brief = &output.stdout;
     // The notes on what was not tested follow on standard error.
@@ -105,7 +105,8 @@ fn a_sweep_prints_its_table_one_example_and_one_command() {
 
 #[test]
 fn a_sweep_names_anomalies_as_a_run_does() {
-    anachron("sweep --strategy single-leader --chaos=2 --seed 10 -v")
+    anachron("sweep --seed 10 -v")
+        .arg(&saved_case("spurious-failure"))
         .run()
         .assert_stdout_has("spurious-failure 1");
 }

@@ -6,6 +6,7 @@ mod labels;
 mod notices;
 mod numbers;
 mod partial;
+mod removed_generators;
 mod roles;
 mod saved;
 mod sequences;

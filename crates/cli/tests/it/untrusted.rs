@@ -126,12 +126,12 @@ fn svg_converter_never_comes_from_the_artefact() {
 }
 
 #[test]
-fn artefact_from_first_release_reproduces() {
+fn artefact_from_first_release_is_compared_by_its_data() {
     let artefact = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/data/artefact-0.1.0");
     let output = anachron("reproduce")
         .arg(artefact)
         .run()
-        .assert_code(0)
-        .assert_stdout_has("2 of 2 figures reproduced");
+        .assert_code(3)
+        .assert_stdout_has("1 of 2 figures reproduced, 1 not compared");
     assert_eq!(output.stderr, "", "the old checksums must match");
 }

@@ -1,6 +1,6 @@
 //! Draws everything about a run that the user has not named.
 //!
-//! This generator runs the stages of the [full generator](super::Generator::Full), overrides their choices with the user's, and
+//! This generator runs the stages of the [full generator](Generator::Full), overrides their choices with the user's, and
 //! adds the strategy's options and the runs that test liveness. Each scenario lists its own [`Checks`], so it can be saved and shrunk.
 
 mod ambush;
@@ -15,7 +15,6 @@ mod situations;
 mod standby;
 mod stretch;
 mod takeover;
-mod version;
 
 use std::ops::Range;
 
@@ -24,6 +23,7 @@ use anachron_sim::plan::RandomKind;
 use anachron_sim::{AmbushLimits, Fault, FaultView, NodeChoice};
 use anachron_vocabulary::{NodeId, OperatorCommand, VirtualDuration, VirtualTime};
 
+use super::Generator;
 use super::behavior::Behavior;
 use super::focus::Focus;
 use super::generator::{Profile, Shape, SwarmScenarios, mix, restore_membership};
@@ -39,9 +39,7 @@ use given::Assumption;
 
 pub(super) use fault_model::find_excess;
 pub(super) use given::Given;
-pub use standby::WITHOUT_STANDBY;
 pub(super) use standby::promote_one_standby;
-pub(super) use version::Version;
 
 /// The version of `--chaos`. It increases whenever a release gives a seed another scenario.
 pub const CHAOS_VERSION: u32 = 3;
@@ -49,10 +47,27 @@ pub const CHAOS_VERSION: u32 = 3;
 /// The share of its long runs that a node program gets, because each of its steps is slow.
 const PROGRAM_PERCENT: u64 = 20;
 
-/// The share of ambushes, in the versions that have them.
+/// The themes of the runs that are not ambushes, and their weights.
+const THEMES: &[(Theme, u64)] = &[
+    (Theme::Faults, 45),
+    (Theme::NoFaults, 2),
+    (Theme::Echoes, 5),
+    (Theme::Takeover, 5),
+    (Theme::PatientClients, 4),
+    (Theme::BareQuorum, 10),
+    (Theme::FlakyFollower, 3),
+    (Theme::SlowRecovery, 2),
+    (Theme::Reconfiguration, 2),
+    (Theme::Succession, 6),
+    (Theme::InterruptedChange, 5),
+    (Theme::Amnesia, 10),
+    (Theme::Classic, 5),
+];
+
+/// The share of ambushes.
 const AMBUSH_PERCENT: u64 = 50;
 
-/// The share of runs in those versions whose operator does not bring back the nodes that it has removed.
+/// The share of runs whose operator does not bring back the nodes that it has removed.
 const UNRESTORED_PERCENT: u64 = 50;
 
 const FIFO_PERCENT: u64 = 15;
@@ -130,7 +145,6 @@ impl Draft {
 }
 
 pub(super) struct Chaos<'a> {
-    pub(super) version: &'static Version,
     pub(super) full: &'a SwarmScenarios<'a>,
     pub(super) support: &'a Support,
     /// The user's scenario. A campaign has none.
@@ -143,9 +157,7 @@ impl Chaos<'_> {
         // The variants of a sweep are compared with each other, whereas the modes of a campaign should not repeat each other.
         let drawn_seed = match self.given {
             Some(_) => seed,
-            None if self.version.adapts && !self.full.declared.is_program => {
-                mix(seed, self.full.mode.options)
-            }
+            None if !self.full.declared.is_program => mix(seed, self.full.mode.options),
             None => self.full.mode_seed(seed),
         };
         let rng = &mut Rng::unscaled(drawn_seed, Stream::Theme);
@@ -165,7 +177,7 @@ impl Chaos<'_> {
         if let Some(feature) = feature {
             self.add_operations(&mut draft, feature);
         }
-        if let Some(given) = self.given.filter(|_| self.version.adapts) {
+        if let Some(given) = self.given {
             given.restore(&mut draft);
         }
 
@@ -178,9 +190,7 @@ impl Chaos<'_> {
         if theme == Theme::BareQuorum {
             self.leave_bare_quorum(&mut draft);
         }
-        if self.version.adapts {
-            self.adapt(&mut draft);
-        }
+        self.adapt(&mut draft);
         draft
     }
 
@@ -219,10 +229,10 @@ impl Chaos<'_> {
         if self.full.mode.cluster == Cluster::Locks && draft.checks.contains(&Check::Completion) {
             self.address_workers(draft);
         }
-        if self.version.adapts && theme != Theme::Faults {
+        if theme != Theme::Faults {
             self.favor_swaps(draft);
         }
-        if self.version.adapts && theme == Theme::Faults && draft.shape.is_short() {
+        if theme == Theme::Faults && draft.shape.is_short() {
             self.add_late_requests(draft);
         }
     }
@@ -233,8 +243,7 @@ impl Chaos<'_> {
 
     /// Returns whether the user has named faults, which may exceed the mode's fault model.
     pub(super) fn has_named_faults(&self) -> bool {
-        self.version.adapts
-            && (self.given.is_some_and(Given::fixes_faults) || self.names("cluster.clock_drift_ppm"))
+        self.given.is_some_and(Given::fixes_faults) || self.names("cluster.clock_drift_ppm")
     }
 
     /// Returns the factor by which the strategy and the user's delays are slower than the generator's durations assume.
@@ -251,20 +260,13 @@ impl Chaos<'_> {
     }
 
     fn sample_theme(&self, seed: u64, rng: &mut Rng) -> Theme {
-        let theme = rng.choose(self.version.themes);
+        let theme = rng.choose(THEMES);
         if self.allows_ambush() && Rng::unscaled(seed, Stream::Ambush).percent(AMBUSH_PERCENT) {
             return Theme::Ambush;
         }
         let is_brief = matches!(theme, Theme::Faults | Theme::Takeover | Theme::Amnesia);
-        let is_affordable = !self.version.adapts
-            || !self.full.declared.is_program
-            || is_brief
-            || rng.percent(PROGRAM_PERCENT);
-        let is_possible = if self.version.adapts {
-            self.obstacle(theme).is_none()
-        } else {
-            self.full.declared.protocol.is_some() && self.given.is_none_or(Given::leaves_timing_free)
-        };
+        let is_affordable = !self.full.declared.is_program || is_brief || rng.percent(PROGRAM_PERCENT);
+        let is_possible = self.obstacle(theme).is_none();
         if is_affordable && is_possible && self.suits_strategy(theme) { theme } else { Theme::Faults }
     }
 
@@ -289,9 +291,8 @@ impl Chaos<'_> {
             Theme::BareQuorum | Theme::Echoes | Theme::Succession if mode.cluster == Cluster::Locks => {
                 mode.is_linearizable()
             }
-            Theme::NoFaults | Theme::PatientClients if mode.cluster == Cluster::Locks => self.version.adapts,
-            _ if mode.cluster == Cluster::Locks => false,
             Theme::NoFaults | Theme::PatientClients => true,
+            _ if mode.cluster == Cluster::Locks => false,
             _ if self.given.is_some() => true,
             Theme::BareQuorum | Theme::FlakyFollower | Theme::SlowRecovery | Theme::Reconfiguration => {
                 nodes >= 3
@@ -310,11 +311,7 @@ impl Chaos<'_> {
 
     /// Returns whether the probes of the mode's classic scenarios must succeed.
     fn allows_scripted_probes(&self) -> bool {
-        if self.version.adapts {
-            self.suits_strategy(Theme::Classic) && self.obstacle(Theme::Classic).is_none()
-        } else {
-            self.given.is_none_or(Given::allows_scripted_probes)
-        }
+        self.suits_strategy(Theme::Classic) && self.obstacle(Theme::Classic).is_none()
     }
 
     /// Draws the cluster, the clients and the length of a run.
@@ -326,7 +323,6 @@ impl Chaos<'_> {
         scenario.cluster.network.between_nodes.fifo = rng.percent(FIFO_PERCENT) && shape.is_short();
 
         let slowdown = match self.given {
-            Some(given) if !self.version.adapts => given.slowdown(),
             Some(given) if given.fixes_timeline() => self.time_scale(),
             _ => 1,
         };
@@ -490,9 +486,6 @@ impl Chaos<'_> {
             self.support.add_restarts(scenario, &swarm, draft.seed);
         }
         self.omit_ignored(scenario, draft.window.end, rng);
-        if let Some(given) = self.given.filter(|_| !self.version.adapts) {
-            given.restore_environment(draft, rng);
-        }
         if !self.names("operator") && self.restores_members(draft) {
             restore_membership(&mut draft.scenario, draft.window.end);
             if self.allows_scripted_probes() {
@@ -505,8 +498,7 @@ impl Chaos<'_> {
     fn restores_members(&self, draft: &Draft) -> bool {
         // The probes of a long run visit every node, and the convergence check skips a node only if the strategy reports its members.
         // Without a stable leader, a removed node can depose leaders for ever.
-        let may_leave_out = self.version.has_ambushes
-            && draft.shape.is_short()
+        let may_leave_out = draft.shape.is_short()
             && self.full.declared.protocol.is_some()
             && self.promises(&draft.scenario).stable_leader;
         draft.scenario.afterwards.heal
@@ -576,7 +568,7 @@ impl Chaos<'_> {
 
         let preserve = if draft.scenario.afterwards.heal { Preserve::Liveness } else { Preserve::Safety };
         let rng = &mut draft.rng(Stream::Options);
-        self.full.declared.draw_options(self.version.number, &mut draft.scenario, &fixed, preserve, rng);
+        self.full.declared.draw_options(CHAOS_VERSION, &mut draft.scenario, &fixed, preserve, rng);
         if let Some((feature, description)) = feature.zip(self.full.declared.protocol) {
             feature.draw(description, &mut draft.scenario, &fixed, preserve, rng);
         }
@@ -603,7 +595,7 @@ impl Chaos<'_> {
         // Only a campaign's case can be drawn again from its ID.
         scenario.id = format!(
             "{}-{}-{seed}",
-            if self.given.is_some() { "drawn" } else { self.version.generator.name() },
+            if self.given.is_some() { "drawn" } else { Generator::Chaos.name() },
             mode.name
         );
         scenario.title = format!("Chaos run of {}", mode.name);
@@ -625,7 +617,7 @@ impl Chaos<'_> {
         let (required, observed) = checks.into_iter().partition(|&check| self.is_claimed(theme, check));
         let mut checks = Checks::new(mode.name, window.end, required);
         checks.observe = observed;
-        checks.time_scale = (self.version.adapts && self.time_scale() > 1).then(|| self.time_scale());
+        checks.time_scale = (self.time_scale() > 1).then(|| self.time_scale());
         scenario.set_checks(Some(checks));
         scenario
     }

@@ -36,10 +36,6 @@ pub enum Generator {
     /// Extends `Full` with the strategy's options, with runs in which only a quorum is healthy, and with checks of everything that
     /// the drawn configuration promises. This is version 3, also in later releases.
     Chaos,
-    /// Version 1 of `Chaos`, which does not adapt to a custom strategy.
-    Chaos1,
-    /// Version 2 of `Chaos`, which has no ambushes.
-    Chaos2,
 }
 
 impl Generator {
@@ -49,11 +45,6 @@ impl Generator {
     /// The generators that differ in how they schedule faults.
     pub const ALL: [(&'static str, Self); 2] = [("swarm", Self::Swarm), ("classic", Self::Classic)];
 
-    /// The versions of the chaos generator, from the first.
-    #[doc(hidden)]
-    pub const CHAOS_VERSIONS: [Self; super::CHAOS_VERSION as usize] =
-        [Self::Chaos1, Self::Chaos2, Self::Chaos];
-
     /// Returns the generator's name.
     pub fn name(self) -> &'static str {
         match self {
@@ -61,39 +52,35 @@ impl Generator {
             Self::Classic => "classic",
             Self::Full => "full",
             Self::Chaos => "chaos3",
-            Self::Chaos2 => "chaos2",
-            Self::Chaos1 => "chaos1",
         }
     }
 
     /// Returns the generator that has this [`name`](Self::name).
     #[doc(hidden)]
     pub fn from_name(name: &str) -> Option<Self> {
-        [Self::Full, Self::Swarm, Self::Classic]
+        [Self::Full, Self::Swarm, Self::Classic, Self::Chaos]
             .into_iter()
-            .chain(Self::CHAOS_VERSIONS)
             .find(|generator| generator.name() == name)
     }
 
     /// Returns the option that selects the generator on the command line.
     #[doc(hidden)]
     pub fn option(self) -> String {
-        match self.name().strip_prefix("chaos") {
+        Self::option_for(self.name())
+    }
+
+    /// Returns the option that selects a generator by its name, which this build need not have.
+    pub fn option_for(name: &str) -> String {
+        match name.strip_prefix("chaos") {
             Some(version) => format!("--chaos={version}"),
-            None => format!("--generator={}", self.name()),
+            None => format!("--generator={name}"),
         }
     }
 
-    /// Returns the version of `--chaos` with this number, if there is one.
-    #[doc(hidden)]
-    pub fn of_chaos_version(version: u32) -> Option<Self> {
-        Self::CHAOS_VERSIONS.get(usize::try_from(version).ok()?.checked_sub(1)?).copied()
-    }
-
-    /// Returns whether this is any version of the chaos generator.
+    /// Returns whether this is the chaos generator.
     #[doc(hidden)]
     pub fn is_chaos(self) -> bool {
-        Self::CHAOS_VERSIONS.contains(&self)
+        self == Self::Chaos
     }
 
     /// Returns the engine version of the generator's scenarios.

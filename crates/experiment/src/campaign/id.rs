@@ -3,7 +3,7 @@
 //! A generated or saved scenario states its checks, so its ID is only a name. [`scenario_text`] generates the scenario that an ID
 //! names, and `released/checks.rs` migrates the files whose ID implied their checks. No other module parses such an ID.
 
-use anachron_scenario::{Check, Scenario};
+use anachron_scenario::Scenario;
 
 use super::scenario::{CLUSTERS, FALLBACK_CLUSTERS, PREFIX, mode_scenario_text};
 use super::{Generator, Runner, cluster_configs, find_mode};
@@ -41,13 +41,10 @@ impl<'a> CaseId<'a> {
 
 /// Removes the checks that a generated scenario's ID implies. Sweep files identify a named scenario by a hash of its text, so
 /// that text must stay as it was released.
-fn remove_implied_checks(scenario: &mut Scenario, generator: Generator) {
+fn remove_implied_checks(scenario: &mut Scenario) {
     let mut checks = scenario.checks();
     if let Some(checks) = &mut checks {
         checks.set_against(None);
-        if generator == Generator::Chaos1 {
-            checks.require.retain(|&check| check != Check::Promises);
-        }
     }
     scenario.set_checks(checks);
 }
@@ -72,7 +69,7 @@ pub fn scenario_text(table: &[StrategyEntry], id: &str) -> Option<String> {
         let mut scenario = runner(aimed_at).or_else(|| runner(None))?.case(seed).scenario.clone();
         // Loading the scenario reports an unknown bug with a suggestion.
         scenario.variants[0].strategy.weakenings = injected_bug.into_iter().map(str::to_owned).collect();
-        remove_implied_checks(&mut scenario, generator);
+        remove_implied_checks(&mut scenario);
         return scenario.to_json().ok();
     }
     // Try the empty suffix last, because it matches every name.

@@ -6,7 +6,7 @@ use std::sync::atomic::AtomicBool;
 
 use anachron_scenario::{Check, Model, Scenario, Variant};
 
-use super::chaos::{Chaos, Drawn, Given, Version, find_excess};
+use super::chaos::{Chaos, Drawn, Given, find_excess};
 use super::generator::{Cache, SwarmScenarios};
 use super::program::{self, CLOCK_SPEED};
 use super::trial::{ProgramTrial, Trial};
@@ -128,7 +128,6 @@ impl<'a> Runner<'a> {
     }
 
     /// Creates a chaos runner that keeps the `named` fields of a variant. Their paths omit the selectors of variants and clients.
-    /// Like any field, the version is the current one unless `named` has another, such as `chaos1`.
     ///
     /// # Errors
     /// Fails if the strategy rejects the campaign's clusters.
@@ -139,16 +138,9 @@ impl<'a> Runner<'a> {
         variant: &Variant,
         named: Vec<String>,
     ) -> Result<Self, ExperimentError> {
-        let is_named = |version: &Generator| named.iter().any(|path| path == version.name());
-        let generator = Generator::CHAOS_VERSIONS.into_iter().find(is_named).unwrap_or(Generator::Chaos);
+        let generator = Generator::Chaos;
         let table = [*entry];
-        let declared = if generator == Generator::Chaos1 {
-            Declared::of_name(entry.name)
-        } else {
-            declared_by(&table, scenario, variant)
-        };
-
-        let given = Given::new(entry, declared, Version::of(generator), scenario, variant, named);
+        let given = Given::new(entry, declared_by(&table, scenario, variant), scenario, variant, named);
         let templates =
             templates(entry, &given.mode, None, generator, given.size().map(scenario::cluster_of))?;
         let runner = Self::with_scenarios(&given.mode, generator, templates, move |scenario, variant| {
@@ -180,7 +172,7 @@ impl<'a> Runner<'a> {
         let declared = first.experiment.strategy.declared();
         let (declared, trial) = if declared.is_program {
             (declared, self.program_trial().at_speed(self.clock_speed()))
-        } else if adapts(self.generator) {
+        } else if self.generator.is_chaos() {
             (declared, *self.cache.trial.get_or_init(|| self.run_trial()))
         } else {
             (Declared::of_name(&first.variant().strategy.name), Trial::ASSUMED)
@@ -203,7 +195,6 @@ impl<'a> Runner<'a> {
         }
 
         let chaos = Chaos {
-            version: Version::of(self.generator),
             full: &scenarios,
             support: scenarios.support(&*self.prepare),
             given: self.given.as_ref(),
@@ -218,9 +209,10 @@ impl<'a> Runner<'a> {
         }
 
         let mut checks = scenario.checks().expect("a drawn scenario has checks");
-        // The first version does not draw this check, and a user's own faults may replace those that ruled it out.
-        let may_lack_promises = self.generator == Generator::Chaos1 || self.given.is_some();
-        if may_lack_promises && !checks.require.contains(&Check::Promises) && !may_lose_synced_data(&scenario)
+        // A user's own faults may replace those that ruled this check out.
+        if self.given.is_some()
+            && !checks.require.contains(&Check::Promises)
+            && !may_lose_synced_data(&scenario)
         {
             checks.require.push(Check::Promises);
         }
@@ -348,11 +340,6 @@ impl<'a> Runner<'a> {
     }
 }
 
-/// Returns whether a generator follows the strategy's declarations and its trial.
-fn adapts(generator: Generator) -> bool {
-    generator.is_chaos() && Version::of(generator).adapts
-}
-
 /// Returns the classic scenarios from which a generator derives its own, for one cluster or for all that suit the strategy.
 fn templates(
     entry: &StrategyEntry,
@@ -361,16 +348,15 @@ fn templates(
     generator: Generator,
     cluster: Option<ClusterConfig>,
 ) -> Result<Vec<Scenario>, ExperimentError> {
-    let adapts = adapts(generator);
     let has_learners = scenario::has_learners_option(entry);
     let clusters = match &cluster {
         Some(cluster) => std::slice::from_ref(cluster),
-        None if adapts => scenario::accepted_clusters(entry, has_learners),
+        None if generator.is_chaos() => scenario::accepted_clusters(entry, has_learners),
         None => cluster_configs(entry),
     };
 
     let texts = clusters.iter().map(|&cluster| {
-        if adapts {
+        if generator.is_chaos() {
             scenario::template_text(entry, mode, cluster, bug, has_learners)
         } else {
             scenario::mode_scenario_text(entry, mode, cluster, bug)

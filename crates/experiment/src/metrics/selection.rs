@@ -167,7 +167,7 @@ impl Selection {
             return metrics;
         }
         let requests = Requests::new(experiment, result.seed, &result.run.history, &result.seen.asked);
-        let continued = if self.needs_outcomes && experiment.measurement.follows_requests {
+        let continued = if self.needs_outcomes {
             continuation::follow(experiment, result, &requests, interrupted)
         } else {
             None

@@ -20,9 +20,6 @@ pub(super) fn completed_on(set: &OperationSet<'_>, side: Side) -> Option<MetricV
     if set.run.result.seen.sides.is_empty() {
         return None;
     }
-    if !set.run.experiment.measurement.follows_requests {
-        return by_first_request(set, side);
-    }
 
     let overdue_after = OVERDUE_FACTOR.saturating_mul(longest_undisturbed_latency(set.run));
     let mut served = 0;
@@ -37,15 +34,6 @@ pub(super) fn completed_on(set: &OperationSet<'_>, side: Side) -> Option<MetricV
         }
     }
     proportion(served, served + unserved)
-}
-
-/// Returns the figure in the comparisons of early releases, whose artefacts must still be reproduced.
-fn by_first_request(set: &OperationSet<'_>, side: Side) -> Option<MetricValue> {
-    let first_side = |operation: &MeasuredOperation<'_>| set.run.attempts(operation).first()?.side;
-    proportion(
-        set.count(|operation| operation.is_ok() && first_side(operation) == Some(side)),
-        set.count(|operation| first_side(operation) == Some(side)),
-    )
 }
 
 /// Returns whether the node of an attempt gave the result, before its side changed.

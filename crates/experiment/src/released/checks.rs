@@ -32,8 +32,7 @@ pub fn with_stated_checks<'s>(
 
 /// Adds the check of promises, which the first chaos generator and the runs around a user's scenario did not always list.
 fn add_implied_promises(mut checks: Checks, scenario: &Scenario) -> Checks {
-    let is_implied =
-        [Generator::Chaos1.name(), "drawn-"].iter().any(|prefix| scenario.id.starts_with(prefix));
+    let is_implied = ["chaos1", "drawn-"].iter().any(|prefix| scenario.id.starts_with(prefix));
     if is_implied && !checks.require.contains(&Check::Promises) && !may_lose_synced_data(scenario) {
         checks.require.push(Check::Promises);
     }
@@ -43,11 +42,15 @@ fn add_implied_promises(mut checks: Checks, scenario: &Scenario) -> Checks {
 
 /// Returns the checks of a scenario without a `checks` object, if it has the ID of a case.
 fn implied_checks(entry: Option<&StrategyEntry>, scenario: &Scenario, variant: &Variant) -> Option<Checks> {
+    // The cases of every version of chaos imply the same checks.
+    let earlier_chaos = ["chaos1-", "chaos2-"].iter().find_map(|prefix| scenario.id.strip_prefix(prefix));
+    let id = earlier_chaos
+        .map_or_else(|| scenario.id.clone(), |rest| format!("{}-{rest}", Generator::Chaos.name()));
     // Every case had its promises checked, also after it was shrunk or edited.
-    CaseId::parse(&scenario.id.replace(SMALLEST_SUFFIX, ""))?;
+    CaseId::parse(&id.replace(SMALLEST_SUFFIX, ""))?;
     let ordinary = Checks::of_expect(true);
 
-    Some(match (CaseId::parse(&scenario.id), entry) {
+    Some(match (CaseId::parse(&id), entry) {
         (Some(id), Some(entry)) if !id.generator.is_chaos() => {
             id.generated_checks(entry, scenario, variant).unwrap_or(ordinary)
         }

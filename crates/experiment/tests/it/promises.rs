@@ -135,9 +135,7 @@ fn random_options_keep_their_promises() {
 #[test]
 fn every_generator_runs_the_declared_checks() {
     let (entry, mode) = find("leaderless-siblings").unwrap();
-    for generator in
-        [Generator::Classic, Generator::Swarm, Generator::Full, Generator::Chaos1, Generator::Chaos]
-    {
+    for generator in [Generator::Classic, Generator::Swarm, Generator::Full, Generator::Chaos] {
         let runner = Runner::new(entry, mode, Some("leaderless-context-ignored"), generator).unwrap();
         let is_caught = |seed| run(&runner.case(seed).experiment, seed).0.contains(&"Causal Supersession");
         assert!((0..10).any(is_caught), "{generator:?}");

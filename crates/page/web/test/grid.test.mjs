@@ -144,7 +144,7 @@ test("30 cells of a chaos sweep open small examples and full runs, without overl
 });
 
 test("a long run first draws only the faults that its cause cites", async () => {
-  anachron("run --strategy single-leader --chaos=1 --seed 0 --output jsonl");
+  anachron("run --output jsonl", join(import.meta.dirname, "../../../cli/tests/data/cases/many-faults.json"));
   const { page, close } = await openReport(browser, file, { width: 390 });
   const listed = page.locator(".faults li");
   const cause = await page.locator(".cause").textContent();

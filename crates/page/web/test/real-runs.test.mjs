@@ -39,7 +39,7 @@ const CASES = Array.from({ length: 50 }, (_, seed) => {
   if (seed < 30)
     return {
       seed,
-      command: `run --strategy ${STRATEGIES[seed % 5]} --seed ${seed}${seed < 15 ? "" : " --chaos=1"}`,
+      command: `run --strategy ${STRATEGIES[seed % 5]} --seed ${seed}${seed < 15 ? "" : " --chaos"}`,
     };
   const shape = {
     seed,

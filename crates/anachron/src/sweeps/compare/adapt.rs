@@ -125,22 +125,6 @@ fn inherit_options(
     overrides
 }
 
-/// Replaces the routing and removes the operator commands, as the releases did whose artefacts must still be reproduced.
-pub(super) fn rewrite(source: &Source, strategy: &StrategyEntry, mode: &Mode) -> Adaptation {
-    let mut variant = mode_variant(source, strategy, mode);
-    let policy = if mode.is_linearizable() && strategy.routing() != Routing::Coordinator {
-        "leader"
-    } else {
-        "sticky"
-    };
-    variant["client_nodes"] = json!({"clients": {policy: "nodes"}});
-    let mut changes = vec![change("variants", json!([variant])), change("operator", json!([]))];
-    if mode.retries == Retries::GiveUp {
-        changes.push(change("clients.*.retry", json!({"attempts": 1})));
-    }
-    (changes, Vec::new())
-}
-
 fn mode_variant(source: &Source, strategy: &StrategyEntry, mode: &Mode) -> Json {
     let nodes = &source.scenario.cluster.nodes;
     let options =

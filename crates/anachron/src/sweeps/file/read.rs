@@ -13,7 +13,7 @@ use crate::sweeps::header::{Case, Header};
 use crate::sweeps::results::Progress;
 use crate::sweeps::saved::SavedRun;
 use crate::sweeps::tally::{StoredTally, Tally};
-use crate::sweeps::{Error, records};
+use crate::sweeps::{Error, migrate, records};
 
 const RUN_LINE_START: &[u8] = br#"{"v":1,"kind":"seed","#;
 const SUMMARY_LINE_START: &[u8] = br#"{"v":1,"kind":"sweep","#;
@@ -144,6 +144,11 @@ impl StoredSweep {
         self.progress.as_ref().is_some_and(|progress| progress.is_complete)
     }
 
+    /// Returns the header and the totals of each row, if there is a checkpoint.
+    pub(crate) fn totals(&self) -> Option<(&Header, &[Tally])> {
+        Some((&self.header, &self.progress.as_ref()?.tallies))
+    }
+
     /// Returns the first intact run record, if there is one.
     pub(in crate::sweeps) fn first_run(&self) -> io::Result<Option<SavedRun>> {
         let mut first = None;
@@ -215,18 +220,17 @@ impl StoredSweep {
 
 impl Checkpoint {
     fn into_progress(self, header: &Header) -> Result<Progress, String> {
-        let tallies = self.sums.into_iter().map(Tally::try_from).collect::<Result<Vec<_>, _>>();
-        let mut tallies = tallies.map_err(|reason| format!("invalid totals: {reason}"))?;
+        let tallies = self
+            .sums
+            .into_iter()
+            .map(|stored| migrate::complete_tally(stored, header))
+            .collect::<Result<Vec<_>, _>>();
+        let tallies = tallies.map_err(|reason| format!("invalid totals: {reason}"))?;
         if tallies.len() != header.cases.len() {
             return Err("the totals do not match the variants and parameter values in the header".to_owned());
         }
         if !(header.first_seed..=header.end_seed).contains(&self.next_seed) {
             return Err("the totals do not match the seeds in the header".to_owned());
-        }
-        if header.modes().is_some() {
-            for tally in &mut tallies {
-                tally.upgrade_mode(header);
-            }
         }
         Ok(Progress { is_complete: self.complete, next_seed: self.next_seed, tallies })
     }
@@ -241,7 +245,7 @@ pub(super) fn for_each_run(
     visit: &mut dyn FnMut(&[u8]) -> io::Result<()>,
 ) -> io::Result<()> {
     let mut reader = BufReader::with_capacity(1 << 20, File::open(path)?.take(prefix.length_in_file()));
-    let (mut line, upgrade, mut has_header_row) = (Vec::new(), records::csv_upgrader(header), false);
+    let (mut line, upgrade, mut has_header_row) = (Vec::new(), migrate::csv_upgrader(header), false);
     while read_line(&mut reader, &mut line)?.is_some() {
         let is_run = match format {
             Format::JsonLines => line.starts_with(RUN_LINE_START),
@@ -290,7 +294,7 @@ fn parse_header(path: &Path, line: &[u8], format: Format) -> Result<Header, Erro
         None => Err(Error::NotASweep(path.to_owned())),
         Some(1) => match serde_json::from_value::<Header>(fields) {
             Ok(mut header) if header.is_consistent() => {
-                header.upgrade_modes();
+                migrate::complete_header(&mut header);
                 Ok(header)
             }
             Ok(_) => Err(invalid("invalid header: its seeds or variants are inconsistent".to_owned())),
@@ -327,10 +331,7 @@ fn verify_csv(path: &Path, covered: Option<&StoredPrefix>, header: &Header) -> i
     let mut line = Vec::new();
     let mut prefix = read_first_line(&mut reader, &mut line)?;
     let Some(covered) = covered else {
-        // Earlier releases lacked the last columns.
-        let columns = records::csv_header_row(header);
-        let added = columns.as_bytes().strip_prefix(&line[..]).filter(|_| !line.is_empty());
-        return Ok(added.is_some_and(|added| added.is_empty() || added[0] == b',').then_some(prefix));
+        return Ok(migrate::is_csv_header_row(&line, header).then_some(prefix));
     };
     while prefix.bytes < covered.bytes
         && let Some(end) = read_line(&mut reader, &mut line)?

@@ -89,36 +89,12 @@ impl SweepFile {
                 (start(&self.main, self.format, header)?, state)
             }
             (Some(stored), None) => (resume_with_header(&self.main, header, stored)?, None),
-            (Some(stored @ StoredSweep { csv: Some(csv), .. }), Some(state)) => {
-                (resume(&self.main, csv)?, Some(resume_with_header(state, header, stored)?))
-            }
             (Some(stored), Some(state)) => {
-                let (csv, log) = self.split_legacy_csv(state, header, stored)?;
-                (resume(&self.main, &csv)?, Some(resume(state, &log)?))
+                let csv = stored.csv.as_ref().ok_or_else(|| Error::StateMissing(stored.path.clone()))?;
+                (resume(&self.main, csv)?, Some(resume_with_header(state, header, stored)?))
             }
         };
         Ok(Appender { file: self, main, state, next_checkpoint: Instant::now() + CHECKPOINT_INTERVAL })
-    }
-
-    /// Moves the checkpoint out of a CSV file that holds it as a comment. Returns the length and checksum of
-    /// the new CSV file and of its state file.
-    fn split_legacy_csv(
-        &self,
-        state: &OutputFile,
-        header: &Header,
-        stored: &StoredSweep,
-    ) -> Result<(Prefix, Prefix), Error> {
-        let (main, csv) = stage(&self.main, self.format, header, None, |out| stored.copy_runs(out))?;
-        let (state, log) = stage(state, Format::JsonLines, header, None, |out| {
-            stored
-                .progress
-                .as_ref()
-                .map_or(Ok(()), |progress| out.write_checkpoint("checkpoint", progress, Some(&csv)))
-        })?;
-        // The old CSV file is self-contained, so a crash between these two steps loses nothing.
-        state.commit()?;
-        main.commit()?;
-        Ok((csv, log))
     }
 }
 

@@ -22,7 +22,7 @@ fn runs(row: Row<'_>, name: &str) -> Option<(u64, u64)> {
     Some(match name {
         VIOLATIONS => (row.not_linearizable(), decided),
         BROKEN_GUARANTEES => {
-            let is_campaign = row.header().criterion() == Criterion::Guarantees;
+            let is_campaign = row.header().criterion == Criterion::Guarantees;
             (
                 row.broken_guarantees().or(is_campaign.then_some(summary.violations + summary.unsound))?,
                 decided,

@@ -74,7 +74,6 @@ impl PlotStyle {
     }
 
     /// Returns the same as [`warnings`](Self::warnings), with their parts.
-    #[doc(hidden)]
     pub fn notices(&self, results: &Results) -> Vec<Notice> {
         let (header, statistics) = (&results.header, selected_names(results));
         let paths: Vec<&str> = header.parameters().collect();
@@ -180,7 +179,6 @@ impl PlotStyle {
     }
 
     /// Returns the same as [`drawing_warnings`](Self::drawing_warnings), with their parts.
-    #[doc(hidden)]
     pub fn drawing_notices(&self, results: &Results) -> Vec<Notice> {
         let image = Figure::new(results, self).image;
         let describe = |Outside { axis, min, max }: &Outside| {

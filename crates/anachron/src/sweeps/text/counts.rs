@@ -145,18 +145,18 @@ pub(super) fn legend(columns: &[Column]) -> Vec<String> {
 }
 
 /// Returns the table with its legend.
-pub(super) fn table(results: &Results, columns: &[Column], layout: Layout, style: Style) -> String {
+pub(super) fn table(results: &Results, columns: &[Column], style: Style) -> String {
     let format = |columns: &[Column]| {
-        let mut cells = key_columns(results, if results.shows_modes { "mode" } else { "variant" }, layout);
+        let mut cells = key_columns(results, if results.shows_modes { "mode" } else { "variant" });
         let keys = cells[0].len();
         append(&mut cells, columns);
-        format_table(&cells, keys, layout, style)
+        format_table(&cells, keys, style)
     };
     let mut shown = columns.to_vec();
     let mut text = format(&shown);
 
     // The headings may take two lines. Any more mean that the table is too wide, so it does without its columns of zeros.
-    if !layout.has_long_tables && text.lines().count() > results.rows().len() + 2 {
+    if text.lines().count() > results.rows().len() + 2 {
         let zeros = shown.extract_if(2.., |column| column.cells.iter().all(|cell| cell == "0"));
         let zeros: Vec<&str> = zeros.map(|column| column.heading).collect();
         if !zeros.is_empty() {

@@ -86,9 +86,8 @@ pub(in crate::sweeps) fn summary<'a>(results: &'a Results) -> String {
 }
 
 /// Returns a paragraph that names the injected bugs, which is empty if there are none.
-#[doc(hidden)]
 pub fn injected_bugs(results: &Results, style: Style) -> String {
-    if let Some(bug) = results.header.modes().and_then(|modes| modes.bug) {
+    if let Some(bug) = results.header.campaign.as_ref().and_then(|modes| modes.bug.as_deref()) {
         return paragraph("Injected bug: ", bug, style);
     }
     match results.injected_bugs() {

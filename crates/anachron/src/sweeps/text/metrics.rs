@@ -42,7 +42,7 @@ struct Column<'a> {
 pub fn metrics_section(results: &Results, style: Style) -> Section {
     let layout = Layout::default();
     let columns = columns(results, layout, style);
-    let table = if columns.is_empty() { Vec::new() } else { long_cells(results, &columns, layout, style) };
+    let table = if columns.is_empty() { Vec::new() } else { long_cells(results, &columns, style) };
     Section { title: "Metrics".to_owned(), table, paragraphs: notes(results, &columns) }
 }
 
@@ -53,12 +53,12 @@ pub(super) fn metrics_text(
     layout: Layout,
     style: Style,
 ) -> String {
-    if layout.omits_metrics && !layout.has_long_tables {
+    if layout.omits_metrics {
         return String::new();
     }
     let columns = columns(results, layout, style);
     let mut notes = notes(results, &columns);
-    let is_long = layout.has_long_tables || is_broken_down(&columns) || results.rows().len() == 1;
+    let is_long = is_broken_down(&columns) || results.rows().len() == 1;
     if !is_long && !columns.is_empty() {
         let mut legend = vec!["with 95% confidence intervals".to_owned()];
         if columns.iter().any(|column| has_text(&column.differences)) {
@@ -66,17 +66,16 @@ pub(super) fn metrics_text(
         }
         legend.extend(counts::legend(counts));
         notes.insert(0, format!("({})", legend.join("; ")));
-        return wide_table(keys(results, layout), &columns, counts, layout, style)
-            + &paragraphs(&notes, style);
+        return wide_table(keys(results), &columns, counts, layout, style) + &paragraphs(&notes, style);
     }
 
     let mut text = String::new();
     if !counts.is_empty() {
-        text = counts::table(results, counts, layout, style) + "\n";
+        text = counts::table(results, counts, style) + "\n";
     }
     if !columns.is_empty() {
-        let keys = 1 + keys(results, layout)[0].len();
-        text += &format_table(&long_cells(results, &columns, layout, style), keys, layout, style);
+        let keys = 1 + keys(results)[0].len();
+        text += &format_table(&long_cells(results, &columns, style), keys, style);
     }
     text + &paragraphs(&notes, style)
 }
@@ -90,11 +89,9 @@ fn value_with_interval(unit: Unit, estimate: Estimate, layout: Layout, style: St
 }
 
 /// Returns the columns that name the rows. The name of the only variant would just widen the table.
-fn keys(results: &Results, layout: Layout) -> Vec<Vec<String>> {
-    let mut keys = key_columns(results, "variant", layout);
-    if layout.has_long_tables {
-        keys.splice(1.., results.rows().map(|row| vec![short_label(results, row)]));
-    } else if results.variants().len() == 1 && keys[0].len() > 1 {
+fn keys(results: &Results) -> Vec<Vec<String>> {
+    let mut keys = key_columns(results, "variant");
+    if results.variants().len() == 1 && keys[0].len() > 1 {
         for line in &mut keys {
             line.remove(0);
         }
@@ -134,7 +131,7 @@ fn columns(results: &Results, layout: Layout, style: Style) -> Vec<Column<'_>> {
     for name in names {
         let is_implied =
             metrics::whole_distribution(name, names).is_some() && !results.header.metrics.contains(name);
-        if layout.has_long_tables || !is_implied || ABRIDGED.iter().any(|suffix| name.ends_with(suffix)) {
+        if !is_implied || ABRIDGED.iter().any(|suffix| name.ends_with(suffix)) {
             columns.push(Column { name, values: Vec::new(), differences: Vec::new(), is_implied });
         }
     }
@@ -147,7 +144,7 @@ fn columns(results: &Results, layout: Layout, style: Style) -> Vec<Column<'_>> {
             let value = statistic.map(|statistic| {
                 let mut value = value_with_interval(statistic.unit, statistic.estimate, layout, style);
                 let is_doubtful = statistic.estimate.interval.is_some() && doubtful.contains(&statistic.name);
-                value.extend((is_doubtful && !layout.has_long_tables).then_some(DOUBTFUL));
+                value.extend(is_doubtful.then_some(DOUBTFUL));
                 value
             });
             column.values.push(value.unwrap_or_default());
@@ -165,8 +162,7 @@ fn difference(row: Row<'_>, statistic: &Statistic, layout: Layout, style: Style)
     let mut estimate = row.difference(&statistic.name)?;
     let [own, other] =
         [row, row.baseline()?].map(|row| row.tally().metrics.is_constant_share(&statistic.name));
-    // The artefacts of earlier releases have too wide an interval if one side is constant, so it cannot be compared.
-    if own && other || layout.has_long_tables && (own || other) {
+    if own && other {
         estimate = estimate.without_interval();
     }
     Some(metrics::in_points(&value_with_interval(statistic.unit, estimate, layout, style)))
@@ -222,8 +218,8 @@ fn push_column(cells: &mut [Vec<String>], heading: String, values: &[String]) {
 }
 
 /// Returns the cells of a table with one line for each statistic of each row.
-fn long_cells(results: &Results, columns: &[Column<'_>], layout: Layout, style: Style) -> Vec<Vec<String>> {
-    let keys = keys(results, layout);
+fn long_cells(results: &Results, columns: &[Column<'_>], style: Style) -> Vec<Vec<String>> {
+    let keys = keys(results);
     let line = |first: &str, key: &[String], value: &str, difference: &str| {
         let mut line = [&[sanitize(first, style)], key, &[value.to_owned()]].concat();
         line.extend((results.rows().len() > 1).then(|| sanitize(difference, style)));

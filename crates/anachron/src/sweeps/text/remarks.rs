@@ -35,11 +35,12 @@ pub(super) fn all_remarks(results: &Results, layout: Layout, style: Style) -> St
     text
 }
 
+/// Describes the runs that share a cause, and names the first of them.
 pub fn describe_group(cause: &str, runs: u64, seed: u64) -> String {
     format!("{cause} ({}, starting with seed {seed})", count(runs, "run"))
 }
 
-/// Artefacts are compared by this text, so `find_anomaly` must know the last word of the name.
+/// Describes the runs that have an anomaly, and names the first of them.
 pub(crate) fn describe_anomaly(kind: AnomalyKind, runs: u64, seed: u64) -> String {
     let title = kind.title().to_lowercase().replace(' ', "-");
     let name = if kind == AnomalyKind::Phantom { "sibling-read or garbage-read" } else { &title };

@@ -3,19 +3,14 @@
 use anachron_report::Style;
 use anachron_report::text::{sanitize, split_table};
 
-use super::Layout;
 use crate::sweeps::header::Case;
 use crate::sweeps::records::unquoted;
 use crate::sweeps::{Results, Row, Summary};
 
 /// Returns the columns that name the rows: a line of headings, followed by a line for each row. The first column has
 /// the variant, and each further one a varied field.
-pub(super) fn key_columns(results: &Results, first_heading: &str, layout: Layout) -> Vec<Vec<String>> {
+pub(super) fn key_columns(results: &Results, first_heading: &str) -> Vec<Vec<String>> {
     let mut lines = vec![vec![first_heading.to_owned()]];
-    if layout.has_long_tables {
-        lines.extend(results.rows().map(|row| vec![row.label()]));
-        return lines;
-    }
     let header = &results.header;
     lines[0]
         .extend(header.parameters().map(|path| sanitize(header.cases[0].short_path(path), Style::default())));
@@ -62,9 +57,8 @@ pub(in crate::sweeps) fn failed(row: Row<'_>) -> u64 {
 }
 
 /// Formats a table whose first `keys` columns name its lines.
-pub(super) fn format_table(cells: &[Vec<String>], keys: usize, layout: Layout, style: Style) -> String {
+pub(super) fn format_table(cells: &[Vec<String>], keys: usize, style: Style) -> String {
     let columns = cells[0].len();
-    let keys = if layout.has_long_tables { columns } else { keys };
     split_table(cells, keys, std::slice::from_ref(&(keys..columns)), style)
 }
 

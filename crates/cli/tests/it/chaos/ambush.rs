@@ -61,28 +61,31 @@ fn each_fault_of_an_ambush_follows_its_cue_in_the_trace() {
 }
 
 #[test]
-fn about_half_of_the_seeds_are_ambushes_and_the_others_keep_the_faults_of_version_2() {
+fn about_half_of_the_seeds_are_ambushes() {
     let (entry, mode) = find("multi-paxos").unwrap();
-    let [second, third] = [Generator::Chaos2, Generator::Chaos]
-        .map(|generator| Runner::new(entry, mode, None, generator).unwrap());
-    let ambushes = (0..100)
-        .filter(|&seed| second.case(seed).scenario.faults != third.case(seed).scenario.faults)
-        .count();
+    let runner = Runner::new(entry, mode, None, Generator::Chaos).unwrap();
+    let is_ambush =
+        |&seed: &u64| runner.case(seed).scenario.faults.iter().any(|fault| fault.label.contains(" after "));
+    let ambushes = (0..100).filter(is_ambush).count();
     assert!((35..=65).contains(&ambushes), "{ambushes}");
 }
 
 #[test]
 fn some_runs_stay_as_their_faults_and_commands_left_them() {
     let (entry, mode) = find("raft-log").unwrap();
-    let [second, third] = [Generator::Chaos2, Generator::Chaos]
-        .map(|generator| Runner::new(entry, mode, None, generator).unwrap());
+    let runner = Runner::new(entry, mode, None, Generator::Chaos).unwrap();
     let (mut abrupt, mut unrestored) = (0, 0);
     for seed in 0..500 {
-        let (old, new) = (second.case(seed), third.case(seed));
-        let (old, new) = (&old.scenario, &new.scenario);
-        let last_cue = new.faults.iter().rfind(|fault| fault.label.contains(" after "));
-        abrupt += usize::from(last_cue.is_some_and(|fault| new.duration.0 - fault.at.0 < 20_000_000));
-        unrestored += usize::from(old.faults == new.faults && new.operator.len() < old.operator.len());
+        let case = runner.case(seed);
+        let scenario = &case.scenario;
+        let last_cue = scenario.faults.iter().rfind(|fault| fault.label.contains(" after "));
+        abrupt += usize::from(last_cue.is_some_and(|fault| scenario.duration.0 - fault.at.0 < 20_000_000));
+
+        let file: serde_json::Value = serde_json::from_str(&scenario.to_json().unwrap()).unwrap();
+        let ends_with_removal =
+            file["operator"].as_array().and_then(|commands| commands.last()?.get("remove")).is_some();
+        let expects_recovery = file["checks"]["require"].to_string().contains("probes");
+        unrestored += usize::from(ends_with_removal && expects_recovery);
     }
     assert!(abrupt >= 10 && unrestored >= 2, "{abrupt} end with a cue, and {unrestored} keep their members");
 }
@@ -132,17 +135,16 @@ fn an_ambush_crashes_only_what_the_options_and_the_mode_tolerate() {
 
 #[test]
 fn a_protocol_that_declares_nothing_is_caught_and_its_twin_passes() {
-    let broken_runs = |bug: &str, version| {
-        let mut source = plain_register::source("silent", bug, false);
-        source.set_chaos_version(version).unwrap();
+    let broken_runs = |bug: &str| {
+        let source = plain_register::source("silent", bug, false);
         let mut options = Options::default();
         (options.chaos, options.criterion, options.seeds) = (true, Criterion::Guarantees, Some(0..150));
         let results = Sweep::new(&source, &options).unwrap().run().unwrap();
         results.rows().next().unwrap().broken_guarantees().unwrap()
     };
-    assert_eq!(broken_runs("none", 3), 0);
-    let (without, with) = (broken_runs("confirms-early", 2), broken_runs("confirms-early", 3));
-    assert!(with >= 5 && with > 2 * without, "{with} with ambushes, and {without} without");
+    assert_eq!(broken_runs("none"), 0);
+    let caught = broken_runs("confirms-early");
+    assert!(caught >= 5, "{caught}");
 }
 
 #[test]
@@ -219,7 +221,7 @@ fn an_observation_has_a_replay_command_whose_run_explains_it() {
 }
 
 #[test]
-fn accepting_a_warning_keeps_the_runs_of_a_released_version() {
+fn accepting_a_warning_keeps_the_runs() {
     let fingerprints = |flags: &str| {
         let records =
             anachron(&format!("campaign {flags} --seed-count 3 --output jsonl")).run().json_objects();
@@ -228,8 +230,7 @@ fn accepting_a_warning_keeps_the_runs_of_a_released_version() {
             .filter_map(|record| Some(record["fingerprint"].as_str()?.to_owned()))
             .collect::<Vec<_>>()
     };
-    let accepting = |version| fingerprints(&format!("abd --chaos={version} --set allow_idle.states=few"));
-    assert_eq!(accepting(2), fingerprints("--strategy abd --chaos=2"));
-    assert_eq!(accepting(3), fingerprints("abd --chaos=3"));
-    assert_eq!(accepting(2).len(), 3);
+    let accepting = fingerprints("abd --chaos --set allow_idle.states=few");
+    assert_eq!(accepting, fingerprints("abd --chaos"));
+    assert_eq!(accepting.len(), 3);
 }

@@ -121,7 +121,6 @@ fn a_replay_detects_a_changed_binary() {
     run(&dir, &flag).unwrap().assert_code(6);
     shell("echo >> pause");
     run(&dir, &flag).unwrap().assert_code(4).assert_stderr_has("a binary has changed");
-    run(&dir, "--binaries 0123456789ab").unwrap().assert_code(4).assert_stderr_has("the binaries differ");
 }
 
 #[test]

@@ -110,17 +110,12 @@ fn files_without_a_host_version_load_but_do_not_mix_with_others() {
     let Some(new) = run(&dir, "--seeds 2 --shard 2/2 --out 2.jsonl") else { return };
     new.assert_code(0);
     merge("2.jsonl").assert_code(2).assert_stderr_has("unversioned host simulation");
-    for (output, code) in
-        [(run(&dir, "--resume cluster.csv").unwrap(), 0), (test(&dir, "--resume test.jsonl"), 1)]
-    {
-        let output = output.assert_stderr_has("note: loaded 2 runs").assert_stderr_has("earlier build");
-        // Another shell or version of the host simulation may give another run.
-        assert!(
-            output.code == code || output.stderr.contains("seed 0 gives a different"),
-            "{}",
-            output.stderr
-        );
-    }
+    let output = run(&dir, "--resume cluster.csv").unwrap();
+    let output = output.assert_stderr_has("note: loaded 2 runs").assert_stderr_has("earlier build");
+    // Another shell or version of the host simulation may give another run.
+    assert!(output.code == 0 || output.stderr.contains("seed 0 gives a different"), "{}", output.stderr);
+    test(&dir, "--resume test.jsonl").assert_code(2).assert_stderr_has("different settings");
+    dir.anachron("merge test.jsonl").run().assert_code(1);
     dir.write("client.sh", "exit 3");
     run(&dir, "--resume cluster.csv").unwrap().assert_code(2).assert_stderr_has("seed 0 gives a different");
 }

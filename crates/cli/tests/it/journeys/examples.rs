@@ -220,25 +220,6 @@ fn sweep_file_with_the_line_ends_of_windows_resumes() {
 }
 
 #[test]
-fn repeated_search_adopts_the_version_of_its_file() {
-    for search in ["sweep --strategy abd", "campaign abd", "campaign --strategy abd --nodes 3"] {
-        let dir = TestDir::new();
-        let search = format!("{search} --seed-count 1 --out all.jsonl");
-        dir.anachron(&format!("{search} --chaos=2")).run().assert_code(0);
-        let saved = dir.read("all.jsonl");
-
-        dir.anachron(&format!("{search} --chaos")).run().assert_code(0).assert_stderr_has("already contains");
-        dir.anachron(&format!("{search} --chaos=3")).run().assert_code(2);
-        assert_eq!(dir.read("all.jsonl"), saved);
-        dir.anachron(&format!("{search} --chaos --replace")).run().assert_code(0);
-        dir.anachron(&format!("{search} --chaos=3"))
-            .run()
-            .assert_code(0)
-            .assert_stderr_has("already contains");
-    }
-}
-
-#[test]
 fn merge_accepts_a_warning_by_its_name() {
     let dir = TestDir::new();
     let sweep =
@@ -255,9 +236,8 @@ fn merge_accepts_a_warning_by_its_name() {
 #[test]
 fn a_run_of_a_sweep_file_keeps_its_generator_and_takes_any_variant() {
     let dir = TestDir::new();
-    dir.anachron("sweep --strategy abd,raft --variant abd --chaos=2 --seed-count 1 --out all.jsonl").run();
-    dir.anachron("run all.jsonl --chaos=2").run().assert_code(0);
-    dir.anachron("run all.jsonl --chaos=1").run().assert_code(2).assert_stderr_has("used `--chaos=2`");
+    dir.anachron("sweep --strategy abd,raft --variant abd --chaos --seed-count 1 --out all.jsonl").run();
+    dir.anachron("run all.jsonl --chaos=3").run().assert_code(0);
     dir.anachron("run all.jsonl --variant raft").run().assert_code(0).assert_stdout_has("Variant: raft");
     dir.anachron("run all.jsonl --variant rfat").run().assert_code(2);
 }

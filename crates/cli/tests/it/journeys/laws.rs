@@ -600,10 +600,7 @@ impl Trip<'_> {
         ensure(5, merged.code == 0, "`merge` cannot accept a warning", &merged)?;
 
         let accepted = self.shell.call_with(&search, &acceptance)?;
-        // Under these versions, `--set` gives a mode other runs, which may find a bug.
-        let is_released = ["--chaos=1", "--chaos=2"].iter().any(|flag| search.contains(flag));
-        let has_found_bug = accepted.code == 1 && self.is_campaign() && is_released;
-        ensure(5, accepted.code == 0 || has_found_bug, "a warning cannot be accepted", &accepted)
+        ensure(5, accepted.code == 0, "a warning cannot be accepted", &accepted)
     }
 
     fn python(&self) -> Result<(), Breach> {

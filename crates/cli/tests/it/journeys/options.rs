@@ -24,7 +24,7 @@ const CONNECTING: [&str; 14] = [
 /// The samples of each other option. `BUG` and `VARIANT` stand for one of the source's own. A sample may have further options that
 /// it needs.
 pub(super) const SAMPLES: &[(&str, &[&str])] = &[
-    ("chaos", &["--chaos", "--chaos=1", "--chaos=2", "--chaos=3"]),
+    ("chaos", &["--chaos", "--chaos=3"]),
     ("nodes", &["--nodes 3", "--nodes 4", "--nodes 5", "--nodes 3,5"]),
     ("clients", &["--clients 1", "--clients 4", "--clients 2,3"]),
     ("operations", &["--operations 3", "--operations 12", "--operations 4,9"]),

@@ -88,7 +88,6 @@ fn a_short_search_passes_strict_and_lists_only_its_gaps() {
 #[test]
 fn an_unreachable_situation_fails_strict() {
     for (arguments, situation) in [
-        ("single-leader --set strategy.options.failover=manual --chaos=2", "leader change"),
         ("raft --chaos --set strategy.options.snapshot_after=1000000", "snapshot installed"),
         ("raft --chaos --faults crash --set strategy.options.snapshot_after=1000000", "snapshot installed"),
         ("lamport --chaos --set strategy.options.tombstone_grace=1h", "tombstone purged"),

@@ -180,6 +180,11 @@ fn files_of_every_release_open_merge_and_resume() {
             continue;
         }
 
+        if command.contains("--chaos=") {
+            // The tests of removed generators cover the rest.
+            continue;
+        }
+
         let whole = search("--seeds 0..5 --out whole.jsonl");
         search("--seeds 3..5 --out new.jsonl");
         assert_eq!(totals("old.jsonl new.jsonl"), totals("whole.jsonl"), "{name}");

@@ -10,15 +10,8 @@ use super::record;
 use crate::harness::TestDir;
 
 /// The options that select each generator. The last one draws runs around a user's own values.
-const GENERATORS: [&str; 7] = [
-    "--generator full",
-    "--generator swarm",
-    "--generator classic",
-    "--chaos=1",
-    "--chaos=2",
-    "--chaos=3",
-    "--chaos=3 --nodes 3",
-];
+const GENERATORS: [&str; 5] =
+    ["--generator full", "--generator swarm", "--generator classic", "--chaos=3", "--chaos=3 --nodes 3"];
 
 /// An ordinary ID, and one of each form from which an earlier release derived checks.
 const IDS: [&str; 7] = [
@@ -98,7 +91,7 @@ fn a_shrunk_case_keeps_the_check_that_only_a_campaign_applies() {
     let runs = [
         "full-raft-log-0+raft-vote-not-persisted --seed 0",
         "swarm-raft-log-46+raft-vote-not-persisted --seed 46",
-        "--strategy raft --inject-bug raft-vote-not-persisted --chaos=1 --seed 10205",
+        "--strategy raft --inject-bug raft-vote-not-persisted --chaos --seed 0",
         "swarm-raft-read-index-4+raft-no-no-op --seed 4",
         "full-leaderless-siblings-56+vv-actor-reuse --seed 56",
     ];

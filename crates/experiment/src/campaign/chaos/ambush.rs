@@ -52,9 +52,7 @@ const PLACEHOLDER: &str = "ambush";
 
 impl Chaos<'_> {
     pub(super) fn allows_ambush(&self) -> bool {
-        self.version.has_ambushes
-            && self.suits_strategy(Theme::Ambush)
-            && self.obstacle(Theme::Ambush).is_none()
+        self.suits_strategy(Theme::Ambush) && self.obstacle(Theme::Ambush).is_none()
     }
 
     /// Draws the limits of an ambush, and the delays, faults and load that accompany it.

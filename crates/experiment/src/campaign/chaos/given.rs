@@ -8,7 +8,7 @@ use anachron_sim::{ClientPlan, Distribution, Workload};
 use anachron_vocabulary::{VirtualDuration, VirtualTime};
 use serde_json::Value as Json;
 
-use super::{COMMANDS, Draft, Version, WITHOUT_STANDBY, clients, divide};
+use super::{COMMANDS, Draft, clients, divide};
 use crate::campaign::workload::{Operations, max_think_time};
 use crate::coverage::SearchNote;
 use crate::strategy::description::Subject;
@@ -71,7 +71,6 @@ pub(in crate::campaign) struct Given {
     omits_commands: bool,
     /// Whether the user has named a duration that is shorter than its option's default.
     has_short_timeout: bool,
-    version: &'static Version,
     declared: Declared,
     /// The number of lock servers, if the options select them.
     lock_servers: Option<u16>,
@@ -103,7 +102,6 @@ impl Given {
     pub(in crate::campaign) fn new(
         entry: &StrategyEntry,
         declared: Declared,
-        version: &'static Version,
         scenario: &Scenario,
         variant: &Variant,
         mut named: Vec<String>,
@@ -129,7 +127,6 @@ impl Given {
         if scenario.simulation_settings().clients.values().any(|client| client.repeats_mix) {
             named.extend(["clients.name", "clients.workload.mix"].map(str::to_owned));
         }
-        let promotes_standby = version.promotes_standby && !named.iter().any(|name| name == WITHOUT_STANDBY);
         named.retain(|path| {
             is_within(path, "strategy.options") || ENVIRONMENT.iter().any(|field| is_within(path, field))
         });
@@ -138,10 +135,8 @@ impl Given {
             operator: scenario.operator_for(variant).to_vec(),
             ..scenario.with_only_variant(variant.clone())
         };
-        let omits_commands = match declared.rules(&scenario, variant) {
-            Some(rules) => rules.has_manual_failover && !promotes_standby,
-            None => conventions::has_manual_failover(entry, &variant.strategy),
-        };
+        let omits_commands = declared.rules(&scenario, variant).is_none()
+            && conventions::has_manual_failover(entry, &variant.strategy);
         let has_short_timeout = variant.strategy.options.iter().any(|(name, value)| {
             let default = entry.default_value(name).and_then(|default| as_duration(&default));
             usual.get(name) != Some(value)
@@ -152,7 +147,6 @@ impl Given {
             named,
             omits_commands,
             has_short_timeout,
-            version,
             declared,
             lock_servers,
             stores_sets,
@@ -229,7 +223,7 @@ impl Given {
     }
 
     /// Returns whether the generator's deadlines and its knowledge of the nodes' roles still hold.
-    pub(super) fn leaves_timing_free(&self) -> bool {
+    fn leaves_timing_free(&self) -> bool {
         self.names_only(&["cluster.nodes", "strategy.options"])
             && servers(&self.scenario, self.mode.cluster) >= 3
             && !self.names_timers_or_roles()
@@ -237,15 +231,12 @@ impl Given {
     }
 
     /// Returns whether the probes of the mode's classic scenarios must succeed.
-    pub(super) fn allows_scripted_probes(&self) -> bool {
+    fn allows_scripted_probes(&self) -> bool {
         self.names_only(&["cluster.nodes"]) && self.has_standard_nodes()
     }
 
     /// Returns whether the generator can meet the timing assumptions of a lock.
     pub(super) fn allows_timing_check(&self) -> bool {
-        if !self.version.adapts {
-            return self.allows_scripted_probes();
-        }
         let changes_timing = TIMING_PREFIXES.iter().any(|prefix| self.names_prefix(prefix));
         !changes_timing && !self.fixes_latency() && !self.has_loss() && self.has_standard_nodes()
     }
@@ -257,11 +248,8 @@ impl Given {
 
     /// Returns whether a kind of fault would leave the clocks as the user has named them.
     pub(super) fn allows(&self, kind: Kind) -> bool {
-        let names_other_than = |field: &str| {
-            self.named
-                .iter()
-                .any(|path| path.starts_with("cluster.clock") && !(self.version.adapts && path == field))
-        };
+        let names_other_than =
+            |field: &str| self.named.iter().any(|path| path.starts_with("cluster.clock") && path != field);
         match kind {
             Kind::ClockStep => !names_other_than("cluster.clock_drift_ppm"),
             Kind::ClockDrift | Kind::ClockFreeze => !names_other_than("cluster.clock_skew"),
@@ -318,15 +306,10 @@ impl Given {
         if self.names("afterwards.settle") {
             return self.scenario.afterwards.settle;
         }
-        if self.version.adapts {
-            let is_usual = !self.fixes_faults() && self.breaks(Assumption::Deadlines, 1).is_none();
-            let links = &self.scenario.cluster.network.exceptions;
-            let attempts = if self.has_loss() && !links.is_empty() { 5 } else { 1 };
-            return if is_usual { drawn } else { SETTLE }.saturating_mul(attempts * slowdown);
-        }
-        // Healing does not end the user's message loss, under which an election takes many attempts.
-        let attempts = if self.scenario.cluster.network.between_nodes.drop.is_zero() { 1 } else { 5 };
-        SETTLE.saturating_mul(attempts * self.time_scale())
+        let is_usual = !self.fixes_faults() && self.breaks(Assumption::Deadlines, 1).is_none();
+        let links = &self.scenario.cluster.network.exceptions;
+        let attempts = if self.has_loss() && !links.is_empty() { 5 } else { 1 };
+        if is_usual { drawn } else { SETTLE }.saturating_mul(attempts * slowdown)
     }
 
     /// Overrides everything on which the faults depend: the cluster, the strategy, the duration and the clients.
@@ -361,11 +344,9 @@ impl Given {
         if !self.names("cluster.network.fifo") && given.cluster.network.exceptions.is_empty() {
             scenario.cluster.network.between_nodes.fifo = fifo;
         }
-        if self.version.adapts {
-            // The user's delays are restored after those of the theme.
-            scenario.cluster.network.between_nodes.latency = latency;
-            scenario.cluster.disks.fill(disk);
-        }
+        // The user's delays are restored after those of the theme.
+        scenario.cluster.network.between_nodes.latency = latency;
+        scenario.cluster.disks.fill(disk);
         if !self.leaves_timing_free() {
             scenario.afterwards.settle = self.settle(scenario.afterwards.settle, draft.slowdown);
         }
@@ -416,16 +397,9 @@ impl Given {
     }
 
     fn apply_duration(&self, draft: &mut Draft) {
-        let has_times = self.fixes_timeline()
-            || self.names_any(&["clients.workload.operations", "clients.workload.think_time"]);
         let drawn = draft.scenario.duration;
-        let duration = if self.version.adapts && !self.fixes_timeline() {
-            drawn.max(self.workload_duration())
-        } else if has_times {
-            self.scenario.duration
-        } else {
-            drawn.saturating_mul(draft.slowdown)
-        };
+        let duration =
+            if self.fixes_timeline() { self.scenario.duration } else { drawn.max(self.workload_duration()) };
         let scale = |time: VirtualTime| {
             let nanos = u128::from(time.0) * u128::from(duration.0) / u128::from(drawn.0);
             VirtualTime(u64::try_from(nanos / 1_000 * 1_000).expect("the time is within the run"))
@@ -466,15 +440,8 @@ impl Given {
         if self.names("clients.node") || self.mode.cluster == Cluster::Locks && self.size().is_some() {
             client.choice.clone_from(&own.choice);
         }
-        client.timeout = if self.names("clients.timeout") {
-            own.timeout
-        } else if self.version.adapts {
-            client.timeout.saturating_mul(slowdown)
-        } else if self.names("cluster.network") {
-            client.timeout.saturating_mul(slowdown).max(own.timeout)
-        } else {
-            client.timeout
-        };
+        client.timeout =
+            if self.names("clients.timeout") { own.timeout } else { client.timeout.saturating_mul(slowdown) };
         if self.names("clients.retry") {
             client.retry.clone_from(&own.retry);
         }
@@ -525,7 +492,7 @@ impl Given {
         let heals = draft.scenario.afterwards.heal;
         swarm.timeout = swarm.timeout.saturating_mul(draft.slowdown);
         swarm.max_crashed = swarm.max_crashed.min(self.max_crashed(&draft.scenario));
-        if self.version.adapts && !self.allows(Kind::ClockDrift) {
+        if !self.allows(Kind::ClockDrift) {
             swarm.max_drift_ppm = 0;
         }
         // Restoring the members would prolong the run.
@@ -542,7 +509,7 @@ impl Given {
 
     /// Overrides whatever a theme has drawn in place of the user's values.
     pub(super) fn restore(&self, draft: &mut Draft) {
-        self.restore_environment(draft, &mut draft.rng(Stream::Given));
+        self.apply_environment(draft);
         if !draft.shape.is_short() || self.fixes_timeline() {
             return;
         }
@@ -569,7 +536,7 @@ impl Given {
     }
 
     /// Overrides the drawn delays, faults and commands.
-    pub(super) fn restore_environment(&self, draft: &mut Draft, rng: &mut Rng) {
+    fn apply_environment(&self, draft: &mut Draft) {
         let given = &self.scenario;
         let scenario = &mut draft.scenario;
         let network = &mut scenario.cluster.network;
@@ -594,6 +561,7 @@ impl Given {
             scenario.set_random_faults(&given.random_faults());
             draft.window.end = VirtualTime::ZERO + scenario.duration;
         } else {
+            let rng = &mut draft.rng(Stream::Given);
             self.apply_plan(given.random_faults(), draft, rng);
         }
     }

@@ -136,7 +136,7 @@ impl Chaos<'_> {
 
     /// Returns whether clients must not retry, so that a coordinator has to finish each request by itself.
     pub(super) fn waits_without_retries(&self) -> bool {
-        let is_described = self.version.has_ambushes && self.full.declared.protocol.is_some();
+        let is_described = self.full.declared.protocol.is_some();
         self.full.mode.retries == Retries::GiveUp && (self.full.mode.is_linearizable() || is_described)
     }
 
@@ -195,11 +195,7 @@ impl Chaos<'_> {
         let required_links = self.full.mode.required_links();
         let masks_links = self.promises(scenario).tolerates_minority
             && (required_links.is_some() || self.full.declared.protocol.is_none());
-        let outages: &[Outage] = match (masks_links, self.version.adapts) {
-            (false, _) => &Outage::TOTAL,
-            (true, false) => &Outage::ALL,
-            (true, true) => &Outage::MOSTLY_PARTIAL,
-        };
+        let outages: &[Outage] = if masks_links { &Outage::MOSTLY_PARTIAL } else { &Outage::TOTAL };
         let outage = rng.pick(outages);
         if let Some(master) = self.master(scenario)
             && rng.percent(PARTIAL_PERCENT)
@@ -401,14 +397,14 @@ impl Chaos<'_> {
             scenario.operator.clear();
         }
         let declared = self.full.declared;
-        let promises = (self.version.adapts || declared.protocol.is_some()).then(|| self.promises(scenario));
+        let promises = self.promises(scenario);
         draft.checks.retain(|check| match check {
-            Check::StableLeader => promises.is_some_and(|promises| promises.stable_leader),
+            Check::StableLeader => promises.stable_leader,
             Check::CatchUp => {
-                promises.is_some_and(|promises| promises.catches_up)
+                promises.catches_up
                     && (self.full.mode.required_links().is_some() || declared.protocol.is_none())
             }
-            Check::Membership => changes_members && promises.is_some_and(|promises| promises.stable_leader),
+            Check::Membership => changes_members && promises.stable_leader,
             _ => true,
         });
     }

@@ -18,9 +18,6 @@ const REACHABILITY_DRAFTS: u64 = 200;
 impl Chaos<'_> {
     /// Returns the notes that apply to every seed.
     pub(in crate::campaign) fn notes(&self) -> Vec<SearchNote> {
-        if !self.version.adapts {
-            return Vec::new();
-        }
         let mut notes = Vec::from_iter(self.unclaimed());
         notes.extend(self.unreachable());
 

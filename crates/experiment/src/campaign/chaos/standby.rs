@@ -8,10 +8,6 @@ use anachron_vocabulary::OperatorCommand;
 
 use crate::strategy::{Declared, ManualFailover};
 
-/// The name that selects version 3 of `--chaos` as release 78a96d8f had it, among the named fields of a scenario. Its operator
-/// sent no commands under manual failover.
-pub const WITHOUT_STANDBY: &str = "without-standby";
-
 /// Aims all promotions at the first promoted node that is not the initial leader, if failover is manual.
 pub(in crate::campaign) fn promote_one_standby(declared: Declared, scenario: &mut Scenario) {
     let Some(ManualFailover { leader, successor }) =

@@ -171,19 +171,17 @@ fn raft_with_option<const SINCE: u32>() -> StrategyEntry {
 }
 
 /// Returns the scenarios of some seeds, which determine their runs.
-fn scenarios(entry: &StrategyEntry, generator: Generator) -> Vec<Scenario> {
-    let runner = Runner::new(entry, &entry.modes[0], None, generator).unwrap();
+fn scenarios(entry: &StrategyEntry) -> Vec<Scenario> {
+    let runner = Runner::new(entry, &entry.modes[0], None, Generator::Chaos).unwrap();
     (0..20).map(|seed| runner.generated_case(seed).unwrap().scenario.clone()).collect()
 }
 
 #[test]
 fn a_new_option_changes_only_the_versions_that_draw_it() {
     let (raft, _) = crate::campaign::find("raft-log").unwrap();
-    for generator in Generator::CHAOS_VERSIONS {
-        let released = scenarios(raft, generator);
-        assert!(scenarios(&raft_with_option::<4>(), generator) == released, "{generator:?}");
-        assert_eq!(scenarios(&raft_with_option::<3>(), generator) != released, generator == Generator::Chaos);
-    }
+    let current = scenarios(raft);
+    assert!(scenarios(&raft_with_option::<4>()) == current);
+    assert!(scenarios(&raft_with_option::<3>()) != current);
 }
 
 #[test]

@@ -128,8 +128,7 @@ impl Given {
     /// Returns whether the latency is so long, compared with the default timeouts, that a correct strategy may never recover.
     pub(in crate::campaign::chaos) fn outlasts_timeouts(&self, time_scale: u64) -> bool {
         let latency = self.scenario.cluster.network.between_nodes.latency.sample([u64::MAX / 2; 2]);
-        self.version.adapts
-            && self.heals().is_none()
+        self.heals().is_none()
             && self.named_timeouts().next().is_none()
             && latency > MAX_RECOVERY_LATENCY.saturating_mul(time_scale)
     }
