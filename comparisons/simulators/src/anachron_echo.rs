@@ -1,7 +1,7 @@
 //! The echo protocol as an Anachron replica.
 
 use anachron_node::{Context, Disk, Replica, Request, View};
-use anachron_sim::{Distribution, Environment, Link, simulate};
+use anachron_sim::{SimulationSettings, Control, Distribution, Environment, Link, simulate};
 use anachron_trace::NoopObserver;
 use anachron_vocabulary::{Key, NodeId, Ratio, Value, VirtualDuration};
 
@@ -80,6 +80,7 @@ pub(crate) fn run(workload: Workload) -> u64 {
         duration: virtual_duration(workload.duration),
         step_limit: u64::MAX,
         afterwards: None,
+        settings: SimulationSettings::default(),
     };
-    simulate::<Echo>(&environment, &workload, &mut NoopObserver).statistics.delivered
+    simulate::<Echo>(&environment, &workload, &mut NoopObserver, Control::default()).statistics.delivered
 }

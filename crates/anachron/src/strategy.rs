@@ -154,7 +154,7 @@ pub use anachron_experiment::strategy::mode::{Clocks, Convergence, Crashes, Mode
 #[doc(hidden)]
 pub use anachron_experiment::strategy::watchdog;
 pub use anachron_experiment::strategy::{
-    BugDoc, Configured, Declared, OptionDoc, OptionError, Options, Strategy, StrategyEntry,
+    BugDoc, Configure, Configured, Declared, OptionDoc, OptionError, Options, Strategy, StrategyEntry,
     built_in_strategies,
 };
 pub use anachron_node::driver::Driver;

@@ -75,7 +75,7 @@ pub fn check(
 
 fn record_trace(experiment: &Experiment, environment: &Environment, interrupted: &AtomicBool) -> Vec<Event> {
     let mut recorder = Recorder::default();
-    experiment.strategy.run_until(environment, &mut recorder, interrupted);
+    experiment.strategy.simulate(environment, &mut recorder, interrupted);
     recorder.events
 }
 

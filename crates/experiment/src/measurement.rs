@@ -5,7 +5,6 @@ pub(crate) mod expression;
 use std::sync::OnceLock;
 
 use anachron_scenario::{Scenario, Variant};
-use anachron_sim::SimulationSettings;
 use anachron_vocabulary::{Endpoint, VirtualDuration, VirtualTime};
 use anachron_watch::metrics::CollectorOptions;
 
@@ -14,7 +13,6 @@ use expression::{Expression, Kind};
 /// The parts of a scenario that only metrics need.
 pub(crate) struct Setup {
     pub(crate) collector: CollectorOptions,
-    pub(crate) settings: SimulationSettings,
     pub(crate) max_wait: Option<VirtualDuration>,
     /// The calibrated threshold for all clients together, once it has been needed.
     pub(crate) default_max_wait: OnceLock<u64>,
@@ -38,16 +36,11 @@ impl Setup {
         }
         Self {
             collector,
-            settings: scenario.simulation_settings(),
             max_wait: scenario.max_wait(),
             default_max_wait: OnceLock::new(),
             keeps_events: true,
             follows_requests: true,
         }
-    }
-
-    pub(crate) fn has_rate(&self) -> bool {
-        self.settings.clients.values().any(|client| client.rate.is_some())
     }
 }
 

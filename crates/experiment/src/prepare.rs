@@ -2,6 +2,7 @@
 //! requirements and the metrics.
 
 use anachron_scenario::{Bounds, Recovery, Scenario, Variant};
+use anachron_sim::SimulationSettings;
 
 use crate::coverage::Checklist;
 use crate::measurement::Setup;
@@ -10,8 +11,8 @@ use crate::released::checks::with_stated_checks;
 use crate::requirements::{Requirements, Review, convergence};
 use crate::run::{check_options, find_anomaly, storm_limit};
 use crate::strategy::{
-    OptionError, Strategy, StrategyEntry, Survives, benchmark, bind, bind_settings, built_in_strategies,
-    configure, names,
+    OptionError, Strategy, StrategyEntry, Survives, benchmark, built_in_strategies, configure, names,
+    obligations,
 };
 use crate::workload::declares_silence;
 use crate::{Experiment, ExperimentError};
@@ -67,7 +68,7 @@ impl Experiment {
         scenario: &Scenario,
         variant: &Variant,
     ) -> Result<Self, ExperimentError> {
-        Self::build(scenario, variant, None, |scenario| bind(strategy, scenario))
+        Self::build(scenario, variant, None, |_| Ok(strategy))
     }
 
     /// Builds every experiment, and attaches the checks that its scenario states.
@@ -82,23 +83,27 @@ impl Experiment {
             return Err(ExperimentError::Kind(kind.clone()));
         }
         let keeps_commits = entry.is_some_and(|entry| entry.modes.iter().any(|mode| mode.keeps_commits));
-        let (mut environment, mut settings) = scenario.environment_and_settings(variant);
+        let mut environment = scenario.environment(variant);
         scenario.validate_steps().and_then(|()| environment.validate()).map_err(ExperimentError::World)?;
         // A strategy without an entry may be a recording, which cannot run again with probes.
         let needs_probes = !scenario.afterwards.heal
-            && settings.script.is_none()
+            && environment.settings.script.is_none()
             && entry.is_some()
             && !declares_silence(&variant.expect, scenario.duration);
 
-        // The settings of a benchmark depend on the configured strategy, so they are bound again.
-        let mut strategy = configure(scenario).map_err(ExperimentError::Strategy)?;
+        let strategy = configure(scenario).map_err(ExperimentError::Strategy)?;
+        fit_settings(&mut environment.settings, &*strategy, scenario).map_err(ExperimentError::Strategy)?;
         let declared = strategy.declared();
-        if settings.benchmark {
+        if environment.settings.benchmark {
             let problem = "`simulation.benchmark` needs the modes of a strategy that is in a table";
             let entry = entry.ok_or_else(|| ExperimentError::World(problem.to_owned()))?;
-            benchmark::adapt(&entry, declared, (scenario, variant), &mut settings, &mut environment.clients);
-            strategy =
-                bind_settings(strategy, scenario, settings.clone()).map_err(ExperimentError::Strategy)?;
+            benchmark::adapt(
+                &entry,
+                declared,
+                (scenario, variant),
+                &mut environment.settings,
+                &mut environment.clients,
+            );
         }
         crate::strategy::lists::validate(declared, scenario).map_err(ExperimentError::World)?;
 
@@ -107,7 +112,6 @@ impl Experiment {
             world: environment,
             fault_plan: scenario.fault_plan.clone(),
             plan_supplement: scenario.plan_supplement(),
-            settings,
             options: check_options(scenario),
             weighs_messages: false,
             own: Vec::new(),
@@ -179,4 +183,23 @@ impl Experiment {
         self.measurement.collector.skips_sizes = !metric_names.iter().any(|name| name.ends_with("bytes"));
         self.prepare_for(metric_names.iter().map(String::as_str));
     }
+}
+
+/// Completes a scenario's settings with those that depend on its strategy. Fails if the strategy cannot follow the script.
+fn fit_settings(
+    settings: &mut SimulationSettings,
+    strategy: &dyn Strategy,
+    scenario: &Scenario,
+) -> Result<(), OptionError> {
+    if settings.script.as_ref().is_some_and(|script| script.start.is_some()) && !strategy.accepts_logs() {
+        let message = "this strategy cannot start from given logs\nhint: use `raft`, or remove the `log` and `term` lines";
+        return Err(OptionError { option: "name".to_owned(), message: message.to_owned() });
+    }
+
+    settings.initial_as_null = strategy.initial_as_null().cloned();
+    settings.check_obligations = settings.script.is_none() && obligations::includes_obligations(scenario);
+    if settings.check_obligations {
+        settings.duties = strategy.declared().duties;
+    }
+    Ok(())
 }

@@ -115,7 +115,7 @@ impl Experiment {
         let environment = Environment { step_limit: MAX_STEPS / 8, ..self.environment(seed) };
         let [ours, theirs] = [self, other].map(|experiment| {
             let mut actions = Actions::default();
-            experiment.strategy.run_until(&environment, &mut actions, &AtomicBool::new(false));
+            experiment.strategy.simulate(&environment, &mut actions, &AtomicBool::new(false));
             actions.0
         });
         let index = ours.iter().zip(&theirs).position(|(ours, theirs)| ours != theirs)?;
@@ -138,8 +138,7 @@ impl Experiment {
     #[doc(hidden)]
     pub fn is_explained_by_repeated_requests(&self, seed: u64, interrupted: &AtomicBool) -> bool {
         let mut arrivals = Arrivals::default();
-        let mut history =
-            self.strategy.run_until(&self.environment(seed), &mut arrivals, interrupted).history;
+        let mut history = self.strategy.simulate(&self.environment(seed), &mut arrivals, interrupted).history;
         for &id in arrivals.counts.keys() {
             let update = history.records.get(id.index()).filter(|record| !record.operation.is_read());
             let Some(update) = update.cloned() else { continue };
@@ -190,7 +189,7 @@ impl Experiment {
             let mut environment = original.clone();
             environment.step_limit = environment.step_limit.min(steps_left + 1);
             edit(&mut environment);
-            let run = self.strategy.run_until(&environment, &mut NoopObserver, &AtomicBool::new(false));
+            let run = self.strategy.simulate(&environment, &mut NoopObserver, &AtomicBool::new(false));
             steps_left = steps_left.saturating_sub(
                 run.statistics.steps + STEPS_PER_OPERATION * run.history.records.len() as u64,
             );

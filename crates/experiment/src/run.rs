@@ -55,7 +55,6 @@ pub struct Experiment {
     pub(crate) checklist: Checklist,
     pub(crate) review: Review,
     pub(crate) plan_supplement: PlanSupplement,
-    pub(crate) settings: SimulationSettings,
     pub(crate) measurement: Setup,
     /// The probes of a scenario without a recovery phase, unless its variant expects a stall.
     pub(crate) skipped_probes: Option<FinalProbes>,
@@ -167,21 +166,23 @@ impl Experiment {
     }
 
     /// Returns the environment for a seed, including the random faults generated from that seed.
-    ///
-    /// [`strategy`](Self::strategy) adds the scenario's settings to it. To simulate it in another way, pass the
-    /// [`simulation_settings`](Self::simulation_settings) along.
     pub fn environment(&self, seed: u64) -> Environment {
         self.environment_with_origins(seed).0
     }
 
     /// Returns whether no operation of a run succeeded. A script without clients is about the nodes, and needs none.
     pub(crate) fn observes_nothing(&self, run: &Run) -> bool {
-        run.history.is_vacuous() && !(self.settings.script.is_some() && self.world.clients.is_empty())
+        run.history.is_vacuous() && !(self.world.settings.script.is_some() && self.world.clients.is_empty())
     }
 
-    /// Returns the settings that accompany an [`environment`](Self::environment).
+    /// Returns the settings that the environments of all seeds share.
     pub fn simulation_settings(&self) -> &SimulationSettings {
-        &self.settings
+        &self.world.settings
+    }
+
+    /// Returns whether the requests of some client arrive at a given rate.
+    pub(crate) fn has_rate(&self) -> bool {
+        self.world.settings.clients.values().any(|client| client.rate.is_some())
     }
 
     /// Also returns the schedule from which the random faults have been moved to the environment.
@@ -207,7 +208,7 @@ impl Experiment {
         interrupted: &AtomicBool,
     ) -> (Run, TraceMetrics, TraceDetails) {
         let mut observer = self.observer(None, environment.duration);
-        let run = self.strategy.run_until(environment, &mut observer, interrupted);
+        let run = self.strategy.simulate(environment, &mut observer, interrupted);
         let (metrics, details) =
             observer.meter.finish_workload(workload_end(&run.history, self.world.duration));
         (run, metrics, details)
@@ -226,14 +227,14 @@ impl Experiment {
         interrupted: &AtomicBool,
     ) -> (Run, Vec<InvariantViolation>) {
         let mut monitor = InvariantMonitor::with_names(self.nodes.clone());
-        let run = self.strategy.run_until(environment, &mut monitor, interrupted);
+        let run = self.strategy.simulate(environment, &mut monitor, interrupted);
         (run, self.review.violations(monitor, self.keeps_commits))
     }
 
     /// Runs one seed without monitoring or checking it.
     #[doc(hidden)]
     pub fn run_unobserved(&self, seed: u64, interrupted: &AtomicBool) -> Run {
-        self.strategy.run_until(&self.environment(seed), &mut NoopObserver, interrupted)
+        self.strategy.simulate(&self.environment(seed), &mut NoopObserver, interrupted)
     }
 
     pub(crate) fn observer(

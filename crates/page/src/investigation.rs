@@ -25,7 +25,7 @@ impl ScenarioRun<'_> {
     ) -> Arc<Investigation> {
         let mut investigator =
             Investigator::new(self.leading_violation().map(|violation| violation.invariant), traced);
-        experiment.strategy.run_until(
+        experiment.strategy.simulate(
             &experiment.environment(self.trial.seed),
             &mut investigator,
             interrupted,

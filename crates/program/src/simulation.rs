@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
 
 use anachron_node::{Datum, Property};
-use anachron_sim::{Environment, Run, SimulationSettings, Workload as ClientWorkload, simulate_with_files};
+use anachron_sim::{Control, Environment, OnPanic, Run, SimulationSettings, Workload as ClientWorkload};
 use anachron_sorted::SortedMap;
 use anachron_trace::{Activity, Event, EventKind, NoopObserver, Observer, TraceLevel};
 use anachron_vocabulary::{Key, NodeId, Operation, OperationId, Outcome, VirtualDuration, VirtualTime};
@@ -51,8 +51,6 @@ pub struct RunOptions<'a> {
     /// Runs the programs without a supervisor. They must take their time from the lockstep protocol. This has no
     /// effect on programs that run in real time.
     pub lockstep: bool,
-    /// The settings of the simulation, if they are not those of engine 3.
-    pub settings: Option<&'a SimulationSettings>,
     /// The nodes' variables, if they do not simply inherit them.
     pub node_environment: Option<&'a NodeEnvironment>,
 }
@@ -82,7 +80,7 @@ pub fn simulate_with(
     let run = |observer: &mut dyn Observer, options: RunOptions<'_>| {
         let shared = SharedState::default();
         shared.lock().startup = Startup::new(environment, mode);
-        let warm_up = options.settings.and_then(|settings| settings.warm_up);
+        let warm_up = environment.settings.warm_up;
         shared.lock().startup.warm_up = warm_up.map(|warm_up| warm_up.limit).unwrap_or_default();
         shared.lock().clients.sends_integers = options.sends_integers;
         shared.lock().adaptation.clock_speed = options.clock_speed;
@@ -136,8 +134,7 @@ fn run_once(
     interrupted: &AtomicBool,
     options: RunOptions<'_>,
 ) -> Run {
-    let RunOptions { journal_bytes, progress, forbid_services, lockstep, settings, node_environment, .. } =
-        options;
+    let RunOptions { journal_bytes, progress, forbid_services, lockstep, node_environment, .. } = options;
     shared.lock().keeps_order = environment.network.fifo;
     shared.lock().forbids_services = forbid_services;
     let interrupt = lockstep.then(Interrupt::default);
@@ -145,9 +142,8 @@ fn run_once(
     shared.lock().journal.free_bytes = journal_bytes;
     shared.lock().disruptions = Disruptions::new(environment);
     shared.lock().environment = node_environment.cloned().unwrap_or_default();
-    let settings = settings.cloned().unwrap_or_default();
     let is_supervised = !lockstep && config.tape.is_none();
-    shared.lock().disks = Disks::new(settings.program_disk && is_supervised, environment.seed);
+    shared.lock().disks = Disks::new(environment.settings.program_disk && is_supervised, environment.seed);
     let replica_config = (Arc::clone(config), shared.clone());
     let needs_messages = journal_bytes > 0 || progress.is_some();
     let mut tracker = Tracker {
@@ -161,16 +157,13 @@ fn run_once(
         skipped_roles: SortedMap::new(),
     };
     let on_disk_event = |node, event| shared.lock().disks.apply(node, event);
-    let mut run = || {
-        simulate_with_files::<Program>(
-            environment,
-            &settings,
-            &replica_config,
-            &mut tracker,
-            interrupted,
-            &on_disk_event,
-        )
+    // A replica only drives a process, so its panic is not a result of the run.
+    let control = Control {
+        interrupted: Some(interrupted),
+        on_panic: OnPanic::Propagate,
+        disk_listener: Some(&on_disk_event),
     };
+    let mut run = || anachron_sim::simulate::<Program>(environment, &replica_config, &mut tracker, control);
     match &interrupt {
         Some(interrupt) => interrupt.follow(interrupted, run),
         None => run(),
@@ -192,8 +185,8 @@ fn measure_setup(
     }
     let is_live = config.tape.is_some();
     let config = Arc::new(ProgramConfig { tape: is_live.then(Recording::default), ..config.clone() });
-    let mut settings = SimulationSettings::default();
-    settings.program_disk = options.settings.is_some_and(|settings| settings.program_disk);
+    idle.settings = SimulationSettings::default();
+    idle.settings.program_disk = environment.settings.program_disk;
     run_once(
         &idle,
         &config,
@@ -203,7 +196,6 @@ fn measure_setup(
         RunOptions {
             lockstep: options.lockstep,
             node_environment: options.node_environment,
-            settings: Some(&settings),
             ..RunOptions::default()
         },
     );

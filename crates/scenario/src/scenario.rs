@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use anachron_vocabulary::{CaptionSegment, ClientId, Endpoint, Key, NodeId, Value, VirtualDuration};
 use anachron_world::{
     ClientPlan, Distribution, Environment, FaultPlan, FinalProbes, LinkOverride, OperatorAction,
-    ScheduledFault, SimulationSettings, Workload,
+    ScheduledFault, Workload,
 };
 use serde::{Deserialize, Serialize};
 
@@ -269,8 +269,8 @@ impl Scenario {
         variant.operator.as_deref().unwrap_or(&self.operator)
     }
 
-    /// Builds the environment for a variant, with the scheduled faults and seed 0, and the settings that must accompany it.
-    pub fn environment_and_settings(&self, variant: &Variant) -> (Environment, SimulationSettings) {
+    /// Builds the environment for a variant, with the scheduled faults and seed 0.
+    pub fn environment(&self, variant: &Variant) -> Environment {
         let network = &self.cluster.network;
         let to_override = |(&(from, to), link): (_, &_)| LinkOverride { from, to, link: Clone::clone(link) };
         let mut environment = Environment {
@@ -288,16 +288,16 @@ impl Scenario {
             duration: self.duration,
             step_limit: STEP_LIMIT,
             afterwards: self.afterwards.heal.then(|| self.final_probes(self.afterwards.settle)),
+            settings: self.simulation_settings(),
         };
-        let settings = self.simulation_settings();
-        if settings.script.is_some() {
+        if environment.settings.script.is_some() {
             // The steps decide when a message arrives.
             environment.network.latency = Distribution::ZERO;
             environment.client_network.latency = Distribution::ZERO;
             environment.disks.clear();
             environment.step_limit = SCRIPT_STEP_LIMIT;
         }
-        (environment, settings)
+        environment
     }
 
     /// Returns the checks of a recovery phase that allows `settle` for each.

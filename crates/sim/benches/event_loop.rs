@@ -10,7 +10,7 @@
 use std::time::Instant;
 
 use anachron_node::{Context, Disk, Replica, Request, View};
-use anachron_sim::{Distribution, Environment, Link, simulate};
+use anachron_sim::{Control, Distribution, Environment, Link, SimulationSettings, simulate};
 use anachron_trace::NoopObserver;
 use anachron_vocabulary::{Key, NodeId, Ratio, Value, VirtualDuration};
 
@@ -87,6 +87,7 @@ fn environment(nodes: u16, duration: VirtualDuration) -> Environment {
         duration,
         step_limit: u64::MAX,
         afterwards: None,
+        settings: SimulationSettings::default(),
     }
 }
 
@@ -119,7 +120,7 @@ fn main() {
     ] {
         let env = environment(nodes, VirtualDuration::secs(seconds));
         let before = cpu_seconds(start);
-        let run = simulate::<Echo>(&env, &interval, &mut NoopObserver);
+        let run = simulate::<Echo>(&env, &interval, &mut NoopObserver, Control::default());
         let elapsed = cpu_seconds(start) - before;
         println!(
             "{nodes:>5}  {:>8}  {seconds:>12}  {:>9}  {elapsed:>8.3}  {:>13.2}  {:>14.0}  {:>8}",

@@ -10,8 +10,8 @@ use anachron_vocabulary::{ClientId, Key, Value, VirtualDuration};
 use crate::journal::{DiskListener, GapPolicy};
 use crate::probe_plans::ProbePlans;
 use crate::replicas::TypedReplicas;
-use crate::simulation::{OnPanic, Simulation};
-use crate::{Environment, ScheduledFault, SimulationSettings};
+use crate::simulation::Simulation;
+use crate::{Environment, ScheduledFault};
 
 /// The result of one run.
 #[derive(Clone, Debug)]
@@ -39,12 +39,12 @@ pub struct Run {
 /// The reason a run ended. The history is valid in every case: pending operations have an unknown outcome.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub enum Ending {
-    /// The run reached its end, including the probes of [`Environment::afterwards`], or [`simulate_catching`] caught a panic.
+    /// The run reached its end, including the probes of [`Environment::afterwards`], or a replica panicked.
     #[default]
     TimeUp,
     /// The run reached [`Environment::step_limit`].
     StepLimit,
-    /// The flag passed to [`simulate_until`] was set. The stopping point is nondeterministic, so the
+    /// The flag [`Control::interrupted`] was set. The stopping point is nondeterministic, so the
     /// fingerprint is meaningless.
     Interrupted,
 }
@@ -102,75 +102,66 @@ pub struct ProbeResults {
     pub locked_out: Vec<ClientId>,
 }
 
+/// How the caller of [`simulate`] controls a run. By default, nothing interrupts the run, and a panic unwinds into the caller.
+#[derive(Clone, Copy, Default)]
+pub struct Control<'a> {
+    /// A flag that ends the run with [`Ending::Interrupted`]. It is polled every few hundred steps.
+    pub interrupted: Option<&'a AtomicBool>,
+    /// What a panic in a replica does. A replica that breaks its contract counts as having panicked.
+    pub on_panic: OnPanic,
+    /// Receives what happens to the disks, for replicas that keep their data in files.
+    pub disk_listener: Option<DiskListener<'a>>,
+}
+
+impl<'a> Control<'a> {
+    /// Returns the control of a run that stops when `interrupted` is set, and that reports a panic to its observer.
+    pub fn guarded(interrupted: &'a AtomicBool) -> Self {
+        Self { interrupted: Some(interrupted), on_panic: OnPanic::Report, disk_listener: None }
+    }
+}
+
+/// What happens when a replica panics.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+pub enum OnPanic {
+    /// The panic unwinds into the caller.
+    #[default]
+    Propagate,
+    /// The run ends with the history so far, and without a [`Run::rest`]. The observer receives the panic as a violation of
+    /// [`PANIC_INVARIANT`](crate::PANIC_INVARIANT), regardless of its trace level.
+    Report,
+}
+
 /// Runs the strategy `R` in `env` and reports events to `observer`.
 ///
-/// The same environment, configuration and engine version produce the same [`Run`], regardless of the
-/// observer.
+/// The same environment and configuration produce the same [`Run`], regardless of the observer.
 ///
 /// # Panics
-/// Panics if a replica breaks its contract or the environment is invalid, for example if it refers to a node
-/// or client that does not exist, a fault ends before it begins, or the run lasts longer than 292 years.
-pub fn simulate<R: Replica>(env: &Environment, config: &R::Config, observer: &mut dyn Observer) -> Run {
-    simulate_until::<R>(env, config, observer, &AtomicBool::new(false))
-}
-
-/// Like [`simulate`], but stops soon after `interrupted` is set and records this in [`Run::ending`]. The flag
-/// is polled every few hundred steps.
-///
-/// # Panics
-/// Panics in the same cases as [`simulate`].
-pub fn simulate_until<R: Replica>(
+/// Panics if the environment is invalid, for example if it refers to a node or client that does not exist, a fault ends before
+/// it begins, or the run lasts longer than 292 years. With [`OnPanic::Propagate`], it also panics if a replica does.
+pub fn simulate<R: Replica>(
     env: &Environment,
     config: &R::Config,
     observer: &mut dyn Observer,
-    interrupted: &AtomicBool,
+    control: Control<'_>,
 ) -> Run {
-    run::<R>(env, &SimulationSettings::default(), config, observer, interrupted, OnPanic::Propagate, None)
-}
+    if let Err(error) = env.validate() {
+        panic!("{error}");
+    }
+    let probes = env.afterwards.as_ref().map(|settings| ProbePlans::new(env, settings));
+    for coverage_point in R::SOMETIMES {
+        observer.sometimes(coverage_point, false);
+    }
+    let mut replicas = TypedReplicas::<R>::new(config, env.nodes);
+    if control.on_panic == OnPanic::Report {
+        replicas.progress = Some(crate::progress::Progress::start(env.seed));
+    }
 
-/// Like [`simulate_until`], but a panic in a replica ends the run instead of unwinding into the caller.
-///
-/// The observer receives the panic as a violation of [`PANIC_INVARIANT`](crate::PANIC_INVARIANT), regardless
-/// of its trace level. The run has the history up to the panic and no [`Run::rest`]. A replica that breaks
-/// its contract counts as having panicked.
-///
-/// # Panics
-/// Panics if the environment is invalid.
-pub fn simulate_catching<R: Replica>(
-    env: &Environment,
-    config: &R::Config,
-    observer: &mut dyn Observer,
-    interrupted: &AtomicBool,
-) -> Run {
-    simulate_with_settings::<R>(env, &SimulationSettings::default(), config, observer, interrupted)
-}
-
-/// Like [`simulate_catching`], with other settings than those of engine 3.
-///
-/// # Panics
-/// Panics if the environment is invalid.
-pub fn simulate_with_settings<R: Replica>(
-    env: &Environment,
-    settings: &SimulationSettings,
-    config: &R::Config,
-    observer: &mut dyn Observer,
-    interrupted: &AtomicBool,
-) -> Run {
-    run::<R>(env, settings, config, observer, interrupted, OnPanic::Report, None)
-}
-
-/// Like [`simulate_with_settings`], for replicas that keep their data in files. Such a replica only drives a process, so its
-/// panic is not a result of the run.
-#[doc(hidden)]
-pub fn simulate_with_files<R: Replica>(
-    env: &Environment,
-    settings: &SimulationSettings,
-    config: &R::Config,
-    observer: &mut dyn Observer,
-    interrupted: &AtomicBool,
-    listener: DiskListener<'_>,
-) -> Run {
-    run::<R>(env, settings, config, observer, interrupted, OnPanic::Propagate, Some(listener))
+    let gap_policy = if R::RECORDS_STAND_ALONE { GapPolicy::Skip } else { GapPolicy::Truncate };
+    let never_interrupted = AtomicBool::new(false);
+    let interrupted = control.interrupted.unwrap_or(&never_interrupted);
+    let mut simulation = Simulation::new(env, gap_policy, probes.as_ref(), observer, interrupted);
+    simulation.disk_listener = control.disk_listener;
+    simulation.run(&mut replicas, control.on_panic)
 }
 
 /// The progress of a workload that runs inside the replicas.
@@ -185,7 +176,7 @@ pub enum Stage {
     Finished,
 }
 
-/// Like [`simulate_until`], for replicas that run their own workload and take an unknown time to start it.
+/// Simulates replicas that run their own workload and take an unknown time to start it.
 ///
 /// The times of the faults and operator actions, and the duration, are measured from the step after which `stage` first
 /// returns [`Stage::Running`]. The run ends when that duration has elapsed, when `stage` returns [`Stage::Finished`], or if
@@ -193,7 +184,7 @@ pub enum Stage {
 /// are not run.
 ///
 /// # Panics
-/// Panics in the same cases as [`simulate`].
+/// Panics if the environment is invalid or a replica panics.
 pub fn simulate_in_stages<R: Replica>(
     env: &Environment,
     config: &R::Config,
@@ -206,34 +197,11 @@ pub fn simulate_in_stages<R: Replica>(
         panic!("{error}");
     }
     let mut replicas = TypedReplicas::<R>::new(config, env.nodes);
-    Simulation::new(env, &SimulationSettings::default(), GapPolicy::Truncate, None, observer, interrupted)
-        .run_in_stages(&mut replicas, start_limit, stage)
-}
-
-fn run<R: Replica>(
-    env: &Environment,
-    settings: &SimulationSettings,
-    config: &R::Config,
-    observer: &mut dyn Observer,
-    interrupted: &AtomicBool,
-    on_panic: OnPanic,
-    disk_listener: Option<DiskListener<'_>>,
-) -> Run {
-    if let Err(error) = env.validate() {
-        panic!("{error}");
-    }
-    let probes = env.afterwards.as_ref().map(|settings| ProbePlans::new(env, settings));
-    for coverage_point in R::SOMETIMES {
-        observer.sometimes(coverage_point, false);
-    }
-    let mut replicas = TypedReplicas::<R>::new(config, env.nodes);
-    if matches!(on_panic, OnPanic::Report) {
-        replicas.progress = Some(crate::progress::Progress::start(env.seed));
-    }
-    let gap_policy = if R::RECORDS_STAND_ALONE { GapPolicy::Skip } else { GapPolicy::Truncate };
-    let mut simulation = Simulation::new(env, settings, gap_policy, probes.as_ref(), observer, interrupted);
-    simulation.disk_listener = disk_listener;
-    simulation.run(&mut replicas, on_panic)
+    Simulation::new(env, GapPolicy::Truncate, None, observer, interrupted).run_in_stages(
+        &mut replicas,
+        start_limit,
+        stage,
+    )
 }
 
 impl Statistics {

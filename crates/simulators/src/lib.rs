@@ -4,7 +4,7 @@
 //! let run = Raft::simulate(&environment, &config, &mut NoopObserver, &interrupted);
 //! ```
 //!
-//! [`simulate_catching`] is generic, so each caller would otherwise compile the replica and the parts of the
+//! [`simulate`] is generic, so each caller would otherwise compile the replica and the parts of the
 //! simulator that store its messages and records. This crate instantiates them once per type, and Cargo
 //! can build it in parallel with the checker crate.
 
@@ -29,29 +29,18 @@ use anachron_replication::total_order::reliable::{CausalBroadcast, FifoBroadcast
 use anachron_replication::total_order::{Consensus, Lamport1978, Sequencer, TotalOrder};
 use anachron_replication::transactions::Transactions;
 use anachron_replication::viewstamped::Viewstamped;
-use anachron_sim::{Environment, Run, SimulationSettings, simulate_catching, simulate_with_settings};
+use anachron_sim::{Control, Environment, Run, simulate};
 use anachron_trace::Observer;
 
 /// A replica for which this crate instantiates the simulator.
 pub trait Simulated: Replica {
-    /// Calls [`simulate_catching`] for this replica type.
+    /// Calls [`simulate`] for this replica type, and reports a panic to the observer.
     fn simulate(
         environment: &Environment,
         config: &Self::Config,
         observer: &mut dyn Observer,
         interrupted: &AtomicBool,
     ) -> Run;
-
-    /// Calls [`simulate_with_settings`] for this replica type.
-    fn simulate_with_settings(
-        environment: &Environment,
-        settings: &SimulationSettings,
-        config: &Self::Config,
-        observer: &mut dyn Observer,
-        interrupted: &AtomicBool,
-    ) -> Run {
-        simulate_with_settings::<Self>(environment, settings, config, observer, interrupted)
-    }
 
     /// Creates a cluster for the model checker.
     fn nodes(config: &Self::Config, setup: Setup) -> Box<dyn Nodes>;
@@ -71,18 +60,7 @@ macro_rules! simulated {
                 observer: &mut dyn Observer,
                 interrupted: &AtomicBool,
             ) -> Run {
-                simulate_catching::<Self>(environment, config, observer, interrupted)
-            }
-
-            // The default method would be instantiated in the caller's crate.
-            fn simulate_with_settings(
-                environment: &Environment,
-                settings: &SimulationSettings,
-                config: &Self::Config,
-                observer: &mut dyn Observer,
-                interrupted: &AtomicBool,
-            ) -> Run {
-                simulate_with_settings::<Self>(environment, settings, config, observer, interrupted)
+                simulate::<Self>(environment, config, observer, Control::guarded(interrupted))
             }
 
             fn nodes(config: &Self::Config, setup: Setup) -> Box<dyn Nodes> {

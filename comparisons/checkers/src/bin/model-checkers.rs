@@ -13,7 +13,7 @@ use std::borrow::Cow;
 use std::collections::BTreeMap;
 
 use anachron_experiment::explore::{Outcome, Settings, explore};
-use anachron_experiment::strategy::STRATEGIES;
+use anachron_experiment::strategy::built_in_strategies;
 use anachron_scenario::Scenario;
 use stateright::actor::register::{RegisterActor, RegisterMsg};
 use stateright::actor::{Actor, ActorModel, Id, Network, Out};
@@ -216,7 +216,7 @@ const RAFT: &str = r#"{
 /// and `true` if no violation was found.
 fn run_anachron(json: &str, settings: Settings, max_states: usize) -> (usize, bool) {
     let scenario = Scenario::parse(json).expect("the built-in scenario is valid");
-    let result = explore(&STRATEGIES, &scenario, &scenario.variants[0], settings, &mut |progress| {
+    let result = explore(built_in_strategies(), &scenario, &scenario.variants[0], settings, &mut |progress| {
         progress.states < max_states
     });
     let report = result.expect("the scenario can be model-checked").report;

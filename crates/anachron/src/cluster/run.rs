@@ -130,7 +130,9 @@ impl ClusterRun {
             duration: until.unwrap_or(limit),
             step_limit: u64::MAX,
             afterwards: None,
-            ..scenario.environment_and_settings(&scenario.variants[0]).0
+            // The settings of a scenario are about simulated clients and replicas, which a cluster does not have.
+            settings: anachron_sim::SimulationSettings::default(),
+            ..scenario.environment(&scenario.variants[0])
         };
         (extras.effects, extras.epoch) = (plan.effects(), Some(times.epoch));
         (extras.start_limit, extras.settle) = (Some(times.start_limit), times.settle);

@@ -7,10 +7,10 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use anachron_experiment::Experiment;
-use anachron_experiment::strategy::{AcceptsSettings, Simulate};
+use anachron_experiment::strategy::Strategy;
 use anachron_experiment::watch::{InvariantMonitor, InvariantViolation};
 use anachron_program::{JournalEntry, RunOptions, SharedState, first_difference};
-use anachron_sim::{Environment, Run, SimulationSettings};
+use anachron_sim::{Environment, Run};
 use anachron_trace::{
     Activity, BoundedRecorder, Event, EventKind, MAX_EVENTS, Observer, Trace, TraceLevel, TraceLimits,
 };
@@ -69,7 +69,7 @@ pub(super) struct Divergence<'a> {
 pub(super) fn simulate(
     test: &Test,
     strategy: &ProgramStrategy,
-    (environment, settings): (&Environment, &SimulationSettings),
+    environment: &Environment,
     detail: Detail,
     stop_if_late: bool,
     interrupt: &AtomicBool,
@@ -93,7 +93,7 @@ pub(super) fn simulate(
     options.journal_bytes = bytes;
     options.stop_if_late = stop_if_late;
     options.forbid_services = !test.allows_services;
-    let (run, shared_state) = strategy.execute(environment, settings, &mut observer, interrupt, options);
+    let (run, shared_state) = strategy.execute(environment, &mut observer, interrupt, options);
     let journal = shared_state.journal();
     let recording = Recording {
         fingerprint: run.fingerprint,
@@ -141,9 +141,9 @@ impl TestRun<'_> {
             return;
         }
         self.second.get_or_init(|| {
-            let input = (&self.environment, &self.settings);
             let second =
-                simulate(self.test, &self.strategy, input, Detail::Full, false, self.interrupt).recording;
+                simulate(self.test, &self.strategy, &self.environment, Detail::Full, false, self.interrupt)
+                    .recording;
             (!self.interrupt.load(Ordering::Relaxed)).then_some(second)
         });
     }
@@ -214,25 +214,9 @@ impl TestRun<'_> {
 /// A strategy that reproduces a recorded run, even if the program that made it is not deterministic.
 struct Replay(Arc<Run>, Arc<Trace>);
 
-impl Simulate for Replay {
+impl Strategy for Replay {
     fn simulate(&self, _: &Environment, observer: &mut dyn Observer, _: &AtomicBool) -> Run {
         self.1.events.iter().for_each(|event| observer.observe(event.clone()));
         Run::clone(&self.0)
-    }
-
-    fn accepts_settings(&self) -> Option<&dyn AcceptsSettings> {
-        Some(self)
-    }
-}
-
-impl AcceptsSettings for Replay {
-    fn simulate_with_settings(
-        &self,
-        environment: &Environment,
-        _: &SimulationSettings,
-        observer: &mut dyn Observer,
-        interrupted: &AtomicBool,
-    ) -> Run {
-        self.simulate(environment, observer, interrupted)
     }
 }

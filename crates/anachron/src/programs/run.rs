@@ -21,7 +21,7 @@ use anachron_program::{
 };
 use anachron_report::number::thousands;
 use anachron_scenario::{NodeChoice, Scenario};
-use anachron_sim::{Environment, Run, SimulationSettings};
+use anachron_sim::{Environment, Run};
 use anachron_vocabulary::{ClientId, VirtualTime};
 
 use super::assessment::Generated;
@@ -66,7 +66,6 @@ pub struct TestRun<'a> {
     /// The scenario, whose only variant runs the program.
     scenario: Scenario,
     pub(super) strategy: ProgramStrategy,
-    pub(super) settings: SimulationSettings,
     pub(super) run: Run,
     pub(super) shared_state: SharedState,
     /// Protocol errors, such as a node that exits or writes an invalid message. These are checked for every
@@ -211,12 +210,13 @@ impl<'a> TestRun<'a> {
         let experiment =
             Experiment::with_strategy(Box::new(strategy.clone()), &scenario, &scenario.variants[0])
                 .map_err(|error| Error::Invalid(error.to_string()))?;
-        let environment = experiment.environment(scenario.variants[0].seed);
-        let mut settings = experiment.simulation_settings().clone();
+        let mut environment = experiment.environment(scenario.variants[0].seed);
+        // A test checks the states that its programs report, and no obligations of replicas.
+        environment.settings.check_obligations = false;
         // The other workloads script their final reads, or cannot express them.
-        settings.final_reads &= test.workload == Workload::LinKv;
+        environment.settings.final_reads &= test.workload == Workload::LinKv;
         let Simulation { run, shared_state, mut violations, recording: first } =
-            simulate(test, &strategy, (&environment, &settings), detail, stop_if_late, interrupt);
+            simulate(test, &strategy, &environment, detail, stop_if_late, interrupt);
         test.program.check_start(&shared_state)?;
         if interrupt.load(Ordering::Relaxed) {
             return Err(Error::Interrupted);
@@ -235,7 +235,6 @@ impl<'a> TestRun<'a> {
             interrupt,
             scenario,
             strategy,
-            settings,
             run,
             shared_state,
             violations,

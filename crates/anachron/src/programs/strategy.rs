@@ -5,10 +5,10 @@ use std::sync::atomic::AtomicBool;
 use std::time::Instant;
 
 use anachron_experiment::campaign::ProgramTrial;
-use anachron_experiment::strategy::{AcceptsSettings, Declared, OptionDoc, OptionError, Options, Simulate};
+use anachron_experiment::strategy::{Declared, OptionDoc, OptionError, Options, Strategy};
 use anachron_experiment::watch::InvariantViolation;
 use anachron_program::{ProgramConfig, RunOptions, SharedState, integer_keys, simulate_with};
-use anachron_sim::{Environment, Run, SimulationSettings};
+use anachron_sim::{Environment, Run};
 use anachron_trace::{Event, EventKind, Observer, TraceLevel};
 use anachron_vocabulary::{NodeId, Operation, Outcome, Reply, Value, VirtualDuration, VirtualTime};
 use anachron_world::WarmUp;
@@ -127,15 +127,13 @@ impl ProgramStrategy {
     pub(super) fn execute(
         &self,
         environment: &Environment,
-        settings: &SimulationSettings,
         observer: &mut dyn Observer,
         interrupted: &AtomicBool,
         options: RunOptions<'_>,
     ) -> (Run, SharedState) {
-        let mut settings = settings.clone();
-        settings.warm_up = self.warm_up;
-        settings.program_disk = self.has_disk;
         let mut environment = environment.clone();
+        environment.settings.warm_up = self.warm_up;
+        environment.settings.program_disk = self.has_disk;
         if let Some((probes, warm_up)) = environment.afterwards.as_mut().zip(self.warm_up) {
             // An election after the faults may take as long as the first one.
             probes.within = probes.within.max(warm_up.limit);
@@ -164,7 +162,6 @@ impl ProgramStrategy {
         options.progress = Some(&on_progress);
         options.on_loop = Some(&on_loop);
         options.sends_integers = self.sends_integers;
-        options.settings = (settings != SimulationSettings::default()).then_some(&settings);
         options.lockstep = self.program.is_lockstep();
         options.node_environment = Some(&self.program.environment);
         options.clock_speed = self.clock_speed;
@@ -193,36 +190,16 @@ impl ProgramStrategy {
     }
 }
 
-impl Simulate for ProgramStrategy {
+impl Strategy for ProgramStrategy {
     fn simulate(
         &self,
         environment: &Environment,
         observer: &mut dyn Observer,
         interrupted: &AtomicBool,
     ) -> Run {
-        self.simulate_with_settings(environment, &SimulationSettings::default(), observer, interrupted)
-    }
-
-    fn accepts_settings(&self) -> Option<&dyn AcceptsSettings> {
-        Some(self)
-    }
-
-    fn declared(&self) -> Declared {
-        Declared::PROGRAM
-    }
-}
-
-impl AcceptsSettings for ProgramStrategy {
-    fn simulate_with_settings(
-        &self,
-        environment: &Environment,
-        settings: &SimulationSettings,
-        observer: &mut dyn Observer,
-        interrupted: &AtomicBool,
-    ) -> Run {
         let checks_logs = observer.attention() >= TraceLevel::Invariants;
         let options = RunOptions::default();
-        let (run, shared_state) = self.execute(environment, settings, observer, interrupted, options);
+        let (run, shared_state) = self.execute(environment, observer, interrupted, options);
         if checks_logs {
             let evidence = Evidence {
                 config: &self.config,
@@ -238,6 +215,10 @@ impl AcceptsSettings for ProgramStrategy {
             }
         }
         normalize_results(self.config.workload, run)
+    }
+
+    fn declared(&self) -> Declared {
+        Declared::PROGRAM
     }
 }
 

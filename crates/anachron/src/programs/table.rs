@@ -2,7 +2,9 @@
 
 use anachron_experiment::campaign::ProgramTrial;
 use anachron_experiment::strategy::mode::{Convergence, Retries};
-use anachron_experiment::strategy::{Mode, OptionDoc, Options, StrategyEntry};
+use anachron_experiment::strategy::{
+    Configure, Mode, OptionDoc, OptionError, Options, Strategy, StrategyEntry,
+};
 use anachron_program::{NOTICE, Recording};
 use anachron_report::Style;
 use anachron_scenario::{Model, Scenario, Variant, canonical_json};
@@ -109,7 +111,7 @@ impl Program {
 
     fn table(&self, others: &[StrategyEntry], startup: Measurements) -> &'static [StrategyEntry] {
         let program = self.clone();
-        let configure = move |options: &Options<'_>| {
+        let configure = move |options: &Options<'_>| -> Result<Box<dyn Strategy>, OptionError> {
             let scenario = options.scenario();
             let error = |message| options.error("name", message);
             let workload = workload_of(scenario).map_err(error)?;
@@ -119,7 +121,7 @@ impl Program {
                 return Err(error("a campaign tests a program only on registers".to_owned()));
             }
             let config = program.node_config(scenario, workload, Topology::Grid, None).map_err(error)?;
-            ProgramStrategy::new(&program, config, options)
+            Ok(Box::new(ProgramStrategy::new(&program, config, options)?))
         };
         // Maelstrom's protocol requires neither deduplication nor that every node has a copy.
         let mode = Mode {
@@ -130,10 +132,13 @@ impl Program {
             ..Mode::BASE
         };
         let entry = StrategyEntry {
+            name: PROGRAM_STRATEGY,
             family: PROGRAM_STRATEGY,
             summary: self.title().leak(),
             options: self.options(),
-            ..StrategyEntry::from_closure(&mode, Box::new(move |options| Ok(Box::new(configure(options)?))))
+            modes: vec![mode].leak(),
+            weakenings: Vec::new,
+            configure: Configure::Closure(Box::leak(Box::new(configure))),
         };
         let others = others.iter().copied().filter(|other| other.name != PROGRAM_STRATEGY);
         others.chain([entry]).collect::<Vec<_>>().leak()

@@ -216,7 +216,7 @@ impl Program {
     ) -> Result<(Successes, SharedState), Error> {
         let scenario = trial(workload, operations, nodes);
         let strategy = self.strategy(&scenario, &scenario.variants[0], workload, Topology::Grid, None)?;
-        let (environment, settings) = scenario.environment_and_settings(&variant(0));
+        let environment = scenario.environment(&variant(0));
         let is_done = AtomicBool::new(false);
         let mut observer = FirstSuccess {
             successes: Successes::default(),
@@ -225,7 +225,7 @@ impl Program {
             interrupted,
         };
         let (_, shared_state) =
-            strategy.execute(&environment, &settings, &mut observer, &is_done, RunOptions::default());
+            strategy.execute(&environment, &mut observer, &is_done, RunOptions::default());
         self.check_start(&shared_state)?;
         if interrupted.load(Ordering::Relaxed) {
             return Err(Error::Interrupted);

@@ -43,7 +43,7 @@ impl Report<'_> {
         let events = limits.events.max(FAILURE_TRACE_EVENTS);
         let mut recorder =
             BoundedRecorder::starting_at(since, TraceLimits { events, in_words: true, ..limits });
-        if experiment.strategy.run_until(&environment, &mut recorder, self.interrupt).ending
+        if experiment.strategy.simulate(&environment, &mut recorder, self.interrupt).ending
             == Ending::Interrupted
         {
             return;

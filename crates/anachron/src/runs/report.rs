@@ -258,7 +258,7 @@ impl<'a> Report<'a> {
         let (traced, second) = experiment.strategy.run_observed(&environment);
         let untraced = experiment
             .strategy
-            .run_until(&environment, &mut NoopObserver, &AtomicBool::new(false))
+            .simulate(&environment, &mut NoopObserver, &AtomicBool::new(false))
             .fingerprint;
         // Without a complete trace, only the fingerprints can be compared.
         let is_complete = self.runner.full_trace && self.traced_interval.is_none();

@@ -10,7 +10,7 @@ use anachron_experiment::check::Limits;
 use anachron_experiment::strategy::mode::Convergence;
 use anachron_experiment::{Experiment, ExperimentError};
 use anachron_scenario::{Against, Expectation, ExpectedVerdict, Variant};
-use anachron_sim::Environment;
+use anachron_sim::{Control, Environment};
 use anachron_trace::NoopObserver;
 
 use super::{Configured, Declared, Failure, Findings, Mode, Model, Replica, Retries, Scenario, Strategy};
@@ -320,7 +320,7 @@ where
     }
 
     fn simulate_unguarded(&self, environment: &Environment) {
-        anachron_sim::simulate::<R>(environment, &self.0, &mut NoopObserver);
+        anachron_sim::simulate::<R>(environment, &self.0, &mut NoopObserver, Control::default());
     }
 }
 

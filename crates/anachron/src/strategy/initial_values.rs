@@ -1,12 +1,8 @@
 //! Runs a strategy that does not know its scenario's initial values.
 
-use std::sync::atomic::AtomicBool;
+use anachron_experiment::strategy::starting_from_null;
 
-use anachron_experiment::strategy::{AcceptsSettings, Simulate};
-use anachron_sim::{Environment, Run, SimulationSettings};
-use anachron_trace::Observer;
-
-use super::{Initial, Model, OptionError, Options, Strategy};
+use super::{Model, OptionError, Options, Strategy};
 
 /// Returns a strategy whose clients see the scenario's initial values, although its replicas start from the model's.
 pub(super) fn adapt(
@@ -26,44 +22,5 @@ pub(super) fn adapt(
         );
         return Err(options.error("name", message));
     }
-    Ok(Box::new(StartsFromNull { strategy, initial: options.initial_values() }))
-}
-
-struct StartsFromNull {
-    strategy: Box<dyn Strategy>,
-    initial: Initial,
-}
-
-impl Simulate for StartsFromNull {
-    fn simulate(
-        &self,
-        environment: &Environment,
-        observer: &mut dyn Observer,
-        interrupted: &AtomicBool,
-    ) -> Run {
-        self.simulate_with_settings(environment, &SimulationSettings::default(), observer, interrupted)
-    }
-
-    fn accepts_settings(&self) -> Option<&dyn AcceptsSettings> {
-        Some(self)
-    }
-
-    fn tolerates_disk_loss(&self) -> bool {
-        self.strategy.tolerates_disk_loss()
-    }
-}
-
-impl AcceptsSettings for StartsFromNull {
-    fn simulate_with_settings(
-        &self,
-        environment: &Environment,
-        settings: &SimulationSettings,
-        observer: &mut dyn Observer,
-        interrupted: &AtomicBool,
-    ) -> Run {
-        let mut settings = settings.clone();
-        settings.initial_as_null = Some(self.initial.clone());
-        let simulation = self.strategy.accepts_settings().expect("a replica accepts settings");
-        simulation.simulate_with_settings(environment, &settings, observer, interrupted)
-    }
+    Ok(starting_from_null(strategy, options.initial_values()))
 }

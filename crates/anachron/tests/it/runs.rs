@@ -28,7 +28,7 @@ fn with_custom_strategies(mut source: Source) -> Source {
     static CUSTOM: LazyLock<Vec<StrategyEntry>> = LazyLock::new(|| {
         let rename =
             |entry: &StrategyEntry| StrategyEntry { name: format!("my-{}", entry.name).leak(), ..*entry };
-        strategy::STRATEGIES.iter().map(rename).collect()
+        strategy::built_in_strategies().iter().map(rename).collect()
     });
     source.strategies = &CUSTOM;
     for variant in &mut source.scenario.variants {

@@ -4,7 +4,7 @@ mod benchmark;
 mod earlier_rule;
 mod fault_rows;
 
-use anachron_experiment::strategy::STRATEGIES;
+use anachron_experiment::strategy::built_in_strategies;
 use serde_json::Value as Json;
 
 use crate::harness::{TestDir, anachron};
@@ -35,7 +35,7 @@ fn weak_strategies_are_caught_and_raft_passes() {
 #[test]
 fn every_strategy_completes_most_operations() {
     let dir = TestDir::new();
-    for entry in &STRATEGIES {
+    for entry in built_in_strategies() {
         let command = format!("run --strategy {} --faults none --operations 10", entry.name);
         let operations = records(&dir, &command, "operation");
         let succeeded = operations.iter().filter(|operation| operation["outcome"] == "ok").count();

@@ -94,7 +94,7 @@ impl Experiment {
         }
         // Only a program's run is long enough to be worth interrupting.
         let stop = if self.strategy.declared().is_program { interrupted } else { &AtomicBool::new(false) };
-        let run = self.strategy.run_until(environment, &mut observer, stop);
+        let run = self.strategy.simulate(environment, &mut observer, stop);
         let mut states = observer.finish(&run);
         let violations = self.review.violations(observer.monitor, self.keeps_commits);
         let (result, failures) = self.check_run(environment.seed, run, violations, limits, interrupted);
@@ -188,7 +188,7 @@ impl Experiment {
         // Events may be denser in this interval than at the start of the run.
         let trace_limits = TraceLimits { events: 4 * trace_limits.events, ..trace_limits };
         let mut recorder = BoundedRecorder::starting_at(since, trace_limits);
-        self.strategy.run_until(&environment, &mut recorder, interrupted);
+        self.strategy.simulate(&environment, &mut recorder, interrupted);
         let trace = recorder.into_trace();
         Trace { part: Some((since, trace.part.map_or(until, |(_, until)| until))), ..trace }
     }
@@ -205,7 +205,7 @@ impl Experiment {
         let inner = self.observer(trace_limits.map(BoundedRecorder::new), environment.duration);
         let states = counts_states.then(|| self.states_observer(&environment));
         let mut observer = ActivityObserver { inner, activity: Activity::default(), states };
-        let run = self.strategy.run_until(&environment, &mut observer, interrupted);
+        let run = self.strategy.simulate(&environment, &mut observer, interrupted);
         let ActivityObserver { inner: observer, activity, states } = observer;
         let mut states = states.map(|mut states| states.finish(&run)).unwrap_or_default();
         let violations = self.review.violations(observer.watch, self.keeps_commits);
@@ -246,7 +246,7 @@ impl Experiment {
             // The clients may only have contacted a node that was down. Ruling that out requires probing every node.
             let environment =
                 Environment { afterwards: self.skipped_probes.clone(), ..self.environment(seed) };
-            let probed = self.strategy.run_until(&environment, &mut NoopObserver, interrupted);
+            let probed = self.strategy.simulate(&environment, &mut NoopObserver, interrupted);
             run.asked.progressed_in_trouble = Some(silent_since(&probed, self.world.duration).is_none());
         }
 
@@ -267,7 +267,7 @@ impl Experiment {
         }
         // Nothing recovers in a script unless a step says so.
         failures.retain(|failure| {
-            self.settings.script.is_none() || !matches!(failure.evidence, Some(Evidence::Silent { .. }))
+            self.world.settings.script.is_none() || !matches!(failure.evidence, Some(Evidence::Silent { .. }))
         });
         if has_panicked {
             // The run ended early, so it says nothing about liveness or convergence.

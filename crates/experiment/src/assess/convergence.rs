@@ -30,7 +30,7 @@ pub(crate) fn never_converges(
     if let Some(probes) = &mut environment.afterwards {
         probes.settle = probes.settle.saturating_mul(10) + EXTRA_SETTLE;
     }
-    let longer = experiment.strategy.run_until(&environment, &mut NoopObserver, interrupted);
+    let longer = experiment.strategy.simulate(&environment, &mut NoopObserver, interrupted);
     let Some(later) = longer.rest else { return false };
     state.converged = later.converged;
     state.contents = later.contents;

@@ -129,7 +129,7 @@ impl Requirements {
 /// synced more than [`GRACE_PERIOD`] after that time.
 fn has_late_completion(experiment: &Experiment, environment: &Environment, faults_end: VirtualTime) -> bool {
     let mut observer = LateCompletions { faults_end, ..LateCompletions::default() };
-    experiment.strategy.run_until(environment, &mut observer, &AtomicBool::new(false));
+    experiment.strategy.simulate(environment, &mut observer, &AtomicBool::new(false));
     observer.found
 }
 

@@ -122,7 +122,7 @@ pub(super) fn run_observed(
     let mut observer = BehaviorObserver { level, leader: None, message_types: SortedSet::new() };
     let environment = &with_storm_limit(environment);
     let run =
-        catch_panic(|| experiment.strategy.run_until(environment, &mut observer, &AtomicBool::new(false)));
+        catch_panic(|| experiment.strategy.simulate(environment, &mut observer, &AtomicBool::new(false)));
     (observer, run.ok())
 }
 

@@ -89,7 +89,7 @@ pub(super) fn context_for<'a>(
             (count > 0).then_some(MetricValue::Ratio { total: count, of: 1 })
         });
     }
-    if experiment.measurement.has_rate() {
+    if experiment.has_rate() {
         add("", "queued", built_in("queued"));
         add("", "growing-backlog", clients::growing_backlog);
     }
@@ -249,7 +249,7 @@ impl Experiment {
     #[doc(hidden)]
     pub fn measurement_warning(&self, wanted: &[String]) -> Option<(&'static str, &'static str)> {
         let mut faults = self.world.faults.iter().flat_map(|scheduled| scheduled.fault.parts());
-        let is_misleading = !self.measurement.settings.service_time
+        let is_misleading = !self.world.settings.service_time
             && wanted.iter().any(|name| is_related("latency", split_prefix(name).1))
             && faults.any(|fault| matches!(fault, Fault::Busy { .. }));
         is_misleading.then_some((

@@ -187,10 +187,7 @@ pub(super) fn constants(row: &Experiment, has_other_paces: bool, wanted: &[Strin
     if let Some(think_time) = own.filter(|_| compares_pace) {
         figures.0.insert(format!("{CONTEXT}{THINK_TIME}"), MetricValue::Ratio { total: think_time, of: 1 });
     }
-    if own.is_some()
-        && !row.measurement.settings.benchmark
-        && (compares_pace || !context_for(wanted).is_empty())
-    {
+    if own.is_some() && !row.world.settings.benchmark && (compares_pace || !context_for(wanted).is_empty()) {
         figures.0.insert(format!("{CONTEXT}{HAS_REMEDY}"), MetricValue::Share { hits: 1, of: 1 });
     }
     figures

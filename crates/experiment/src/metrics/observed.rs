@@ -62,7 +62,7 @@ impl<'r> Requests<'r> {
     /// Finds the requests in the history of a run, or of its [continuation](super::continuation). `nodes` has the target of each.
     pub(super) fn new(experiment: &Experiment, seed: u64, history: &'r History, nodes: &[NodeId]) -> Self {
         let (world, setup) = (&experiment.world, &experiment.measurement);
-        let pools = Arrivals::of_clients(&world.clients, &setup.settings, seed).into_iter();
+        let pools = Arrivals::of_clients(&world.clients, &world.settings, seed).into_iter();
         let mut pools: Vec<_> =
             pools.map(|(streams, arrivals)| (streams, arrivals.map(|time| time.0).peekable())).collect();
         let is_in_run = |time: &u64| *time <= world.duration.0;

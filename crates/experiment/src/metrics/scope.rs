@@ -136,7 +136,7 @@ fn expand(experiment: &Experiment, name: &str) -> Vec<String> {
     let duration = experiment.world.duration.0;
     let mut groups: Vec<String> = match (prefix, window_length(name)) {
         ("clients", _) => {
-            let settings = &experiment.measurement.settings.clients;
+            let settings = &experiment.world.settings.clients;
             let has_rate = |name: &str| settings.get(name).is_some_and(|client| client.rate.is_some());
             let names = experiment.world.clients.iter().map(|client| &*client.name);
             names.map(|name| if has_rate(name) { without_stream(name) } else { name }.to_owned()).collect()

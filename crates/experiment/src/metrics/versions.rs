@@ -23,7 +23,7 @@ impl Samples {
         environment.afterwards = None;
 
         let mut samples = Self::default();
-        run.experiment.strategy.run_until(&environment, &mut samples, run.interrupted);
+        run.experiment.strategy.simulate(&environment, &mut samples, run.interrupted);
         samples
     }
 }

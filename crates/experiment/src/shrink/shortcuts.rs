@@ -38,7 +38,7 @@ impl Observer for Targets {
 pub(super) fn candidates(scripted: &Scenario, experiment: &Experiment, finding: &Finding) -> Vec<Scenario> {
     let mut targets = Targets(SortedMap::new());
     let environment = experiment.environment(scripted.variants[0].seed);
-    let history = experiment.strategy.run_until(&environment, &mut targets, &AtomicBool::new(false)).history;
+    let history = experiment.strategy.simulate(&environment, &mut targets, &AtomicBool::new(false)).history;
     let mut routed = scripted.clone();
     let mut prompt = scripted.clone();
     let mut shown = Vec::new();

@@ -7,16 +7,15 @@ use std::sync::atomic::AtomicBool;
 use anachron_explore::{Nodes, Setup};
 use anachron_scenario::{Change, Check, Scenario, Variant};
 use anachron_sim::{Duties, Environment, Run};
-use anachron_trace::{Event, Observer};
-use anachron_vocabulary::NodeId;
+use anachron_trace::Observer;
+use anachron_vocabulary::{Initial, NodeId};
 
 use super::description::{Description, Roles, Rules};
 use super::draw::{Preserve, draw_options};
 use super::mode::RequiredLinks;
 use super::prerequisites::{Inactive, Subject};
-use super::{AcceptsSettings, DataType, Mode, Promises, Purpose, Strategy, StrategyEntry, conventions, find};
+use super::{DataType, Mode, Promises, Purpose, Strategy, StrategyEntry, conventions, find};
 use crate::swarm::Rng;
-use crate::watch::InvariantMonitor;
 
 /// The probability that a declared option is drawn. Otherwise it keeps the mode's value.
 const VARY_PERCENT: u64 = 50;
@@ -81,7 +80,7 @@ impl Declared {
 
     /// Returns a strategy that runs like `strategy` and has this declaration.
     pub fn attach(self, strategy: Box<dyn Strategy>) -> Box<dyn Strategy> {
-        Box::new(WithDeclaration { strategy, declared: self })
+        Box::new(Annotated { declared: self, initial_as_null: strategy.initial_as_null().cloned(), strategy })
     }
 
     /// Returns the declaration of the built-in strategy with this name, for the generators whose released runs depend on it.
@@ -241,43 +240,43 @@ impl Declared {
     }
 }
 
-struct WithDeclaration {
-    strategy: Box<dyn Strategy>,
-    declared: Declared,
+/// Returns a strategy whose clients see `initial`, although the registers of `strategy` start from null.
+pub fn starting_from_null(strategy: Box<dyn Strategy>, initial: Initial) -> Box<dyn Strategy> {
+    Box::new(Annotated { declared: strategy.declared(), initial_as_null: Some(initial), strategy })
 }
 
-impl Strategy for WithDeclaration {
-    fn run(&self, environment: &Environment) -> Run {
-        self.strategy.run(environment)
-    }
+/// A strategy with the facts that its entry knows and its replica type does not.
+struct Annotated {
+    strategy: Box<dyn Strategy>,
+    declared: Declared,
+    initial_as_null: Option<Initial>,
+}
 
-    fn run_observed(&self, environment: &Environment) -> (Run, Vec<Event>) {
-        self.strategy.run_observed(environment)
-    }
-
-    fn run_watched(&self, environment: &Environment) -> (Run, InvariantMonitor) {
-        self.strategy.run_watched(environment)
-    }
-
-    fn run_until(
+impl Strategy for Annotated {
+    fn simulate(
         &self,
         environment: &Environment,
         observer: &mut dyn Observer,
         interrupted: &AtomicBool,
     ) -> Run {
-        self.strategy.run_until(environment, observer, interrupted)
+        self.strategy.simulate(environment, observer, interrupted)
     }
 
     fn nodes(&self, setup: Setup) -> Option<Box<dyn Nodes>> {
-        self.strategy.nodes(setup)
+        // Only the simulator's clients exchange the initial values with null.
+        if self.initial_as_null.is_some() { None } else { self.strategy.nodes(setup) }
     }
 
-    fn accepts_settings(&self) -> Option<&dyn AcceptsSettings> {
-        self.strategy.accepts_settings()
+    fn accepts_logs(&self) -> bool {
+        self.initial_as_null.is_none() && self.strategy.accepts_logs()
     }
 
     fn tolerates_disk_loss(&self) -> bool {
         self.strategy.tolerates_disk_loss()
+    }
+
+    fn initial_as_null(&self) -> Option<&Initial> {
+        self.initial_as_null.as_ref()
     }
 
     fn declared(&self) -> Declared {

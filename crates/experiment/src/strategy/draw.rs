@@ -169,6 +169,6 @@ pub(super) fn replace(variant: &mut Variant, name: &str, value: Option<Json>) ->
 fn is_valid(subject: Subject<'_>) -> bool {
     let entry = &subject.description.entry;
     Options::new(entry, subject.scenario, &subject.variant.strategy)
-        .and_then(|options| (entry.configure)(&options))
+        .and_then(|options| entry.configure.call(&options))
         .is_ok()
 }

@@ -9,7 +9,6 @@ mod declared;
 pub mod description;
 pub(crate) mod draw;
 pub(crate) mod drill;
-mod dynamic;
 pub(crate) mod feature;
 pub(crate) mod lists;
 pub mod mode;
@@ -24,7 +23,6 @@ pub(crate) mod prerequisites;
 pub(crate) mod promises;
 mod rules;
 pub(crate) mod separate_tests;
-mod settings;
 mod signature;
 mod situation;
 mod variant_mode;
@@ -38,16 +36,16 @@ use std::sync::{Mutex, PoisonError};
 use anachron_explore::{Cluster, Nodes, Setup};
 use anachron_node::Replica;
 use anachron_scenario::Scenario;
-use anachron_sim::{Environment, Run, simulate_catching};
+use anachron_sim::{Control, Environment, Run, simulate};
 use anachron_simulators::Simulated;
 use anachron_trace::{Event, EventKind, Observer, Recorder, TraceLevel};
+use anachron_vocabulary::Initial;
 
 // The built-in strategies name this module as a plug-in would, which lets a test compile them in another crate.
 use crate::strategy;
-use crate::watch::InvariantMonitor;
 use built_in::ENTRIES;
 
-pub use declared::{Declared, ManualFailover};
+pub use declared::{Declared, ManualFailover, starting_from_null};
 pub use description::Description;
 #[doc(hidden)]
 pub use description::Rules;
@@ -58,30 +56,19 @@ pub(crate) use operations::DataType;
 pub(crate) use options::did_you_mean;
 pub use options::{OptionDoc, OptionError, Options};
 pub(crate) use promises::{Promises, Survives};
-pub use settings::AcceptsSettings;
-pub(crate) use settings::{bind, bind_settings};
 #[doc(hidden)]
 pub use signature::OptionType;
 pub use warnings::option_warning;
 
 /// A configured strategy that can run in any environment.
 pub trait Strategy: Send + Sync {
-    /// Runs without an observer. A panic in a replica propagates, because there is no observer to report it
-    /// to.
-    fn run(&self, environment: &Environment) -> Run;
-
-    /// Runs and records every event.
-    fn run_observed(&self, environment: &Environment) -> (Run, Vec<Event>);
-
-    /// Runs with an [`InvariantMonitor`] attached.
-    fn run_watched(&self, environment: &Environment) -> (Run, InvariantMonitor) {
-        let (run, events) = self.run_observed(environment);
-        let mut monitor = InvariantMonitor::default();
-        for event in events {
-            monitor.observe(event);
-        }
-        (run, monitor)
-    }
+    /// Simulates until the run ends or `interrupted` is set. A panic in a replica ends the run, and is reported to `observer`.
+    fn simulate(
+        &self,
+        environment: &Environment,
+        observer: &mut dyn Observer,
+        interrupted: &AtomicBool,
+    ) -> Run;
 
     /// Returns nodes that the [model checker](crate::explore) can step individually, or `None` if the
     /// strategy supports only complete runs.
@@ -90,10 +77,9 @@ pub trait Strategy: Send + Sync {
         None
     }
 
-    /// Returns the means to run with other settings than those of engine 3. If it is `None`, a scenario that has such settings is
-    /// refused.
-    fn accepts_settings(&self) -> Option<&dyn AcceptsSettings> {
-        None
+    /// Returns whether the nodes can start from given logs. See [`Replica::journal_with_log`].
+    fn accepts_logs(&self) -> bool {
+        false
     }
 
     /// Returns whether campaigns may erase a node's disk. See [`Replica::TOLERATES_DISK_LOSS`].
@@ -101,28 +87,27 @@ pub trait Strategy: Send + Sync {
         false
     }
 
+    /// Returns the initial values that the clients must see in place of null, if the replicas do not know them.
+    fn initial_as_null(&self) -> Option<&Initial> {
+        None
+    }
+
     /// Returns what the strategy has [declared](Declared::attach).
     fn declared(&self) -> Declared {
         Declared::new()
     }
 
-    /// Simulates with an observer until the run ends or `interrupted` is set. The default implementation
-    /// ignores `interrupted`.
-    fn run_until(
-        &self,
-        environment: &Environment,
-        observer: &mut dyn Observer,
-        interrupted: &AtomicBool,
-    ) -> Run {
-        let _ = interrupted;
-        if observer.attention() == TraceLevel::Nothing {
-            return self.run(environment);
-        }
-        let (run, events) = self.run_observed(environment);
-        for event in events {
-            observer.observe(event);
-        }
-        run
+    /// Runs without an observer. A panic in a replica propagates, because there is no observer to report it
+    /// to.
+    fn run(&self, environment: &Environment) -> Run {
+        self.simulate(environment, &mut PropagatePanics, &AtomicBool::new(false))
+    }
+
+    /// Runs and records every event.
+    fn run_observed(&self, environment: &Environment) -> (Run, Vec<Event>) {
+        let mut recorder = Recorder::default();
+        let run = self.simulate(environment, &mut recorder, &AtomicBool::new(false));
+        (run, recorder.events)
     }
 }
 
@@ -134,39 +119,7 @@ pub struct Configured<R: Replica>(pub R::Config);
 #[doc(hidden)]
 pub struct BuiltIn<R: Replica>(pub R::Config);
 
-/// A simulation that reports to an observer. Every implementation is also a [`Strategy`].
-pub trait Simulate: Send + Sync {
-    /// Simulates until the run ends or `interrupted` is set.
-    fn simulate(
-        &self,
-        environment: &Environment,
-        observer: &mut dyn Observer,
-        interrupted: &AtomicBool,
-    ) -> Run;
-
-    /// See [`Strategy::accepts_settings`].
-    fn accepts_settings(&self) -> Option<&dyn AcceptsSettings> {
-        None
-    }
-
-    /// See [`Strategy::tolerates_disk_loss`].
-    fn tolerates_disk_loss(&self) -> bool {
-        false
-    }
-
-    /// See [`Strategy::declared`].
-    fn declared(&self) -> Declared {
-        Declared::new()
-    }
-
-    /// See [`Strategy::nodes`].
-    fn nodes(&self, setup: Setup) -> Option<Box<dyn Nodes>> {
-        let _ = setup;
-        None
-    }
-}
-
-impl<R> Simulate for Configured<R>
+impl<R> Strategy for Configured<R>
 where
     R: Replica + 'static,
     R::Config: Send + Sync,
@@ -178,15 +131,15 @@ where
         interrupted: &AtomicBool,
     ) -> Run {
         watchdog::start();
-        simulate_catching::<R>(environment, &self.0, observer, interrupted)
-    }
-
-    fn accepts_settings(&self) -> Option<&dyn AcceptsSettings> {
-        Some(self)
+        simulate::<R>(environment, &self.0, observer, Control::guarded(interrupted))
     }
 
     fn nodes(&self, setup: Setup) -> Option<Box<dyn Nodes>> {
         Some(Box::new(Cluster::new::<R>(self.0.clone(), setup, None)))
+    }
+
+    fn accepts_logs(&self) -> bool {
+        R::journal_with_log(1, &[]).is_some()
     }
 
     fn tolerates_disk_loss(&self) -> bool {
@@ -194,7 +147,7 @@ where
     }
 }
 
-impl<R> Simulate for BuiltIn<R>
+impl<R> Strategy for BuiltIn<R>
 where
     R: Simulated,
     R::Config: Send + Sync,
@@ -209,12 +162,12 @@ where
         R::simulate(environment, &self.0, observer, interrupted)
     }
 
-    fn accepts_settings(&self) -> Option<&dyn AcceptsSettings> {
-        Some(self)
-    }
-
     fn nodes(&self, setup: Setup) -> Option<Box<dyn Nodes>> {
         Some(R::nodes(&self.0, setup))
+    }
+
+    fn accepts_logs(&self) -> bool {
+        R::journal_with_log(1, &[]).is_some()
     }
 }
 
@@ -233,46 +186,37 @@ impl Observer for PropagatePanics {
     }
 }
 
-impl<S: Simulate> Strategy for S {
-    fn run(&self, environment: &Environment) -> Run {
-        self.simulate(environment, &mut PropagatePanics, &AtomicBool::new(false))
+/// A closure that builds a strategy from a variant's options.
+type ConfigureClosure = dyn Fn(&Options<'_>) -> Result<Box<dyn Strategy>, OptionError> + Send + Sync;
+
+/// The code that builds the strategy of a [`StrategyEntry`] from a variant's options.
+#[derive(Clone, Copy)]
+pub enum Configure {
+    /// A function, which a constant can name.
+    Function(fn(&Options<'_>) -> Result<Box<dyn Strategy>, OptionError>),
+    /// A closure, for a strategy that is added at run time, such as a node program.
+    Closure(&'static ConfigureClosure),
+}
+
+impl Configure {
+    /// Builds the strategy.
+    ///
+    /// # Errors
+    /// Fails if the strategy rejects the options.
+    pub fn call(self, options: &Options<'_>) -> Result<Box<dyn Strategy>, OptionError> {
+        match self {
+            Self::Function(function) => function(options),
+            Self::Closure(closure) => closure(options),
+        }
     }
 
-    fn run_observed(&self, environment: &Environment) -> (Run, Vec<Event>) {
-        let mut recorder = Recorder::default();
-        let run = self.simulate(environment, &mut recorder, &AtomicBool::new(false));
-        (run, recorder.events)
-    }
-
-    fn run_watched(&self, environment: &Environment) -> (Run, InvariantMonitor) {
-        let mut monitor = InvariantMonitor::default();
-        let run = self.simulate(environment, &mut monitor, &AtomicBool::new(false));
-        (run, monitor)
-    }
-
-    fn run_until(
-        &self,
-        environment: &Environment,
-        observer: &mut dyn Observer,
-        interrupted: &AtomicBool,
-    ) -> Run {
-        self.simulate(environment, observer, interrupted)
-    }
-
-    fn accepts_settings(&self) -> Option<&dyn AcceptsSettings> {
-        Simulate::accepts_settings(self)
-    }
-
-    fn nodes(&self, setup: Setup) -> Option<Box<dyn Nodes>> {
-        Simulate::nodes(self, setup)
-    }
-
-    fn tolerates_disk_loss(&self) -> bool {
-        Simulate::tolerates_disk_loss(self)
-    }
-
-    fn declared(&self) -> Declared {
-        Simulate::declared(self)
+    /// Returns whether both are the same function or the same closure.
+    fn is_same_as(self, other: Self) -> bool {
+        match (self, other) {
+            (Self::Function(own), Self::Function(other)) => std::ptr::fn_addr_eq(own, other),
+            (Self::Closure(own), Self::Closure(other)) => std::ptr::addr_eq(own, other),
+            _ => false,
+        }
     }
 }
 
@@ -292,7 +236,7 @@ pub struct StrategyEntry {
     /// Returns the bugs that can be injected.
     pub weakenings: fn() -> Vec<BugDoc>,
     /// Builds the strategy from a variant's options.
-    pub configure: fn(&Options<'_>) -> Result<Box<dyn Strategy>, OptionError>,
+    pub configure: Configure,
 }
 
 impl StrategyEntry {
@@ -301,6 +245,7 @@ impl StrategyEntry {
         name: &'static str,
         configure: fn(&Options<'_>) -> Result<Box<dyn Strategy>, OptionError>,
     ) -> Self {
+        let configure = Configure::Function(configure);
         let (family, summary) = ("custom", "a custom strategy");
         Self { name, family, summary, options: &[], modes: &[], weakenings: Vec::new, configure }
     }
@@ -343,9 +288,6 @@ pub struct BugDoc {
 pub fn built_in_strategies() -> &'static [StrategyEntry] {
     ENTRIES
 }
-
-/// The first 15 [built-in strategies](built_in_strategies). This array cannot grow.
-pub static STRATEGIES: [StrategyEntry; 15] = *ENTRIES.first_chunk().expect("no strategy is removed");
 
 /// Returns whether a built-in strategy has this name, so that every executable and every report can run it.
 #[doc(hidden)]
@@ -394,7 +336,7 @@ pub fn configure(
         return Err(OptionError { option: "name".to_owned(), message });
     };
     let options = Options::new(entry, scenario, spec)?;
-    let strategy = (entry.configure)(&options)?;
+    let strategy = entry.configure.call(&options)?;
     operations::ensure_supported(strategy.declared(), scenario, spec)?;
-    bind(strategy, scenario)
+    Ok(strategy)
 }

@@ -140,9 +140,11 @@ mod tests {
                 let entry = built_in_strategies().iter().find(|entry| entry.name == variant.strategy.name);
                 let entry = entry.expect("a built-in strategy");
                 let options = Options::new(entry, &scenario, &variant.strategy).expect("known options");
-                let run = (entry.configure)(&options)
+                let run = entry
+                    .configure
+                    .call(&options)
                     .expect("valid options")
-                    .run(&scenario.environment_and_settings(variant).0);
+                    .run(&scenario.environment(variant));
                 let succeeds = matches!(run.history.records[0].outcome, Outcome::Ok(_));
                 assert_eq!(Experiment::new(&scenario, variant).is_ok(), succeeds, "{strategy} {update}");
                 refusals += usize::from(!succeeds);

@@ -85,7 +85,7 @@ impl Signature {
 
         // A run reports the panic of a custom strategy.
         let parsed = ParsedOptions::default();
-        let configured = catch_panic(|| (entry.configure)(&options.recording(&parsed)));
+        let configured = catch_panic(|| entry.configure.call(&options.recording(&parsed)));
         self.types.extend(parsed.into_inner().unwrap_or_else(PoisonError::into_inner));
 
         let Ok(Ok(strategy)) = configured else { return false };
@@ -165,7 +165,7 @@ impl StrategyEntry {
         static KNOWN: Mutex<Vec<(StrategyEntry, &'static Signature)>> = Mutex::new(Vec::new());
         let known = || KNOWN.lock().unwrap_or_else(PoisonError::into_inner);
         let is_same = |other: &Self| {
-            std::ptr::fn_addr_eq(other.configure, self.configure)
+            other.configure.is_same_as(self.configure)
                 && std::ptr::eq(other.options, self.options)
                 && std::ptr::eq(other.modes, self.modes)
         };

@@ -136,7 +136,7 @@ mod tests {
     fn environment(seed: u64) -> Environment {
         let text = r#"{"strategy": "abd", "cluster": {"nodes": 2}, "clients": [{"name": "c", "workload": {"operations": 1}}]}"#;
         let scenario = Scenario::parse(text).unwrap();
-        Environment { seed, ..scenario.environment_and_settings(&scenario.variants[0]).0 }
+        Environment { seed, ..scenario.environment(&scenario.variants[0]) }
     }
 
     #[test]
@@ -144,7 +144,7 @@ mod tests {
         let barrier = Arc::new(Barrier::new(2));
         let strategy = Configured::<Stuck>(Some(Arc::clone(&barrier)));
         let run = std::thread::spawn(move || {
-            strategy.run_until(&environment(SEED), &mut NoopObserver, &AtomicBool::new(false))
+            strategy.simulate(&environment(SEED), &mut NoopObserver, &AtomicBool::new(false))
         });
 
         barrier.wait();

@@ -207,7 +207,7 @@ fn clients(mode: &Mode) -> Vec<Json> {
 /// on each link.
 fn sent_messages(case: &Case, environment: &Environment, all_sends: bool) -> Vec<SentMessage> {
     let mut recorder = Recorder::default();
-    case.experiment.strategy.run_until(environment, &mut recorder, &AtomicBool::new(false));
+    case.experiment.strategy.simulate(environment, &mut recorder, &AtomicBool::new(false));
     let mut kinds: BTreeMap<(NodeId, Endpoint, String), Vec<SentMessage>> = BTreeMap::new();
     for event in recorder.events {
         let EventKind::Sent { from: Endpoint::Node(from), to, summary, .. } = event.what else { continue };
@@ -270,7 +270,7 @@ fn with_crash_after(environment: &Environment, send: SentMessage, is_delayed: bo
 fn find_violation(case: &Case, environment: &Environment) -> Option<String> {
     let never_interrupted = AtomicBool::new(false);
     let mut monitor = InvariantMonitor::default();
-    let run = case.experiment.strategy.run_until(environment, &mut monitor, &never_interrupted);
+    let run = case.experiment.strategy.simulate(environment, &mut monitor, &never_interrupted);
     if let Some(violation) = monitor.into_violations(case.mode.keeps_commits).first() {
         return Some(violation.to_string());
     }

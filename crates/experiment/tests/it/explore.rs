@@ -10,14 +10,14 @@ use anachron_experiment::explore::{
     Exploration, Outcome, Scope, Settings, Start, Violation, explore, explore_with_scope,
 };
 use anachron_experiment::strategy::mode::Object;
-use anachron_experiment::strategy::{Mode, STRATEGIES, StrategyEntry};
+use anachron_experiment::strategy::{Mode, StrategyEntry, built_in_strategies};
 use anachron_experiment::watch::invariant_title;
 use anachron_scenario::Scenario;
 use serde_json::json;
 
 /// Model-checks the first variant of a scenario exhaustively.
 fn model_check(scenario: &Scenario, settings: Settings) -> Exploration {
-    explore(&STRATEGIES, scenario, &scenario.variants[0], settings, &mut |_| true)
+    explore(built_in_strategies(), scenario, &scenario.variants[0], settings, &mut |_| true)
         .expect("the scenario can be model-checked")
 }
 
@@ -81,7 +81,10 @@ const CASES: [(&str, &str, &str, bool); 15] = [
 
 #[test]
 fn every_strategy_can_be_model_checked() {
-    assert_eq!(CASES.map(|(name, ..)| name), STRATEGIES.each_ref().map(|entry| entry.name));
+    assert_eq!(
+        CASES.map(|(name, ..)| name),
+        *built_in_strategies().iter().map(|entry| entry.name).collect::<Vec<_>>()
+    );
     for (name, options, clients, is_correct) in CASES {
         let scenario = small_scenario(&format!(r#"{{ "name": "{name}", "options": {options} }}"#), clients);
         let exploration = model_check(&scenario, Settings::default());
@@ -234,7 +237,7 @@ fn faultless(entry: &StrategyEntry, mode: &Mode, bugs: &[&str]) -> Scenario {
 /// Model-checks a scenario until it has visited about `budget` states.
 fn explore_up_to(budget: usize, scenario: &Scenario, settings: Settings) -> (Exploration, Scope) {
     let variant = &scenario.variants[0];
-    explore_with_scope(&STRATEGIES, scenario, variant, (settings, Start::Boot), &mut |progress| {
+    explore_with_scope(built_in_strategies(), scenario, variant, (settings, Start::Boot), &mut |progress| {
         progress.states < budget
     })
     .expect("the scenario can be model-checked")
@@ -260,7 +263,7 @@ fn finding_due_to_bug(broken: &Scenario, correct: &Scenario) -> Option<Finding> 
 fn no_bug_that_fails_without_faults_passes_in_silence() {
     let mut found = Vec::new();
     let mut others = Vec::new();
-    for entry in &STRATEGIES {
+    for entry in built_in_strategies() {
         for bug in (entry.weakenings)() {
             let failing = entry.modes.iter().find_map(|mode| {
                 let scenario = faultless(entry, mode, &[bug.name]);
@@ -296,7 +299,7 @@ fn no_bug_that_fails_without_faults_passes_in_silence() {
 #[test]
 fn no_mode_violates_an_invariant() {
     let mut checked = 0;
-    for entry in &STRATEGIES {
+    for entry in built_in_strategies() {
         for mode in entry.modes {
             // With one client, few anomalies of a weak mode end the search early. A lock fails once its lease may expire.
             let mut scenario = faultless(entry, mode, &[]);
@@ -315,7 +318,7 @@ fn no_mode_violates_an_invariant() {
 
 #[test]
 fn declared_invariants_are_checked_and_replayed() {
-    let raft = STRATEGIES.iter().find(|entry| entry.name == "raft").unwrap();
+    let raft = built_in_strategies().iter().find(|entry| entry.name == "raft").unwrap();
     for (bug, crashes, invariant) in [
         ("raft-ack-before-fsync", 0, "Match index is held"),
         ("raft-vote-not-persisted", 1, "Promise Keeping"),
@@ -341,7 +344,7 @@ fn a_pass_names_only_the_invariants_about_its_claims() {
         ("raft", "One Vote per Term, Election Quorum", ["Ballot", "Fencing"]),
         ("multi-paxos", "Ballot Monotonicity", ["One Vote per Term", "Fencing"]),
     ] {
-        let entry = STRATEGIES.iter().find(|entry| entry.name == strategy).unwrap();
+        let entry = built_in_strategies().iter().find(|entry| entry.name == strategy).unwrap();
         let (_, scope) = explore_up_to(3_000, &faultless(entry, &entry.modes[0], &[]), Settings::default());
         let text = scope.unchecked_invariants().concat();
         assert!(text.contains(named), "{text}");

@@ -45,7 +45,7 @@ fn violated_rules(file: &Json, actual: &Json) -> BTreeSet<&'static str> {
         variant.strategy.options.extend(actual.as_object().unwrap().clone());
         let nodes = Experiment::new(&scenario, &variant).unwrap().strategy;
         let mislabelled = experiment.strategy.declared().attach(nodes);
-        experiment.strategy = Experiment::with_strategy(mislabelled, &scenario, &variant).unwrap().strategy;
+        experiment.strategy = mislabelled;
 
         let interrupted = AtomicBool::new(false);
         let [run, searched] = [Recording::Account, Recording::States].map(|recording| {
@@ -220,7 +220,7 @@ fn a_failed_drill_shrinks_to_its_own_run() {
         let mut actual = variant.clone();
         actual.strategy.options.insert("reads".to_owned(), "lease".into());
         let nodes = experiment.strategy.declared().attach(Experiment::new(scenario, &actual)?.strategy);
-        experiment.strategy = Experiment::with_strategy(nodes, scenario, variant)?.strategy;
+        experiment.strategy = nodes;
         Ok(experiment)
     };
     let interrupted = AtomicBool::new(false);
@@ -304,7 +304,7 @@ fn a_panic_in_a_drill_is_reported() {
     let variant = &scenario.variants[0];
     let mut experiment = Experiment::new(&scenario, variant).unwrap();
     let nodes = experiment.strategy.declared().attach(Box::new(Configured::<Allergic>(())));
-    experiment.strategy = Experiment::with_strategy(nodes, &scenario, variant).unwrap().strategy;
+    experiment.strategy = nodes;
 
     let run = Assessor::new(&experiment, Limits::default(), &AtomicBool::new(false)).run(&experiment, 0);
     let drill = run.assessment.findings().iter().find(|finding| finding.rule == "drill").unwrap();

@@ -7,7 +7,7 @@ use anachron_experiment::Experiment;
 use anachron_experiment::campaign::{self, Cause, Coverage, Generator, Runner};
 use anachron_experiment::strategy::description::{DataType, Description, Promises, Subject};
 use anachron_experiment::strategy::{
-    Configured, Mode, OptionError, Options, STRATEGIES, Strategy, StrategyEntry, modes,
+    Configured, Mode, OptionError, Options, Strategy, StrategyEntry, built_in_strategies, modes,
 };
 use anachron_node::{
     Answer, AuditedLog, Context, Disk, DiskError, DiskErrorAction, Position, Refusal, Replica, Request,
@@ -386,7 +386,7 @@ fn every_mode_passes_replays_by_name_and_keeps_its_runs() {
             assert_eq!(case.name(), format!("full-{}-{seed}", mode.name));
             let report = runner.run(&case, single_threaded(), &NEVER);
             assert_eq!(report.cause, None, "{}", case.name());
-            let text = campaign::scenario_text(&STRATEGIES, &case.name()).unwrap();
+            let text = campaign::scenario_text(built_in_strategies(), &case.name()).unwrap();
             let named = Scenario::parse(&text).unwrap();
             let (entry, _) = campaign::find(mode.name).unwrap();
             assert_eq!(*campaign::with_stated_checks(Some(entry), &named, case.variant()), case.scenario);

@@ -17,7 +17,7 @@ use std::sync::atomic::AtomicBool;
 use anachron_checker::VerdictKind;
 use anachron_experiment::campaign::{self, Campaign, SeedResult};
 use anachron_experiment::strategy::mode::Consistency;
-use anachron_experiment::strategy::{Mode, STRATEGIES, StrategyEntry, modes};
+use anachron_experiment::strategy::{Mode, StrategyEntry, built_in_strategies, modes};
 use anachron_experiment::strategy_overview::{self, CostComparison};
 
 use crate::single_threaded;
@@ -40,7 +40,7 @@ fn run_seed(campaign: &Campaign, seed: u64) -> SeedResult {
 
 #[test]
 fn every_strategy_has_uniquely_named_modes() {
-    assert!(STRATEGIES.iter().all(|entry| !entry.modes.is_empty()));
+    assert!(built_in_strategies().iter().all(|entry| !entry.modes.is_empty()));
     let names: BTreeSet<&str> = modes().map(|(_, mode)| mode.name).collect();
     assert_eq!(names.len(), modes().count());
     assert!(modes().all(|(_, mode)| !mode.source.is_empty()));

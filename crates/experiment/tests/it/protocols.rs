@@ -1,6 +1,9 @@
 //! Tests single rules of the built-in strategies, each with a small scenario.
 
+use std::sync::atomic::AtomicBool;
+
 use anachron_experiment::Experiment;
+use anachron_experiment::watch::InvariantMonitor;
 use anachron_scenario::{Change, Scenario};
 use anachron_sim::Run;
 use anachron_trace::EventKind;
@@ -150,7 +153,8 @@ fn last_in_sync_replica_with_an_empty_disk_violates_an_invariant() {
         ],
     });
     let experiment = experiment(&file, &[]);
-    let (run, monitor) = experiment.strategy.run_watched(&experiment.environment(1));
+    let mut monitor = InvariantMonitor::default();
+    let run = experiment.strategy.simulate(&experiment.environment(1), &mut monitor, &AtomicBool::new(false));
     assert!(
         monitor.into_violations(true).iter().any(|violation| violation.invariant == "Leader Completeness")
     );
@@ -304,7 +308,12 @@ fn write_that_survives_only_as_a_hint_keeps_its_dot() {
     });
     let experiment = experiment(&file, &[]);
     for seed in 0..10 {
-        let (run, monitor) = experiment.strategy.run_watched(&experiment.environment(seed));
+        let mut monitor = InvariantMonitor::default();
+        let run = experiment.strategy.simulate(
+            &experiment.environment(seed),
+            &mut monitor,
+            &AtomicBool::new(false),
+        );
         assert_eq!(monitor.into_violations(false), [], "seed {seed}");
         assert!(converges(&run), "seed {seed}");
     }

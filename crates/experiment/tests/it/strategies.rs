@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::atomic::AtomicBool;
 
 use anachron_checker::VerdictKind;
-use anachron_experiment::strategy::STRATEGIES;
+use anachron_experiment::strategy::built_in_strategies;
 use anachron_experiment::{Experiment, ExperimentError};
 use anachron_scenario::{Scenario, ScriptedOperation};
 use anachron_sim::Workload;
@@ -47,7 +47,7 @@ fn string_appends(strategy: &str, model: &str) -> Scenario {
 #[test]
 fn strings_may_be_appended_with_any_strategy_that_appends() {
     let mut checked = 0;
-    for entry in &STRATEGIES {
+    for entry in built_in_strategies() {
         let scenario = string_appends(entry.name, "key-value");
         let experiment = match Experiment::new(&scenario, &scenario.variants[0]) {
             Err(error) if error.to_string().contains("does not support `append`") => continue,
@@ -81,7 +81,7 @@ const ENOUGH_NODES: u32 = 6;
 
 #[test]
 fn every_strategy_accepts_its_defaults() {
-    for entry in &STRATEGIES {
+    for entry in built_in_strategies() {
         assert_eq!(
             validate_with_nodes(ENOUGH_NODES, &format!(r#"{{"name": "{}"}}"#, entry.name)),
             "fine",
@@ -94,7 +94,7 @@ fn every_strategy_accepts_its_defaults() {
 #[test]
 fn every_strategy_honours_per_key_initial_values() {
     // The transactional strategy has a single object, whose registers share one initial value.
-    for entry in STRATEGIES.iter().filter(|entry| entry.name != "transactions") {
+    for entry in built_in_strategies().iter().filter(|entry| entry.name != "transactions") {
         let mut scenario = scenario(ENOUGH_NODES, &format!(r#"{{"name": "{}"}}"#, entry.name));
         scenario.initial = 7.into();
         scenario.own_initial = BTreeMap::from([(Key(1), 100.into()), (Key(2), "none".into())]);
@@ -118,7 +118,7 @@ fn every_strategy_honours_per_key_initial_values() {
 
 #[test]
 fn every_bug_can_be_injected() {
-    for entry in &STRATEGIES {
+    for entry in built_in_strategies() {
         for bug in entry.injectable_bugs() {
             let strategy = format!(r#"{{"name": "{}", "weakenings": ["{}"]}}"#, entry.name, bug.name);
             assert_eq!(validate_with_nodes(ENOUGH_NODES, &strategy), "fine", "{}", bug.name);
@@ -177,7 +177,7 @@ fn invalid_configuration_is_rejected_with_hints() {
 
 #[test]
 fn every_option_is_documented() {
-    for entry in &STRATEGIES {
+    for entry in built_in_strategies() {
         assert!(!entry.summary.is_empty() && !entry.family.is_empty());
         for option in entry.options {
             let texts = [option.name, option.values, option.default, option.meaning];

@@ -7,7 +7,7 @@ use anachron_experiment::Experiment;
 use anachron_experiment::campaign::{self, Cause, Coverage, Generator, Runner};
 use anachron_experiment::shrink::Settings;
 use anachron_experiment::strategy::mode::{Clocks, Crashes};
-use anachron_experiment::strategy::{STRATEGIES, modes};
+use anachron_experiment::strategy::{built_in_strategies, modes};
 use anachron_experiment::swarm::{Kind, Swarm};
 use anachron_scenario::{Model, Scenario};
 use anachron_sim::Fault;
@@ -144,7 +144,8 @@ fn a_failure_replays_by_name_and_shrinks() {
     };
     let (seed, report) = (0..20).find_map(fails).unwrap();
     let case = runner.case(seed);
-    let named = Scenario::parse(&campaign::scenario_text(&STRATEGIES, &case.name()).unwrap()).unwrap();
+    let named =
+        Scenario::parse(&campaign::scenario_text(built_in_strategies(), &case.name()).unwrap()).unwrap();
     assert_eq!(Some(fingerprint(&named, seed)), report.result.fingerprint);
     let settings = Settings { most_runs: 300, ..Settings::default() };
     let shrunk = runner.shrink(&case, settings, &NEVER, &|_, _| ()).unwrap();

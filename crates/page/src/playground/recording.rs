@@ -27,7 +27,7 @@ impl Recording {
         let mut environment = experiment.environment(*seed);
         environment.afterwards = None;
         let mut recording = Self::default();
-        experiment.strategy.run_until(&environment, &mut recording, &AtomicBool::new(false));
+        experiment.strategy.simulate(&environment, &mut recording, &AtomicBool::new(false));
         recording
     }
 }

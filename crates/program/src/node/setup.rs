@@ -435,7 +435,7 @@ mod tests {
     #[test]
     fn only_the_boot_at_the_start_of_the_run_is_initial() {
         let scenario = Scenario::new(crate::Workload::Echo.model(), 2, "program");
-        let mut environment = scenario.environment_and_settings(&crate::variant(0)).0;
+        let mut environment = scenario.environment(&crate::variant(0));
         let fault = Fault::Pause { node: NodeId(1) };
         environment.faults.push(ScheduledFault {
             at: VirtualTime::ZERO,

@@ -279,11 +279,7 @@ fn schema_and_parser_agree_on_mutated_samples() {
                 Ok(scenario) => {
                     // Any scenario that parses must be runnable.
                     for variant in &scenario.variants {
-                        assert_eq!(
-                            scenario.environment_and_settings(variant).0.validate(),
-                            Ok(()),
-                            "{path}: {mutation}"
-                        );
+                        assert_eq!(scenario.environment(variant).validate(), Ok(()), "{path}: {mutation}");
                     }
                     Vec::new()
                 }

@@ -12,7 +12,7 @@ fn parse(faults: &str, extra_fields: &str) -> Result<Scenario, String> {
         "variants": [{{"name": "v", "title": "t", "strategy": {{"name": "raft"}}, "expect": {{"verdict": "linearizable"}}}}]}}"#
     );
     let scenario = Scenario::parse(&text).map_err(|errors| errors.first().message.clone())?;
-    assert_eq!(scenario.environment_and_settings(&scenario.variants[0]).0.validate(), Ok(()));
+    assert_eq!(scenario.environment(&scenario.variants[0]).validate(), Ok(()));
     Ok(scenario)
 }
 

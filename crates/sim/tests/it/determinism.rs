@@ -2,8 +2,8 @@
 
 use anachron_sim::plan::{FaultKind, FaultPlan, PlannedFault};
 use anachron_sim::{
-    AfterTimeout, ClientPlan, ClockSettings, DiskSettings, Distribution, Environment, FinalProbes, Generated,
-    Link, NodeChoice, OperationKind, Retry, Run, Values, Workload, simulate,
+    AfterTimeout, ClientPlan, ClockSettings, Control, DiskSettings, Distribution, Environment, FinalProbes,
+    Generated, Link, NodeChoice, OperationKind, Retry, Run, Values, Workload, simulate,
 };
 use anachron_trace::{Event, NoopObserver, Recorder};
 use anachron_vocabulary::{Key, NodeId, Operation};
@@ -77,12 +77,13 @@ fn faulty_cluster(seed: u64) -> Environment {
 }
 
 fn run_untraced(seed: u64) -> Run {
-    simulate::<Store>(&faulty_cluster(seed), &Settings::default(), &mut NoopObserver)
+    simulate::<Store>(&faulty_cluster(seed), &Settings::default(), &mut NoopObserver, Control::default())
 }
 
 fn run_traced(seed: u64) -> (Run, Vec<Event>) {
     let mut recorder = Recorder::default();
-    let run = simulate::<Store>(&faulty_cluster(seed), &Settings::default(), &mut recorder);
+    let run =
+        simulate::<Store>(&faulty_cluster(seed), &Settings::default(), &mut recorder, Control::default());
     (run, recorder.events)
 }
 

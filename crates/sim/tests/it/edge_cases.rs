@@ -6,9 +6,9 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use anachron_node::OperatorCommand;
 use anachron_sim::plan::FaultPlan;
 use anachron_sim::{
-    ClockSettings, Distribution, Ending, Environment, Fault, FinalProbes, Generated, Link, LinkOverride,
-    NodeChoice, OperationKind, OperatorAction, ScheduledFault, ScriptedOperation, UnsyncedTail, Values,
-    Workload, simulate_until,
+    ClockSettings, Control, Distribution, Ending, Environment, Fault, FinalProbes, Generated, Link,
+    LinkOverride, NodeChoice, OperationKind, OperatorAction, ScheduledFault, ScriptedOperation, UnsyncedTail,
+    Values, Workload,
 };
 use anachron_trace::{Endpoint, Event, Observer, TraceLevel};
 use anachron_vocabulary::{ClientId, Key, NodeId, Operation, VirtualDuration, VirtualTime};
@@ -27,6 +27,7 @@ fn panic_message(env: &Environment) -> String {
             env,
             &Rules::default(),
             &mut anachron_trace::NoopObserver,
+            Control::default(),
         )
     };
     let payload = catch_unwind(AssertUnwindSafe(run)).expect_err("the environment is invalid");
@@ -302,9 +303,14 @@ fn disabling_trace_mid_run_does_not_affect_run() {
     let traffic = Traffic { count: 10_000, ..Traffic::default() };
     let env = Environment { duration: VirtualDuration::secs(10), ..cluster(2) };
     let mut observer = LimitedObserver(0);
-    let run = anachron_sim::simulate::<Broadcaster>(&env, &traffic, &mut observer);
+    let run = anachron_sim::simulate::<Broadcaster>(&env, &traffic, &mut observer, Control::default());
     assert!(observer.0 < 3_000, "{} events of {} steps", observer.0, run.statistics.steps);
-    let untraced = anachron_sim::simulate::<Broadcaster>(&env, &traffic, &mut anachron_trace::NoopObserver);
+    let untraced = anachron_sim::simulate::<Broadcaster>(
+        &env,
+        &traffic,
+        &mut anachron_trace::NoopObserver,
+        Control::default(),
+    );
     assert_eq!(run.fingerprint, untraced.fingerprint);
 }
 
@@ -333,11 +339,11 @@ fn run_stops_soon_after_interrupt() {
     let flag = AtomicBool::new(false);
     let mut count = 0;
     let mut observer = Interrupter { limit: 10_000, count: &mut count, flag: &flag };
-    let run = simulate_until::<Broadcaster>(
+    let run = anachron_sim::simulate::<Broadcaster>(
         &env,
         &Traffic { count: u64::MAX, ..Traffic::default() },
         &mut observer,
-        &flag,
+        Control::guarded(&flag),
     );
     assert_eq!((run.ending, run.rest), (Ending::Interrupted, None));
     assert!((10_000..15_000).contains(&count), "{count} events");
@@ -361,6 +367,7 @@ fn single_node_cluster_recovers_from_crash() {
         &env,
         &Settings::default(),
         &mut anachron_trace::NoopObserver,
+        Control::default(),
     );
     let read = &run.history.records[1].outcome;
     assert_eq!(*read, anachron_vocabulary::Outcome::Ok(anachron_vocabulary::Reply::Value(1.into())));

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use anachron_sim::plan::{FaultKind, FaultPlan, PlannedFault};
-use anachron_sim::{Fault, ScheduledFault, UnsyncedTail, simulate};
+use anachron_sim::{Control, Fault, ScheduledFault, UnsyncedTail, simulate};
 use anachron_trace::{Endpoint, Recorder};
 use anachron_vocabulary::{NodeId, Ratio, VirtualDuration, VirtualTime};
 
@@ -67,7 +67,8 @@ fn every_kind_is_valid_for_every_cluster_size() {
                 env.faults = plan(vec![kind.clone()]).generate(seed, nodes);
                 fault_count += env.faults.len();
                 let mut recorder = Recorder::default();
-                let run = simulate::<Broadcaster>(&env, &Traffic::default(), &mut recorder);
+                let run =
+                    simulate::<Broadcaster>(&env, &Traffic::default(), &mut recorder, Control::default());
                 Trace::new(recorder.events);
                 assert!(!run.step_limit_reached);
             }
@@ -83,7 +84,7 @@ fn all_kinds_can_be_combined() {
         env.seed = seed;
         env.faults = plan(non_client_kinds()).generate(seed, 5);
         let mut recorder = Recorder::default();
-        let run = simulate::<Broadcaster>(&env, &Traffic::default(), &mut recorder);
+        let run = simulate::<Broadcaster>(&env, &Traffic::default(), &mut recorder, Control::default());
         let trace = Trace::new(recorder.events);
         let in_flight = trace.messages.iter().filter(|message| message.end.is_none()).count() as u64;
         assert_eq!(run.statistics.sent, run.statistics.delivered + run.statistics.lost() + in_flight);

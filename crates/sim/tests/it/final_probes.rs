@@ -1,7 +1,9 @@
 //! The phase after the workload: healing, and the probes for convergence and progress.
 
 use anachron_node::{Answer, Context, Disk, OperatorCommand, Replica, Request, View};
-use anachron_sim::{Environment, Fault, FinalProbes, FinalState, OperatorAction, UnsyncedTail, simulate};
+use anachron_sim::{
+    Control, Environment, Fault, FinalProbes, FinalState, OperatorAction, UnsyncedTail, simulate,
+};
 use anachron_trace::{EventKind, NoopObserver, Recorder};
 use anachron_vocabulary::{ClientId, Key, NodeId, Operation, Outcome, Reply, Value};
 
@@ -17,7 +19,7 @@ fn with_probes(nodes: u16) -> Environment {
 
 fn run_store(env: &Environment) -> (anachron_sim::Run, Trace) {
     let mut recorder = Recorder::default();
-    let run = simulate::<Store>(env, &Settings::default(), &mut recorder);
+    let run = simulate::<Store>(env, &Settings::default(), &mut recorder, Control::default());
     run.history.validate().expect("a well-formed history");
     (run, Trace::new(recorder.events))
 }
@@ -153,14 +155,18 @@ impl Replica for Unreplicated {
 #[test]
 fn divergence_is_detected() {
     for diverge in [true, false] {
-        let final_state = simulate::<Unreplicated>(&with_probes(3), &diverge, &mut NoopObserver)
-            .rest
-            .expect("probes are enabled");
+        let final_state =
+            simulate::<Unreplicated>(&with_probes(3), &diverge, &mut NoopObserver, Control::default())
+                .rest
+                .expect("probes are enabled");
         assert_eq!((final_state.converged, final_state.progressed), (!diverge, true));
         assert_eq!(final_state.contents.map(|nodes| nodes.len()), Some(3));
     }
     let without_probes = Environment { afterwards: None, ..with_probes(3) };
-    assert_eq!(simulate::<Unreplicated>(&without_probes, &true, &mut NoopObserver).rest, None);
+    assert_eq!(
+        simulate::<Unreplicated>(&without_probes, &true, &mut NoopObserver, Control::default()).rest,
+        None
+    );
 }
 
 #[test]

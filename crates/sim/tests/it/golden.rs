@@ -6,7 +6,7 @@
 use std::fmt::Write as _;
 
 use anachron_node::Datum;
-use anachron_sim::{Environment, Fault, FinalProbes, Run, ScheduledFault, UnsyncedTail, simulate};
+use anachron_sim::{Control, Environment, Fault, FinalProbes, Run, ScheduledFault, UnsyncedTail, simulate};
 use anachron_trace::{Event, EventKind, Recorder};
 use anachron_vocabulary::{NodeId, Operation};
 
@@ -84,7 +84,7 @@ fn format_run(run: &Run, events: &[Event]) -> String {
 #[test]
 fn tiny_run_matches_snapshot() {
     let mut recorder = Recorder::default();
-    let run = simulate::<Store>(&tiny_cluster(), &Settings::default(), &mut recorder);
+    let run = simulate::<Store>(&tiny_cluster(), &Settings::default(), &mut recorder, Control::default());
     let actual = format_run(&run, &recorder.events);
     expect_test::expect_file![FILE].assert_eq(&actual);
 }

@@ -3,9 +3,7 @@
 use std::sync::atomic::AtomicBool;
 
 use anachron_node::{Answer, Context, Disk, OperatorCommand, Quorums, Replica, Request, View};
-use anachron_sim::{
-    Environment, Fault, OperatorAction, SimulationSettings, UnsyncedTail, simulate_with_settings,
-};
+use anachron_sim::{Control, Environment, Fault, OperatorAction, UnsyncedTail, simulate};
 use anachron_trace::{Event, EventKind, Observer};
 use anachron_vocabulary::{Key, NodeId, Operation, Reply, Value, VirtualTime};
 
@@ -162,15 +160,14 @@ fn each_bug_breaks_its_obligation_without_changing_the_run() {
         (Some(Bug::ForgetsOnRead), Some("Promise Keeping")),
     ] {
         let [checked, unchecked] = [true, false].map(|is_checked| {
-            let mut settings = SimulationSettings::default();
-            settings.check_obligations = is_checked;
+            let mut environment = environment();
+            environment.settings.check_obligations = is_checked;
             let mut violations = Violations(Vec::new());
-            let run = simulate_with_settings::<Pair>(
-                &environment(),
-                &settings,
+            let run = simulate::<Pair>(
+                &environment,
                 &bug,
                 &mut violations,
-                &AtomicBool::new(false),
+                Control::guarded(&AtomicBool::new(false)),
             );
 
             assert_eq!(violations.0, Vec::from_iter(if is_checked { expected } else { None }), "{bug:?}");
@@ -194,16 +191,14 @@ fn quorums_that_follow_the_members_are_checked_while_those_change() {
         (Bug::ReadsAlone, &add, NodeId(0), 400, true),
     ] {
         let action = OperatorAction { at: VirtualTime(at_ms * 1_000_000), node, command: command.clone() };
-        let environment = Environment { operator: vec![action], ..environment() };
-        let mut settings = SimulationSettings::default();
-        settings.check_obligations = true;
+        let mut environment = Environment { operator: vec![action], ..environment() };
+        environment.settings.check_obligations = true;
         let mut violations = Violations(Vec::new());
-        simulate_with_settings::<Pair>(
+        simulate::<Pair>(
             &environment,
-            &settings,
             &Some(bug),
             &mut violations,
-            &AtomicBool::new(false),
+            Control::guarded(&AtomicBool::new(false)),
         );
 
         assert_eq!(

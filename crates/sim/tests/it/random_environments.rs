@@ -4,9 +4,9 @@ use std::collections::BTreeMap;
 
 use anachron_sim::plan::{FaultKind, FaultPlan, PlannedFault};
 use anachron_sim::{
-    AfterTimeout, ClientPlan, ClockSettings, DiskSettings, Distribution, Environment, Fault, FinalProbes,
-    Generated, Link, NodeChoice, OperationKind, Retry, Run, ScheduledFault, UnsyncedTail, Values, Workload,
-    simulate,
+    AfterTimeout, ClientPlan, ClockSettings, Control, DiskSettings, Distribution, Environment, Fault,
+    FinalProbes, Generated, Link, NodeChoice, OperationKind, Retry, Run, ScheduledFault, UnsyncedTail,
+    Values, Workload, simulate,
 };
 use anachron_trace::{Endpoint, Event, EventKind, NoopObserver, Recorder};
 use anachron_vocabulary::{ClientId, Key, NodeId, Operation, Outcome, VirtualDuration, VirtualTime};
@@ -235,7 +235,7 @@ prop_compose! {
 
 fn run_traced(env: &Environment) -> (Run, Vec<Event>) {
     let mut recorder = Recorder::default();
-    let run = simulate::<Store>(env, &Settings::default(), &mut recorder);
+    let run = simulate::<Store>(env, &Settings::default(), &mut recorder, Control::default());
     (run, recorder.events)
 }
 
@@ -370,7 +370,7 @@ proptest! {
         let (run, events) = run_traced(&env);
         let (rerun, rerun_events) = run_traced(&env);
         prop_assert_eq!(&events, &rerun_events);
-        let untraced = simulate::<Store>(&env, &Settings::default(), &mut NoopObserver);
+        let untraced = simulate::<Store>(&env, &Settings::default(), &mut NoopObserver, Control::default());
         for other in [&rerun, &untraced] {
             prop_assert_eq!(run.fingerprint, other.fingerprint);
             prop_assert_eq!(&run.history.records, &other.history.records);

@@ -4,7 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use anachron_history::Record;
 use anachron_sim::{
-    ClientPlan, Distribution, Environment, Generated, OperationKind, Retry, Run, Values, Workload, simulate,
+    ClientPlan, Control, Distribution, Environment, Generated, OperationKind, Retry, Run, Values, Workload,
+    simulate,
 };
 use anachron_trace::NoopObserver;
 use anachron_vocabulary::{Key, NodeId, Operation, Outcome, Value};
@@ -30,7 +31,7 @@ fn clients(count: u32, workload: &Generated) -> Vec<ClientPlan> {
 }
 
 fn run(env: &Environment) -> Run {
-    let run = simulate::<Store>(env, &Settings::default(), &mut NoopObserver);
+    let run = simulate::<Store>(env, &Settings::default(), &mut NoopObserver, Control::default());
     run.history.validate().expect("a well-formed history");
     run
 }

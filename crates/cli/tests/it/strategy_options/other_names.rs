@@ -8,7 +8,7 @@ use std::sync::atomic::AtomicBool;
 
 use anachron::runs::{Runner, Status};
 use anachron::scenarios::{Change, Flags, Source};
-use anachron::strategy::{Mode, OptionDoc, StrategyEntry, built_in_strategies};
+use anachron::strategy::{Configure, Mode, OptionDoc, StrategyEntry, built_in_strategies};
 use anachron::studies::strategy_table;
 use anachron::sweeps::{Options, Sweep, text};
 use anachron_experiment::strategy::mode::Cluster;
@@ -33,10 +33,10 @@ fn copy_of(original: &StrategyEntry) -> StrategyEntry {
         name: other_name(entry.name),
         modes: modes.collect::<Vec<_>>().leak(),
         options: options.collect::<Vec<_>>().leak(),
-        configure: |options| {
+        configure: Configure::Function(|options| {
             let is_original = |entry: &&StrategyEntry| entry.name[1..] == options.entry().name[1..];
-            (copies::ENTRIES.iter().find(is_original).unwrap().configure)(options)
-        },
+            copies::ENTRIES.iter().find(is_original).unwrap().configure.call(options)
+        }),
         ..*entry
     }
 }

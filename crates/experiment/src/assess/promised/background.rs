@@ -63,7 +63,7 @@ pub(super) fn unfinished_work(
     // The longer run stops as soon as the work is done, so only a failure pays for its length.
     let is_done = AtomicBool::new(false);
     let mut observer = UntilDone { backlog: &mut backlog, is_done: &is_done };
-    if experiment.strategy.run_until(&longer, &mut observer, &is_done).ending != Ending::TimeUp {
+    if experiment.strategy.simulate(&longer, &mut observer, &is_done).ending != Ending::TimeUp {
         return None;
     }
 

@@ -76,7 +76,7 @@ fn confirmed_failure(experiment: &Experiment, seed: u64) -> Option<Failure> {
 fn simulate(experiment: &Experiment, environment: &Environment) -> (Run, Timeline) {
     let mut timeline = Timeline::new(environment.nodes, VirtualTime::ZERO);
     let run =
-        experiment.strategy.run_until(&with_storm_limit(environment), &mut timeline, &AtomicBool::new(false));
+        experiment.strategy.simulate(&with_storm_limit(environment), &mut timeline, &AtomicBool::new(false));
     (run, timeline)
 }
 

@@ -113,7 +113,7 @@ impl<'a> Progress<'a> {
     fn observe(experiment: &'a Experiment, environment: &'a Environment, time_scale: u64) -> Self {
         let voters_since = environment.duration.0.saturating_sub(MAX_LAG.saturating_mul(time_scale).0);
         let mut timeline = Timeline::new(environment.nodes, VirtualTime(voters_since));
-        experiment.strategy.run_until(environment, &mut timeline, &AtomicBool::new(false));
+        experiment.strategy.simulate(environment, &mut timeline, &AtomicBool::new(false));
         Self { environment, names: &experiment.nodes, timeline, time_scale }
     }
 

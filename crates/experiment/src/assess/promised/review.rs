@@ -93,8 +93,7 @@ impl Review {
             if matches!(check, Check::Probes | Check::Completion) && !declared.is_program {
                 let time_scale = checks.time_scale.unwrap_or(1);
                 let longer = with_longer_deadlines(environment.clone(), checks.faults_end(), time_scale);
-                let rerun =
-                    experiment.strategy.run_until(&longer, &mut NoopObserver, &AtomicBool::new(false));
+                let rerun = experiment.strategy.simulate(&longer, &mut NoopObserver, &AtomicBool::new(false));
                 let is_complete = !rerun.step_limit_reached && rerun.rest.is_some() == run.rest.is_some();
                 if is_complete && observe(check, checks, experiment, &longer, &rerun).is_none() {
                     continue;

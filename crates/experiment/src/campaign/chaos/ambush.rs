@@ -193,11 +193,10 @@ impl Chaos<'_> {
         environment.step_limit = environment.step_limit.min(storm_limit(&environment));
         environment.duration = limits.window.end.since(VirtualTime::ZERO);
         environment.afterwards = None;
-        let mut settings = scenario.simulation_settings();
-        settings.ambush = Some(limits);
+        environment.settings.check_obligations = false;
+        environment.settings.ambush = Some(limits);
 
-        let simulation = experiment.strategy.accepts_settings()?;
-        let run = simulation.simulate_with_settings(&environment, &settings, cues, &AtomicBool::new(false));
+        let run = experiment.strategy.simulate(&environment, cues, &AtomicBool::new(false));
         Some(run.settled_faults?.split_off(environment.faults.len()))
     }
 }

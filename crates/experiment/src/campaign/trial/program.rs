@@ -287,7 +287,7 @@ impl Runs<'_> {
             interrupted: self.interrupted,
             observed: Observed::default(),
         };
-        let run = self.bench.experiment.strategy.run_until(&environment, &mut watcher, &is_done);
+        let run = self.bench.experiment.strategy.simulate(&environment, &mut watcher, &is_done);
         Observed { records: run.history.records, ..watcher.observed }
     }
 }

@@ -16,7 +16,7 @@ pub(in crate::metrics) fn measure(run: &Observed<'_>, indices: &[usize]) -> Vec<
     let experiment = run.experiment;
     let accumulators = indices.iter().map(|&index| Accumulator::new(&experiment.own[index])).collect();
     let mut observer = EventObserver { experiment, accumulators };
-    experiment.strategy.run_until(&experiment.environment(run.result.seed), &mut observer, run.interrupted);
+    experiment.strategy.simulate(&experiment.environment(run.result.seed), &mut observer, run.interrupted);
     let accumulators = observer.accumulators.into_iter();
     accumulators
         .filter_map(|accumulator| Some((accumulator.metric.name.clone(), accumulator.finish()?)))

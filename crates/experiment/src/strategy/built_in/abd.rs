@@ -10,7 +10,7 @@ use super::strategy::description::{
     DataType, Description, Need, OptionRow, Promises, Remedy, Routing, Rule, Situation, Subject, option_docs,
 };
 use super::strategy::mode::{Convergence, Mode, PaperCost, RequiredLinks, Retries};
-use super::strategy::{BuiltIn, OptionError, Options, Strategy, StrategyEntry};
+use super::strategy::{BuiltIn, Configure, OptionError, Options, Strategy, StrategyEntry};
 
 pub(super) const ENTRY: StrategyEntry = StrategyEntry {
     name: "abd",
@@ -29,7 +29,7 @@ pub(super) const ENTRY: StrategyEntry = StrategyEntry {
         ..Mode::BASE
     }],
     weakenings: || bug_docs!(InjectedBug::ALL.iter()),
-    configure: |options| DESCRIPTION.configure(options, configure),
+    configure: Configure::Function(|options| DESCRIPTION.configure(options, configure)),
 };
 
 const OPTIONS: &[OptionRow] =

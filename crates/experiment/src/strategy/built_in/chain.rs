@@ -8,7 +8,7 @@ use super::strategy::description::{
     Description, OptionRow, Promises, Roles, Rule, Situation, Subject, ValueType, option_docs,
 };
 use super::strategy::mode::{Formula, Mode, NodePosition, PaperCost, RequestTargets, RequiredLinks};
-use super::strategy::{BugDoc, BuiltIn, OptionError, Options, Strategy, StrategyEntry};
+use super::strategy::{BugDoc, BuiltIn, Configure, OptionError, Options, Strategy, StrategyEntry};
 
 pub(super) const CHAIN: StrategyEntry = StrategyEntry {
     name: "chain",
@@ -22,7 +22,9 @@ pub(super) const CHAIN: StrategyEntry = StrategyEntry {
         ..CHAIN_MODE
     }],
     weakenings: chain_bugs,
-    configure: |options| DESCRIPTION.configure(options, |options| configure(options, Reads::Tail)),
+    configure: Configure::Function(|options| {
+        DESCRIPTION.configure(options, |options| configure(options, Reads::Tail))
+    }),
 };
 
 pub(super) const CRAQ: StrategyEntry = StrategyEntry {
@@ -38,9 +40,9 @@ pub(super) const CRAQ: StrategyEntry = StrategyEntry {
         ..CHAIN_MODE
     }],
     weakenings: all_bugs,
-    configure: |options| {
+    configure: Configure::Function(|options| {
         CRAQ_DESCRIPTION.configure(options, |options| configure(options, Reads::Apportioned))
-    },
+    }),
 };
 
 static DESCRIPTION: Description =

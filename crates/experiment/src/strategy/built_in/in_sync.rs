@@ -11,7 +11,7 @@ use super::strategy::description::{
     Description, OptionRow, Promises, Purpose, Roles, Rule, Subject, Survives, ValueType, option_docs,
 };
 use super::strategy::mode::{Consistency, Formula, Level, Mode, PaperCost, RequiredLinks};
-use super::strategy::{BuiltIn, OptionError, Options, Strategy, StrategyEntry};
+use super::strategy::{BuiltIn, Configure, OptionError, Options, Strategy, StrategyEntry};
 use super::{DURABILITY, FOLLOWER_READS, LEADER_CHANGE, RESEND, RETRY, rows};
 
 pub(super) const ENTRY: StrategyEntry = StrategyEntry {
@@ -22,7 +22,7 @@ pub(super) const ENTRY: StrategyEntry = StrategyEntry {
     options: option_docs!(OPTIONS),
     modes: MODES,
     weakenings: || bug_docs!(InjectedBug::ALL.iter()),
-    configure: |options| DESCRIPTION.configure(options, configure),
+    configure: Configure::Function(|options| DESCRIPTION.configure(options, configure)),
 };
 
 const OPTIONS: &[OptionRow] = &[

@@ -23,7 +23,7 @@ use super::strategy::description::{
     option_docs,
 };
 use super::strategy::mode::{Consistency, Formula, Level, Mode, PaperCost, Retries};
-use super::strategy::{BuiltIn, OptionError, Options, Strategy, StrategyEntry};
+use super::strategy::{BuiltIn, Configure, OptionError, Options, Strategy, StrategyEntry};
 use super::{RESEND, data_type_of_siblings, rows};
 
 pub(super) const ENTRY: StrategyEntry = StrategyEntry {
@@ -37,7 +37,7 @@ pub(super) const ENTRY: StrategyEntry = StrategyEntry {
         let lists: [Vec<_>; 2] = [bug_docs!(InjectedBug::ALL.iter()), bug_docs!(ExtraBug::ALL.iter())];
         lists.concat()
     },
-    configure: |options| DESCRIPTION.configure(options, configure),
+    configure: Configure::Function(|options| DESCRIPTION.configure(options, configure)),
 };
 
 /// Leaderless replication with Lamport timestamps, as presented in the course.
@@ -48,7 +48,7 @@ pub(super) const LAMPORT: StrategyEntry = StrategyEntry {
     options: option_docs!(LAMPORT_OPTIONS),
     modes: LAMPORT_MODES,
     weakenings: || bug_docs!(InjectedBug::ALL.iter()),
-    configure: |options| LAMPORT_DESCRIPTION.configure(options, configure_lamport),
+    configure: Configure::Function(|options| LAMPORT_DESCRIPTION.configure(options, configure_lamport)),
 };
 
 const OPTIONS: &[OptionRow] = &[

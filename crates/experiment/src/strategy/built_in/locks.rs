@@ -26,7 +26,7 @@ use super::strategy::description::{
     ValueType, option_docs,
 };
 use super::strategy::mode::{Cluster, Consistency, Crashes, Formula, Level, Mode, Object, PaperCost};
-use super::strategy::{BugDoc, BuiltIn, OptionError, Options, Strategy, StrategyEntry};
+use super::strategy::{BugDoc, BuiltIn, Configure, OptionError, Options, Strategy, StrategyEntry};
 
 /// The default number of nodes that are not lock servers.
 const OTHER_NODES: u8 = 3;
@@ -87,7 +87,7 @@ pub(super) const LEASE_LOCK: StrategyEntry = StrategyEntry {
     options: option_docs!(OPTIONS),
     weakenings: || bugs_for(LockAlgorithm::Lease),
     modes: LEASE_MODES,
-    configure: |options| DESCRIPTION.configure(options, configure_lease_lock),
+    configure: Configure::Function(|options| DESCRIPTION.configure(options, configure_lease_lock)),
 };
 
 pub(super) const REDLOCK: StrategyEntry = StrategyEntry {
@@ -97,7 +97,7 @@ pub(super) const REDLOCK: StrategyEntry = StrategyEntry {
     options: option_docs!(REDLOCK_DRAWS.split_at(2).1),
     weakenings: || bugs_for(LockAlgorithm::Redlock),
     modes: REDLOCK_MODES,
-    configure: |options| REDLOCK_DESCRIPTION.configure(options, configure_redlock),
+    configure: Configure::Function(|options| REDLOCK_DESCRIPTION.configure(options, configure_redlock)),
 };
 
 const OPTIONS: &[OptionRow] = &[

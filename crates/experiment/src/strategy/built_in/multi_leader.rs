@@ -17,7 +17,7 @@ use super::strategy::description::{
     Routing, Rule, Situation, Subject, Supersession, Survives, ValueType, VersionRules, option_docs,
 };
 use super::strategy::mode::{Consistency, Formula, Level, Mode, PaperCost, Retries};
-use super::strategy::{BuiltIn, OptionError, Options, Strategy, StrategyEntry};
+use super::strategy::{BuiltIn, Configure, OptionError, Options, Strategy, StrategyEntry};
 use super::{data_type_of_siblings, rows};
 
 pub(super) const ENTRY: StrategyEntry = StrategyEntry {
@@ -28,7 +28,7 @@ pub(super) const ENTRY: StrategyEntry = StrategyEntry {
     options: option_docs!(OPTIONS),
     modes: MODES,
     weakenings: || bug_docs!(InjectedBug::ALL.iter()),
-    configure: |options| DESCRIPTION.configure(options, configure),
+    configure: Configure::Function(|options| DESCRIPTION.configure(options, configure)),
 };
 
 const OPTIONS: &[OptionRow] = &[

@@ -10,7 +10,7 @@ use super::strategy::description::{
     Description, Drill, OptionRow, Promises, Purpose, Rule, Subject, ValueType, option_docs,
 };
 use super::strategy::mode::{Consistency, Level, Mode, RequiredLinks};
-use super::strategy::{BuiltIn, OptionError, Options, Strategy, StrategyEntry};
+use super::strategy::{BuiltIn, Configure, OptionError, Options, Strategy, StrategyEntry};
 use super::{
     BATCH_SIZE, FIRST_CANDIDATE, LEADER_CHANGE, RETRY, ROUND_AND_COMMIT_COST, rows, with_local_reads,
 };
@@ -30,7 +30,7 @@ pub(super) const ENTRY: StrategyEntry = StrategyEntry {
         },
     ],
     weakenings: || bug_docs!(InjectedBug::ALL.iter()),
-    configure: |options| DESCRIPTION.configure(options, configure),
+    configure: Configure::Function(|options| DESCRIPTION.configure(options, configure)),
 };
 
 const OPTIONS: &[OptionRow] = &[

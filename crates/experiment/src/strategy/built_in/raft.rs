@@ -15,7 +15,7 @@ use super::strategy::description::{
     Subject, ValueType, option_docs,
 };
 use super::strategy::mode::{Clocks, Consistency, Formula, Level, Mode, PaperCost, RequiredLinks};
-use super::strategy::{BuiltIn, OptionError, Options, Strategy, StrategyEntry};
+use super::strategy::{BuiltIn, Configure, OptionError, Options, Strategy, StrategyEntry};
 use super::{FIRST_CANDIDATE, FLAG, FOLLOWER_READS, LEADER_CHANGE, PEER, RETRY, rows, with_local_reads};
 
 pub(super) const ENTRY: StrategyEntry = StrategyEntry {
@@ -25,7 +25,7 @@ pub(super) const ENTRY: StrategyEntry = StrategyEntry {
     options: option_docs!(OPTIONS),
     modes: MODES,
     weakenings: || bug_docs!(InjectedBug::ALL.iter()),
-    configure: |options| DESCRIPTION.configure(options, configure),
+    configure: Configure::Function(|options| DESCRIPTION.configure(options, configure)),
 };
 
 // `transactions` passes these options on to its log.

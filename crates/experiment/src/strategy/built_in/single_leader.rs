@@ -16,7 +16,7 @@ use super::strategy::description::{
     option_docs,
 };
 use super::strategy::mode::{Consistency, Formula, Level, Mode, PaperCost, RequiredLinks};
-use super::strategy::{BuiltIn, OptionError, Options, Strategy, StrategyEntry};
+use super::strategy::{BuiltIn, Configure, OptionError, Options, Strategy, StrategyEntry};
 use super::{DURABILITY, FLAG, FOLLOWER_READS, HEARTBEAT, LEADER_CHANGE, RETRY, rows};
 
 pub(super) const ENTRY: StrategyEntry = StrategyEntry {
@@ -26,7 +26,7 @@ pub(super) const ENTRY: StrategyEntry = StrategyEntry {
     options: option_docs!(OPTIONS),
     modes: MODES,
     weakenings: || bug_docs!(InjectedBug::ALL.iter()),
-    configure: |options| DESCRIPTION.configure(options, configure),
+    configure: Configure::Function(|options| DESCRIPTION.configure(options, configure)),
 };
 
 const OPTIONS: &[OptionRow] = &[

@@ -10,7 +10,7 @@ use super::strategy::description::{
     DataType, Description, Need, OptionRow, Promises, Remedy, Rule, Subject, ValueType, option_docs,
 };
 use super::strategy::mode::{Consistency, Level, Mode, RequiredLinks};
-use super::strategy::{BuiltIn, OptionError, Options, Strategy, StrategyEntry};
+use super::strategy::{BuiltIn, Configure, OptionError, Options, Strategy, StrategyEntry};
 use super::{LEADER_CHANGE, raft, with_local_reads};
 
 pub(super) const ENTRY: StrategyEntry = StrategyEntry {
@@ -29,7 +29,7 @@ pub(super) const ENTRY: StrategyEntry = StrategyEntry {
         },
     ],
     weakenings: Vec::new,
-    configure: |options| DESCRIPTION.configure(options, configure),
+    configure: Configure::Function(|options| DESCRIPTION.configure(options, configure)),
 };
 
 const OPTIONS: &[OptionRow] = &[

@@ -8,7 +8,7 @@ use super::strategy::description::{
     Description, OptionRow, Promises, Purpose, Rule, Subject, Survives, ValueType, option_docs,
 };
 use super::strategy::mode::{Consistency, Crashes, Level, Mode, RequiredLinks};
-use super::strategy::{BuiltIn, OptionError, Options, Strategy, StrategyEntry};
+use super::strategy::{BuiltIn, Configure, OptionError, Options, Strategy, StrategyEntry};
 use super::{ELECTION_TIMEOUT, LEADER_CHANGE, RANDOMIZED_TIMEOUT, RETRY, rows, with_local_reads};
 
 pub(super) const ENTRY: StrategyEntry = StrategyEntry {
@@ -27,7 +27,7 @@ pub(super) const ENTRY: StrategyEntry = StrategyEntry {
         },
     ],
     weakenings: || bug_docs!(InjectedBug::ALL.iter()),
-    configure: |options| DESCRIPTION.configure(options, configure),
+    configure: Configure::Function(|options| DESCRIPTION.configure(options, configure)),
 };
 
 const OPTIONS: &[OptionRow] = &[

@@ -9,7 +9,7 @@ use super::*;
 use crate::campaign::{CHAOS_VERSION, Generator, Runner};
 use crate::strategy::description::{Purpose, ValueType, option_docs};
 use crate::strategy::mode::{Convergence, Retries};
-use crate::strategy::{Mode, StrategyEntry, built_in_strategies, modes};
+use crate::strategy::{Configure, Mode, StrategyEntry, built_in_strategies, modes};
 use crate::swarm::Stream;
 
 /// The drawn options on which some promise depends.
@@ -159,10 +159,12 @@ fn raft_with_option<const SINCE: u32>() -> StrategyEntry {
     let docs: &[_] = option_docs!(ROWS);
     let entry = StrategyEntry {
         options: [docs, raft.options].concat().leak(),
-        configure: |options| {
-            let (raft, _) = crate::campaign::find("raft-log").unwrap();
-            DESCRIPTIONS[SINCE as usize].get().unwrap().configure(options, raft.configure)
-        },
+        configure: Configure::Function(|options| {
+            DESCRIPTIONS[SINCE as usize].get().unwrap().configure(options, |options| {
+                let (raft, _) = crate::campaign::find("raft-log").unwrap();
+                raft.configure.call(options)
+            })
+        }),
         ..*raft
     };
     let options = [&[added], description(raft).options].concat().leak();

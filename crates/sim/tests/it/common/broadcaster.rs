@@ -1,7 +1,7 @@
 //! A replica that broadcasts sequence numbers at a fixed interval and ignores all messages.
 
 use anachron_node::{Context, Disk, Replica, Request, View};
-use anachron_sim::{Environment, Run, simulate};
+use anachron_sim::{Control, Environment, Run, simulate};
 use anachron_trace::{NoopObserver, Recorder};
 use anachron_vocabulary::{Key, NodeId, Value, VirtualDuration};
 
@@ -66,11 +66,11 @@ impl Replica for Broadcaster {
 /// Runs a cluster of [`Broadcaster`]s and records the trace.
 pub(crate) fn broadcast(env: &Environment, traffic: &Traffic) -> (Run, Trace) {
     let mut recorder = Recorder::default();
-    let run = simulate::<Broadcaster>(env, traffic, &mut recorder);
+    let run = simulate::<Broadcaster>(env, traffic, &mut recorder, Control::default());
     (run, Trace::new(recorder.events))
 }
 
 /// Runs a cluster of [`Broadcaster`]s without recording a trace.
 pub(crate) fn broadcast_untraced(env: &Environment, traffic: &Traffic) -> Run {
-    simulate::<Broadcaster>(env, traffic, &mut NoopObserver)
+    simulate::<Broadcaster>(env, traffic, &mut NoopObserver, Control::default())
 }

@@ -7,7 +7,7 @@ pub(crate) mod trace;
 
 use anachron_sim::{
     AfterTimeout, ClientPlan, DiskSettings, Distribution, Environment, Fault, Link, NodeChoice, Retry,
-    ScheduledFault, ScriptedOperation, Workload,
+    ScheduledFault, ScriptedOperation, SimulationSettings, Workload,
 };
 use anachron_trace::Endpoint;
 use anachron_vocabulary::{ClientId, Key, NodeId, Operation, Ratio, VirtualDuration, VirtualTime};
@@ -61,6 +61,7 @@ pub(crate) fn cluster(nodes: u16) -> Environment {
         duration: ms(1_000),
         step_limit: 1_000_000,
         afterwards: None,
+        settings: SimulationSettings::default(),
     }
 }
 

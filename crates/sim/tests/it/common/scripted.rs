@@ -1,7 +1,7 @@
 //! A replica that follows test-defined rules from inputs to actions, and logs every input as a note.
 
 use anachron_node::{Answer, Context, Disk, OperatorCommand, Position, Replica, Request, RequestId, View};
-use anachron_sim::{Environment, Run, simulate};
+use anachron_sim::{Control, Environment, Run, simulate};
 use anachron_trace::Recorder;
 use anachron_vocabulary::{Key, NodeId, Value, VirtualDuration};
 
@@ -155,7 +155,7 @@ impl Replica for ScriptedReplica {
 /// Runs a cluster of [`ScriptedReplica`]s and records the trace.
 pub(crate) fn run_rules(env: &Environment, rules: &[(u16, On, Vec<Do>)]) -> (Run, Trace) {
     let mut recorder = Recorder::default();
-    let run = simulate::<ScriptedReplica>(env, &Rules(rules.to_vec()), &mut recorder);
+    let run = simulate::<ScriptedReplica>(env, &Rules(rules.to_vec()), &mut recorder, Control::default());
     run.history.validate().expect("a well-formed history");
     (run, Trace::new(recorder.events))
 }

@@ -94,6 +94,7 @@ fn idle_cluster(original: &Environment, seed: u64, period: VirtualDuration) -> E
         duration: period,
         step_limit: u64::MAX,
         afterwards: None,
+        settings: original.settings.clone(),
     }
 }
 
