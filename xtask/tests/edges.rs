@@ -171,7 +171,6 @@ fn detects_module_cycle_however_it_is_written() {
                 "use crate::low::Shared;\npub fn globbed() {}\nimpl Shared {\n    fn added(&self) {}\n}",
             ),
             ("low.rs", "pub struct Shared;"),
-            ("released.rs", "use crate::{high, low};"),
             (file, text),
         ];
         edges_in_cycles(&modules::dependencies(
@@ -181,7 +180,7 @@ fn detects_module_cycle_however_it_is_written() {
 
     for text in [
         "use crate::high::Named;",
-        "use crate::{released::{a, b},\n    high::Named};",
+        "use crate::{other::{a, b},\n    high::Named};",
         "use super::super::high;",
         "fn f() { crate::high::g() }",
         "use crate::Other;",
@@ -191,7 +190,8 @@ fn detects_module_cycle_however_it_is_written() {
         assert_eq!(cycles("low/part.rs", text), ["high → low", "low → high"], "{text}");
     }
     for text in [
-        "use crate::released::{high, Old};",
+        "use crate::other::{high, Old};",
+        "use crate::high::migrate::upgrade;",
         "use super::high;",
         "/// See [`crate::high`].",
         "#[cfg(test)]\nmod tests {\n    use crate::high;\n}",

@@ -119,7 +119,7 @@ pub mod output;
 #[cfg(feature = "programs")]
 pub mod programs;
 #[cfg(feature = "simulation")]
-mod released;
+mod records;
 #[cfg(feature = "simulation")]
 pub mod runs;
 #[cfg(feature = "simulation")]
@@ -146,8 +146,6 @@ pub use anachron_check::{check, record, stream};
 #[cfg(feature = "html")]
 #[doc(hidden)]
 pub use anachron_page::timeline_svg;
-#[cfg(feature = "simulation")]
-pub use released::root::*;
 #[cfg(feature = "simulation")]
 pub use simulation::*;
 

@@ -50,7 +50,7 @@ use anachron_vocabulary::{CaptionSegment, OperationFact, Placeholder};
 
 use crate::check::Limits;
 use crate::check::analysis::Deadline;
-pub use crate::released::failures_json;
+pub use crate::records::failures_json;
 use crate::scenarios::{self, Source};
 #[cfg(feature = "programs")]
 pub(crate) use account::warning_notices;

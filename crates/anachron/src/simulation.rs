@@ -1,10 +1,13 @@
 //! Runs, sweeps and shrinks scenarios.
 
+use std::ops::Range;
 use std::sync::atomic::AtomicBool;
 
 use anachron_checker::VerdictKind;
-use anachron_checker::explain::Explanation;
-use anachron_experiment::assess::{AssessedRun, Assessor, Evidence, Recording, Variants};
+use anachron_checker::explain::{AnomalyKind, Explanation};
+use anachron_experiment::assess::{
+    AssessedRun, Assessment, Assessor, Evidence, Finding, Recording, Variants,
+};
 use anachron_experiment::check::Limits;
 use anachron_experiment::shrink::{Settings, ShrinkError, Shrinker, Shrunk, declare_results};
 use anachron_experiment::strategy::built_in_strategies;
@@ -72,6 +75,11 @@ impl Run {
         self.verdict() == VerdictKind::Linearizable
     }
 
+    /// Returns the run's other failures, such as panics, invariant violations and liveness failures.
+    pub fn failures(&self) -> &[Finding] {
+        self.trial.failures()
+    }
+
     /// Returns the explanation of the violation, if the history is not linearizable.
     pub fn explanation(&self) -> Option<&Explanation> {
         self.explanation.as_ref()
@@ -81,6 +89,22 @@ impl Run {
     pub fn fingerprint(&self) -> Fingerprint {
         self.trial.run.fingerprint
     }
+}
+
+/// What [`sweep`] keeps of the result of one seed.
+#[derive(Clone, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub struct Outcome {
+    /// The seed.
+    pub seed: u64,
+    /// The run's fingerprint.
+    pub fingerprint: Fingerprint,
+    /// The verdict on linearizability.
+    pub verdict: VerdictKind,
+    /// The kind of anomaly, if there is one.
+    pub kind: Option<AnomalyKind>,
+    /// The findings of every check.
+    pub assessment: Assessment,
 }
 
 /// Creates a one-second scenario with no clients. Its only variant is named after `strategy` and uses the default options.
@@ -101,7 +125,7 @@ pub fn fault(at: VirtualTime, until: Option<VirtualTime>, fault: Fault) -> Sched
     ScheduledFault { at, until, fault, label }
 }
 
-pub(crate) fn prepare<'s>(scenario: &'s Scenario, variant: &str) -> Result<(&'s Variant, Experiment), Error> {
+fn prepare<'s>(scenario: &'s Scenario, variant: &str) -> Result<(&'s Variant, Experiment), Error> {
     let variant = scenario.variant(variant).ok_or_else(|| Error::NoVariant(variant.to_owned()))?;
     let mut experiment = Experiment::new(scenario, variant).map_err(Error::Experiment)?;
     // The caller may compute any metric, including those that need message sizes.
@@ -125,9 +149,41 @@ pub fn run(scenario: &Scenario, variant: &str, seed: u64) -> Result<Run, Error> 
     };
     let AssessedRun { mut result, explanation, unanswered, observed, .. } = assessor.run(&experiment, seed);
     if !unanswered.is_told {
-        result.add_failure(&Evidence::Unanswered(unanswered).into());
+        result.add_failure(Evidence::Unanswered(unanswered).into());
     }
     Ok(Run { trial: result, events: observed.trace.events, explanation })
+}
+
+/// Runs a variant with every seed in a range, using all cores. Returns each run's outcome and the value that `measure` computed
+/// for it, in seed order.
+///
+/// # Errors
+/// Fails if the variant does not exist or is invalid.
+pub fn sweep<M: Send>(
+    scenario: &Scenario,
+    variant: &str,
+    seeds: Range<u64>,
+    measure: impl Fn(&Experiment, &RunResult) -> M + Sync,
+) -> Result<Vec<(Outcome, M)>, Error> {
+    let (_, experiment) = prepare(scenario, variant)?;
+    let summarize = |AssessedRun { result, anomaly, .. }| {
+        let measured = measure(&experiment, &result);
+        let outcome = Outcome {
+            seed: result.seed,
+            fingerprint: result.run.fingerprint,
+            verdict: result.verdict_kind(),
+            kind: anomaly,
+            assessment: result.assessment,
+        };
+        (outcome, measured)
+    };
+
+    let mut results = Vec::new();
+    let never_interrupted = AtomicBool::new(false);
+    experiment.assess_seeds(seeds, Limits::default(), &never_interrupted, &summarize, &mut |result| {
+        results.push(result)
+    });
+    Ok(results)
 }
 
 /// Shrinks a failing run to a small scenario that fails in the same way.

@@ -22,9 +22,9 @@ pub mod verdict {
 /// The parts of a [`RunResult`](crate::RunResult), and of the results of sweeps and shrinking.
 #[cfg(feature = "simulation")]
 pub mod run {
+    pub use anachron_experiment::assess::{Assessment, Finding, Unanswered};
     pub use anachron_experiment::metrics::MetricValue;
     pub use anachron_experiment::reproduce::Bound;
-    pub use anachron_experiment::run_failure::Unanswered;
     pub use anachron_experiment::shrink::Failure;
     pub use anachron_experiment::sweep::SameRun;
     pub use anachron_experiment::watch::InvariantViolation;

@@ -1,6 +1,5 @@
 //! Campaigns for custom strategies, tested with a centralized register that has injected bugs.
 
-#![allow(clippy::disallowed_types)] // these tests cover the released result types
 #![cfg(feature = "simulation")]
 
 // The files that `anachron new --crate` writes. The replica has a test of its own.
@@ -20,11 +19,12 @@ use anachron::check::VerdictKind;
 use anachron::runs::{Runner, Status};
 use anachron::scenarios::Source;
 use anachron::strategy::*;
+use anachron::sweeps;
 use anachron_experiment::campaign as campaigns;
 use anachron_experiment::check::Limits;
 use anachron_experiment::determinism;
 use anachron_experiment::explore::{self, Outcome, Violation};
-use anachron_experiment::{Experiment, PANIC_INVARIANT, shrink, sweep};
+use anachron_experiment::{Experiment, PANIC_INVARIANT, RunResult, shrink};
 
 static NEVER_INTERRUPTED: AtomicBool = AtomicBool::new(false);
 
@@ -372,17 +372,27 @@ fn built_in_strategies_pass_campaigns_for_scenario_models() {
         let scenario = campaigns::scenarios(&Mode { name, ..Mode::BASE }, model, Some(3)).unwrap().remove(0);
         let result = anachron::run(&scenario, name, 1).unwrap().trial;
         let incomplete = campaigns::incomplete_after_healing(&result.run.history);
-        assert!(result.answering.answered > 0 && incomplete.is_empty(), "{model}: {incomplete:?}");
+        assert!(result.responses.answered > 0 && incomplete.is_empty(), "{model}: {incomplete:?}");
         assert_eq!(result.verdict_kind().name(), "linearizable", "{model}");
     }
 }
 
-fn run_again(
-    campaign: &campaigns::Campaign,
-    result: &campaigns::SeedResult,
-) -> Option<determinism::Nondeterminism> {
-    let experiment = &campaign.scenario_for(result.seed).experiment;
-    determinism::check(experiment, result.seed, result.fingerprint?, &NEVER_INTERRUPTED)
+/// Runs a seed of a custom strategy's default campaign twice. Returns the first result, and how the second run differs.
+fn run_twice(name: &str, bug: Option<&str>, seed: u64) -> (RunResult, Option<determinism::Nondeterminism>) {
+    let (entry, mode) = campaigns::find_mode(&CUSTOM_STRATEGIES, name).unwrap();
+    let runner = campaigns::Runner::new(entry, mode, bug, Generator::Classic).unwrap();
+    let case = runner.case(seed);
+    let result = runner.assess(&case, Limits::default(), &NEVER_INTERRUPTED).unwrap().result;
+    let difference = determinism::check(&case.experiment, seed, result.run.fingerprint, &NEVER_INTERRUPTED);
+    (result, difference)
+}
+
+/// Returns the summary of a sweep of a scenario's only variant.
+fn sweep_summary(source: &Source, seeds: u64) -> sweeps::Summary {
+    let mut options = sweeps::Options::default();
+    options.seeds = Some(0..seeds);
+    let results = sweeps::Sweep::new(source, &options).unwrap().run().unwrap();
+    results.rows().next().unwrap().summary().clone()
 }
 
 #[test]
@@ -391,34 +401,29 @@ fn custom_strategies_get_a_default_campaign() {
         [("central", "campaign-central-of-three", 3), ("pair", "campaign-pair-of-two", 1)]
     {
         let (entry, mode) = campaigns::find_mode(&CUSTOM_STRATEGIES, name).unwrap();
-        let campaign = campaigns::Campaign::new(entry, mode).unwrap();
+        let runner = campaigns::Runner::new(entry, mode, None, Generator::Classic).unwrap();
         assert_eq!(
-            (campaigns::scenario_id(entry, mode, 1).as_str(), campaign.worlds.len()),
+            (campaigns::scenario_id(entry, mode, 1).as_str(), campaigns::cluster_configs(entry).len()),
             (id, environment_count)
         );
         let replayed = Scenario::parse(&campaigns::scenario_text(&CUSTOM_STRATEGIES, id).unwrap()).unwrap();
         let stated = campaigns::with_stated_checks(Some(entry), &replayed, &replayed.variants[0]);
-        assert_eq!(*stated, campaign.scenario_for(1).scenario);
-        let result = campaign.run_seed(1, Limits::default(), &NEVER_INTERRUPTED);
-        assert!(result.is_clean(mode), "{result:?}");
-        assert_eq!(run_again(&campaign, &result), None);
+        assert_eq!(*stated, runner.case(1).scenario);
+        let (result, difference) = run_twice(name, None, 1);
+        assert_eq!(result.assessment.findings(), []);
+        assert_eq!(difference, None);
     }
 }
 
 #[test]
 fn default_campaigns_report_panics_and_nondeterminism() {
-    let (entry, mode) = campaigns::find_mode(&CUSTOM_STRATEGIES, "buggy").unwrap();
-    let mut campaign = campaigns::Campaign::new(entry, mode).unwrap();
-    campaign.inject_bug("panic").unwrap();
-    let result = campaign.run_seed(0, Limits::default(), &NEVER_INTERRUPTED);
-    assert!(
-        result.broken[0].contains("the log is full") && result.stuck.is_empty() && result.at_rest,
-        "{result:?}"
-    );
-    assert_eq!(run_again(&campaign, &result), None);
-    campaign.inject_bug("counter").unwrap();
-    let result = campaign.run_seed(0, Limits::default(), &NEVER_INTERRUPTED);
-    assert!(run_again(&campaign, &result).unwrap().events.is_some());
+    let (result, difference) = run_twice("buggy", Some("panic"), 0);
+    let [failure] = result.failures() else { panic!("{:?}", result.failures()) };
+    assert!(failure.is_panic() && failure.to_string().contains("the log is full"), "{failure}");
+    assert_eq!(difference, None);
+
+    let (_, difference) = run_twice("buggy", Some("counter"), 0);
+    assert!(difference.unwrap().events.is_some());
 }
 
 #[test]
@@ -444,8 +449,9 @@ fn a_sweep_continues_after_a_panic() {
     let scenario = two_writes("panic");
     let experiment =
         Experiment::with_strategies(&CUSTOM_STRATEGIES, &scenario, &scenario.variants[0]).unwrap();
-    let limits = Limits::default();
-    let summary = sweep::sweep(&experiment, 0..10, limits.threads, limits, &NEVER_INTERRUPTED, &mut |_| {});
+    let mut source = Source::parse(scenario.to_json().unwrap()).unwrap();
+    source.strategies = &CUSTOM_STRATEGIES;
+    let summary = sweep_summary(&source, 10);
     assert_eq!((summary.seeds, summary.unsound), (10, 10));
     assert_eq!(summary.troubles.keys().collect::<Vec<_>>(), [&PANIC_INVARIANT]);
     // A run without an observer has no way to report the panic, so it must not swallow it.
@@ -473,8 +479,7 @@ fn a_panic_fails_a_run_whose_violation_is_expected() {
     assert_eq!(report.status_expecting(VerdictKind::NotLinearizable, None), Status::Failure);
     report.self_check().unwrap();
 
-    let (experiment, limits) = (source.experiment(variant).unwrap(), Limits::default());
-    let summary = sweep::sweep(&experiment, 0..3, limits.threads, limits, &NEVER_INTERRUPTED, &mut |_| {});
+    let summary = sweep_summary(&source, 3);
     assert_eq!((summary.violations, summary.unsound), (3, 3));
 }
 
@@ -560,7 +565,8 @@ fn the_starter_keeps_the_promises_of_its_description() {
     for seed in 0..50 {
         let case = runner.generated_case(seed).unwrap();
         seeds_with_option += usize::from(case.variant().strategy.options.contains_key("poll_interval"));
-        assert_eq!(runner.run(&case, Limits::default(), &NEVER_INTERRUPTED).cause, None, "seed {seed}");
+        let run = runner.assess(&case, Limits::default(), &NEVER_INTERRUPTED).unwrap();
+        assert_eq!(Cause::of(&run.result.assessment), None, "seed {seed}");
     }
     assert!(seeds_with_option > 0);
 }

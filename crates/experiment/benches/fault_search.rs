@@ -20,7 +20,7 @@ use std::time::Instant;
 
 use anachron_experiment::campaign::Generator;
 use anachron_experiment::check::Limits;
-use anachron_experiment::mutants::{Mutant, expose};
+use anachron_experiment::mutants::{Mutant, exposing_run};
 
 use common::cpu_seconds;
 
@@ -38,7 +38,9 @@ fn search(mutant: &Mutant, generator: Generator, first_seed: u64, limit: f64) ->
     let start = cpu_seconds(since);
     let elapsed = || cpu_seconds(since) - start;
     let exposes = |seed| {
-        runners.iter().any(|(_, runner)| expose(runner, seed, limits, &AtomicBool::new(false)).is_some())
+        runners.iter().any(|(_, runner)| {
+            exposing_run(runner, &runner.case(seed), limits, &AtomicBool::new(false)).is_some()
+        })
     };
     let _ = (first_seed..u64::MAX).find(|&seed| exposes(seed) || elapsed() >= limit);
     elapsed().min(limit)

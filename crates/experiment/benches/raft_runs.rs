@@ -176,7 +176,7 @@ fn main() {
             let result = experiment.run(seed, limits, &never_interrupted);
             messages += result.run.statistics.sent;
             operations += result.run.history.records.len();
-            violations += usize::from(result.verdict().violation().is_some());
+            violations += usize::from(result.verdict.violation().is_some());
         }
         let total_seconds = cpu_seconds(start) - before;
         let before = cpu_seconds(start);

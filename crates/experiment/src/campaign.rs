@@ -16,6 +16,7 @@ mod digest;
 mod focus;
 mod generator;
 mod id;
+pub(crate) mod migrate;
 mod program;
 mod restarts;
 mod runner;
@@ -27,16 +28,12 @@ mod workload;
 use anachron_scenario::{Scenario, Variant};
 
 pub use crate::Coverage;
+use crate::Experiment;
 #[doc(hidden)]
 pub use crate::coverage::NamedSubjects;
-pub use crate::released::campaign::*;
-#[doc(hidden)]
-pub use crate::released::checks::with_stated_checks;
-pub use crate::released::tally::*;
 pub use crate::requirements::incomplete_after_healing;
 use crate::strategy::mode::options;
-use crate::strategy::{Mode, OptionError, StrategyEntry, built_in_strategies, configure};
-use crate::{Experiment, ExperimentError};
+use crate::strategy::{Mode, StrategyEntry};
 pub use chaos::{CHAOS_VERSION, WITHOUT_STANDBY};
 pub use check::Cause;
 #[doc(hidden)]
@@ -44,6 +41,8 @@ pub use digest::Digest;
 pub use generator::Generator;
 pub(crate) use id::CaseId;
 pub use id::{builtin_scenario_text, scenario_text};
+#[doc(hidden)]
+pub use migrate::with_stated_checks;
 pub use runner::{Case, Runner};
 pub use scenario::{ClusterConfig, cluster_configs, cluster_scenario_id, find, find_mode, scenarios};
 #[doc(hidden)]
@@ -59,7 +58,7 @@ fn scenario_index(seed: u64, count: usize) -> usize {
     usize::try_from(seed % count as u64).expect("the remainder is less than `count`")
 }
 
-/// Like [`scenario_id`], for a mode of a built-in strategy.
+/// Finds the strategy of a built-in mode, and returns the mode's [`scenario_id`].
 pub fn builtin_scenario_id(mode: &Mode, seed: u64) -> String {
     let (entry, _) = find(mode.name).expect("the mode is built in");
     scenario_id(entry, mode, seed)
@@ -76,14 +75,6 @@ pub fn replay_args(mode: &Mode, seed: u64) -> String {
     format!("{} --seed {seed}", builtin_scenario_id(mode, seed))
 }
 
-/// A mode and its classic scenarios. To use another generator, create a [`Runner`] instead.
-pub struct Campaign {
-    /// The mode.
-    pub mode: &'static Mode,
-    /// One scenario for each of the strategy's [`cluster_configs`].
-    pub worlds: Vec<CampaignScenario>,
-}
-
 /// One scenario of a campaign, prepared to run.
 pub struct CampaignScenario {
     /// The scenario.
@@ -93,52 +84,8 @@ pub struct CampaignScenario {
 }
 
 impl CampaignScenario {
-    fn new(entry: &StrategyEntry, mode: &Mode, cluster: ClusterConfig) -> Result<Self, ExperimentError> {
-        let scenario =
-            scenario::parse_template(&scenario::mode_scenario_text(entry, mode, cluster, None), mode)?;
-        let mut experiment =
-            Experiment::with_strategies(std::slice::from_ref(entry), &scenario, &scenario.variants[0])?;
-        experiment.hold_to(mode, &scenario);
-        Ok(Self { scenario, experiment })
-    }
-
     /// Returns the scenario's only variant.
     pub fn variant(&self) -> &Variant {
         &self.scenario.variants[0]
-    }
-}
-
-impl Campaign {
-    /// Creates the campaign for a mode of a built-in or custom strategy.
-    ///
-    /// # Errors
-    /// Fails if the strategy rejects the mode's options or the campaign's clusters.
-    ///
-    /// # Panics
-    /// Panics if the mode's options are not JSON.
-    pub fn new(entry: &StrategyEntry, mode: &'static Mode) -> Result<Self, ExperimentError> {
-        let scenarios =
-            cluster_configs(entry).iter().map(|&cluster| CampaignScenario::new(entry, mode, cluster));
-        Ok(Self { mode, worlds: scenarios.collect::<Result<_, _>>()? })
-    }
-
-    /// Injects the named bug into the strategy, in place of any bug that was injected earlier.
-    ///
-    /// # Errors
-    /// Fails if the strategy has no such injectable bug.
-    pub fn inject_bug(&mut self, bug: &str) -> Result<(), OptionError> {
-        for prepared in &mut self.worlds {
-            let mut buggy = prepared.variant().strategy.clone();
-            buggy.weakenings = vec![bug.to_owned()];
-            let table =
-                prepared.experiment.entry.as_ref().map_or(built_in_strategies(), std::slice::from_ref);
-            prepared.experiment.strategy = configure(table, &prepared.scenario, &buggy)?;
-        }
-        Ok(())
-    }
-
-    /// Returns the scenario in which `seed` runs.
-    pub fn scenario_for(&self, seed: u64) -> &CampaignScenario {
-        &self.worlds[scenario_index(seed, self.worlds.len())]
     }
 }

@@ -10,12 +10,12 @@
 //! | Running and assessing a seed, and what counts as a pass | `assess/assessor.rs` and `assess/policy.rs` |
 //! | The findings of a strategy's run | `assess/simulation.rs` |
 //! | The requirements of a scenario's `checks` object | `requirements.rs`, and `assess/promised.rs`, which applies them |
-//! | The released result types, which are built from an assessment | `released.rs` |
+//! | The result of a run, and its assessment | `result.rs` |
 //! | Retries, the order of seeds and the time budget | `assess/driver.rs` |
 //! | What runs have exercised | `coverage.rs` |
 //! | Random fault schedules | `swarm.rs` |
 //! | Turning a seed into a scenario | `campaign.rs` |
-//! | Generating a scenario by name, and the checks that the ID of an older file implies | `campaign/id.rs` and `released/checks.rs` |
+//! | Generating a scenario by name, and the checks that the ID of an older file implies | `campaign/id.rs` and `campaign/migrate.rs` |
 //! | Drawing a chaos run, and overriding it with the user's values | `campaign/chaos.rs` and `campaign/chaos/given.rs` |
 //! | Ambushes, and the features of a strategy that they draw | `campaign/chaos/ambush.rs` and `strategy/feature.rs` |
 //! | What each kind of chaos run assumes about those values | `campaign/chaos/given/assumptions.rs` |
@@ -40,12 +40,11 @@ mod measurement;
 pub mod metrics;
 pub mod mutants;
 mod prepare;
-mod released;
 pub mod reproduce;
 mod requirements;
 mod rerun;
+mod result;
 mod run;
-pub mod run_failure;
 pub mod shrink;
 pub mod strategy;
 pub mod strategy_overview;
@@ -64,7 +63,7 @@ pub use coverage::intern;
 #[doc(hidden)]
 pub use coverage::{CUT_SHORT, Miss, Request};
 pub use coverage::{Coverage, CoverageWarning};
-pub use released::run_result::RunResult;
+pub use result::RunResult;
 #[doc(hidden)]
 pub use run::find_anomaly;
 pub use run::{Experiment, ExperimentError};

@@ -12,7 +12,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use anachron_checker::VerdictKind;
 use anachron_checker::levels::State;
-use anachron_scenario::{Scenario, WriteError};
+use anachron_scenario::{Scenario, Variant, WriteError};
 use serde_json::Value as Json;
 
 use crate::Experiment;
@@ -20,8 +20,7 @@ use crate::assess::{AssessedRun, Assessment, Kind, SeedSearch};
 use crate::campaign::{self, Cause, Generator, Runner};
 use crate::catalogue::{Case, Plan, verify};
 use crate::check::Limits;
-pub use crate::released::mutants::*;
-use crate::shrink::{Settings, ShrinkError, ShrinkTarget, Shrunk, Size, shrink_with};
+use crate::shrink::{Settings, ShrinkError, Shrinker, Shrunk, Size};
 use crate::strategy::mode::Consistency;
 use crate::strategy::{BugDoc, Mode, StrategyEntry, built_in_strategies};
 use crate::sweep::over_seeds;
@@ -76,7 +75,7 @@ impl Oracle {
     /// Returns whether this check fails for a run.
     fn detects(self, mode: &Mode, run: &Result<AssessedRun, Assessment>) -> bool {
         let Ok(run) = run else { return self == Self::Invariants };
-        let mut kinds = run.result.findings().map(|finding| finding.kind);
+        let mut kinds = run.result.failures().iter().map(|finding| finding.kind);
         match self {
             Self::History if mode.promise == Consistency::Linearizable => {
                 run.result.verdict_kind() == VerdictKind::NotLinearizable
@@ -190,7 +189,7 @@ impl Mutant {
         table.iter().flat_map(mutants).collect()
     }
 
-    /// Like [`id_in`](Self::id_in), among the built-in strategies.
+    /// Returns the name that identifies the mutant among the built-in strategies.
     pub fn id(&self) -> String {
         self.id_in(built_in_strategies())
     }
@@ -219,7 +218,7 @@ impl Mutant {
 }
 
 /// Runs a case, and returns the run if it fails with the runner's bug and passes without it.
-pub(crate) fn exposing_run(
+pub fn exposing_run(
     runner: &Runner<'_>,
     case: &campaign::Case<'_>,
     limits: Limits,
@@ -233,7 +232,7 @@ pub(crate) fn exposing_run(
 }
 
 fn passes(run: &Result<AssessedRun, Assessment>) -> bool {
-    run.as_ref().is_ok_and(|run| Cause::of(&run.assessment).is_none())
+    run.as_ref().is_ok_and(|run| Cause::of(&run.result.assessment).is_none())
 }
 
 /// A search for seeds that expose a mutant's bug. Seeds run in parallel.
@@ -331,14 +330,16 @@ impl<'a> MutantSearch<'a> {
         settings: Settings,
         observe: &(dyn Fn(u64, Size) + Sync),
     ) -> Option<Shrunk> {
-        let target = ShrinkTarget { strategies: std::slice::from_ref(mutant.entry), is_slow: false };
+        let prepare = &|scenario: &Scenario, variant: &Variant| {
+            Experiment::with_strategies(std::slice::from_ref(mutant.entry), scenario, variant)
+        };
+        let shrinker = Shrinker { prepare, is_slow: false, settings, interrupted: self.interrupted, observe };
         let runner =
             Runner::new(mutant.entry, detection.mode, Some(mutant.weakening.name), self.generator).ok()?;
         let mut best: Option<Shrunk> = None;
         for &seed in &detection.found {
             let case = runner.case(seed);
-            let scenario = &case.scenario;
-            match shrink_with(target, scenario, case.variant(), seed, settings, self.interrupted, observe) {
+            match shrinker.shrink(&case.scenario, case.variant(), seed) {
                 Ok(shrunk) if best.as_ref().is_none_or(|best| shrunk.after < best.after) => {
                     best = Some(shrunk);
                 }

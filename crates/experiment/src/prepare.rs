@@ -4,10 +4,10 @@
 use anachron_scenario::{Bounds, Recovery, Scenario, Variant};
 use anachron_sim::SimulationSettings;
 
+use crate::campaign::migrate::with_stated_checks;
 use crate::coverage::Checklist;
 use crate::measurement::Setup;
 use crate::metrics;
-use crate::released::checks::with_stated_checks;
 use crate::requirements::{Requirements, Review, convergence};
 use crate::run::{check_options, find_anomaly, storm_limit};
 use crate::strategy::{

@@ -9,8 +9,6 @@
 //! a difference may be noise, in which case more seeds are needed.
 
 use std::fmt;
-use std::num::NonZeroUsize;
-use std::ops::ControlFlow;
 use std::sync::atomic::AtomicBool;
 
 use anachron_scenario::{Change, Scenario};
@@ -19,10 +17,10 @@ use serde::Deserialize;
 use serde_json::{Map, Value as Json};
 
 use crate::Experiment;
+use crate::assess::AssessedRun;
 use crate::check::Limits;
 use crate::metrics::{Selection, Sums, Unit, built_in_metrics};
-use crate::strategy::{StrategyEntry, built_in_strategies};
-use crate::sweep::sweep_together;
+use crate::strategy::StrategyEntry;
 
 /// A published value and the way to reproduce it.
 #[derive(Clone, PartialEq, Debug, Deserialize)]
@@ -125,7 +123,7 @@ impl Figure {
         // Throughput is measured under overload, where other metrics would have to follow a long backlog.
         self.measure != "throughput"
             && !self.measure.contains(':')
-            && !built_in_metrics().iter().any(|metric| metric.needs_details && metric.name == self.measure)
+            && !built_in_metrics().iter().any(|metric| metric.must_be_named && metric.name == self.measure)
     }
 
     /// Returns whether both figures can be computed from the same runs.
@@ -143,45 +141,11 @@ impl Figure {
             && counts_messages(self) == counts_messages(other)
     }
 
-    /// Measures the figure, given the JSON text of its scenario. Returns `None` if there are no samples. After
-    /// an interrupt, the result covers only the runs that had finished.
-    ///
-    /// # Errors
-    /// Fails if the changes make the scenario invalid, or if it cannot be run.
-    pub fn reproduce(
-        &self,
-        scenario: &str,
-        seeds: u64,
-        threads: NonZeroUsize,
-        limits: Limits,
-        interrupted: &AtomicBool,
-        on_run: &(dyn Fn() + Sync),
-    ) -> Result<Option<Reproduced>, String> {
-        Ok(self.evaluate(&self.run(scenario, seeds, threads, limits, interrupted, on_run)?))
-    }
-
     /// Applies the figure's changes to the scenario, runs its first variant and aggregates the metrics.
     ///
     /// # Errors
     /// Fails if the changes make the scenario invalid, or if it cannot be run.
     pub fn run(
-        &self,
-        scenario: &str,
-        seeds: u64,
-        threads: NonZeroUsize,
-        limits: Limits,
-        interrupted: &AtomicBool,
-        on_run: &(dyn Fn() + Sync),
-    ) -> Result<Sums, String> {
-        let limits = Limits { threads, ..limits };
-        self.run_with(built_in_strategies(), scenario, seeds, limits, interrupted, on_run)
-    }
-
-    /// Like [`run`](Self::run), but the scenario may name any of `strategies`.
-    ///
-    /// # Errors
-    /// Fails if the changes make the scenario invalid, or if it cannot be run.
-    pub fn run_with(
         &self,
         strategies: &'static [StrategyEntry],
         scenario: &str,
@@ -201,17 +165,11 @@ impl Figure {
         let shared = if self.collects_all() { Selection::all(&experiment) } else { Selection::default() };
         let selection = shared.with(&experiment, std::slice::from_ref(&self.measure));
         let mut sums = Sums::default();
-        let measure = |experiment: &Experiment, result: &crate::RunResult| {
+        let measure = |run: AssessedRun| {
             on_run();
-            selection.compute(experiment, result, None, &AtomicBool::new(false))
+            selection.compute(&experiment, &run.result, &AtomicBool::new(false))
         };
-        let mut add = |outcomes: &[(_, _)]| {
-            for (_, metrics) in outcomes {
-                sums.add(metrics);
-            }
-            ControlFlow::Continue(())
-        };
-        sweep_together(&[&experiment], 0..seeds, limits.threads, limits, interrupted, &measure, &mut add);
+        experiment.assess_seeds(0..seeds, limits, interrupted, &measure, &mut |metrics| sums.add(&metrics));
         Ok(sums)
     }
 

@@ -11,7 +11,7 @@ use anachron_sim::{ClientPlan, Environment, FinalProbes, Run, SimulationSettings
 use anachron_trace::{BoundedRecorder, NoopObserver};
 use anachron_vocabulary::{VirtualDuration, VirtualTime};
 use anachron_watch::RunObserver;
-use anachron_watch::metrics::{MetricsCollector, TraceDetails, TraceMetrics};
+use anachron_watch::metrics::{MetricsCollector, TraceMetrics};
 
 use crate::coverage::{Checklist, Coverage, NamedSubjects};
 use crate::measurement::{CustomMetric, Setup};
@@ -206,12 +206,11 @@ impl Experiment {
         &self,
         environment: &Environment,
         interrupted: &AtomicBool,
-    ) -> (Run, TraceMetrics, TraceDetails) {
+    ) -> (Run, TraceMetrics) {
         let mut observer = self.observer(None, environment.duration);
         let run = self.strategy.simulate(environment, &mut observer, interrupted);
-        let (metrics, details) =
-            observer.meter.finish_workload(workload_end(&run.history, self.world.duration));
-        (run, metrics, details)
+        let metrics = observer.meter.finish(workload_end(&run.history, self.world.duration));
+        (run, metrics)
     }
 
     /// Gives a saved account of this experiment's runs the scenario's current labels and `allow_idle`.
@@ -242,7 +241,7 @@ impl Experiment {
         recorder: Option<BoundedRecorder>,
         duration: VirtualDuration,
     ) -> RunObserver {
-        let collector = MetricsCollector::with_options(
+        let collector = MetricsCollector::new(
             self.world.nodes,
             VirtualTime::ZERO + duration,
             self.measurement.collector.clone(),

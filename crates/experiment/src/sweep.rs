@@ -11,7 +11,6 @@ use std::collections::BTreeMap;
 use anachron_checker::explain::AnomalyKind;
 use anachron_trace::Fingerprint;
 
-pub use crate::released::sweep::*;
 pub(crate) use in_order::with_lookahead;
 pub use in_order::{in_batches, in_order, over_seeds};
 

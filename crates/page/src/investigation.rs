@@ -5,7 +5,7 @@ use std::sync::atomic::AtomicBool;
 
 use anachron_checker::{Budget, Guarantee};
 use anachron_experiment::Experiment;
-use anachron_experiment::assess::{Assessment, Finding, Kind, LINEARIZABILITY};
+use anachron_experiment::assess::{Finding, Kind, LINEARIZABILITY};
 use anachron_experiment::strategy::Mode;
 use anachron_experiment::watch::Investigator;
 use anachron_history::History;
@@ -48,19 +48,18 @@ impl ScenarioRun<'_> {
     }
 
     /// Returns the violation of the guarantee of a mode that does not promise linearizability, with its own counterexample.
-    pub fn broken_guarantee(&self, mode: &Mode, assessment: &Assessment) -> Option<Failure> {
-        let finding = assessment.find(Kind::Consistency).filter(|_| !mode.is_linearizable())?;
+    pub fn broken_guarantee(&self, mode: &Mode) -> Option<Failure> {
+        let finding = self.trial.assessment.find(Kind::Consistency).filter(|_| !mode.is_linearizable())?;
         let history = &self.trial.run.history;
         // A promise of the configuration, unlike the level of its mode, is among the run's failures.
-        if self.trial.findings().any(|failure| failure.rule == finding.rule) {
+        if self.trial.failures().iter().any(|failure| failure.rule == finding.rule) {
             let operations = operations_of(finding, history);
             return (!operations.is_empty())
                 .then(|| Failure::guarantee(finding.rule, operations, &finding.text));
         }
         let guarantee = Guarantee::from(mode.checker_level(history.keys.len())?);
-        let result = guarantee
-            .check(history, self.options, Some(self.trial.verdict()), &mut Budget::default())
-            .ok()?;
+        let result =
+            guarantee.check(history, self.options, Some(&self.trial.verdict), &mut Budget::default()).ok()?;
         let text = format!("{}:\n{}", finding.text, result.evidence.join("\n"));
         Some(Failure::guarantee(mode.promise.label(), result.operations, &text))
     }

@@ -313,13 +313,7 @@ fn run_view(params: &RunParams) -> Result<Json, String> {
     coverage.cause = run.cause(&view.telling, experiment, true, Style::default());
     coverage.note = run.coverage_note(&finished.assessed.observed.account);
     if let Some(requirements) = &experiment.requirements {
-        grid::show_guarantee(
-            &run,
-            &requirements.mode,
-            &finished.assessed.assessment,
-            &mut view,
-            &mut coverage,
-        );
+        grid::show_guarantee(&run, &requirements.mode, &mut view, &mut coverage);
     } else if !params.assess && coverage.failure.take_if(|failure| failure.time().is_none()).is_some() {
         // Edits often make a cluster unavailable on purpose, so only an invariant violation replaces the verdict.
         view.ruling = None;

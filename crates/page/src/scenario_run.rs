@@ -11,9 +11,8 @@
 
 use anachron_checker::explain::Explanation;
 use anachron_checker::{CheckOptions, VerdictKind};
-use anachron_experiment::assess::{DRILL, Evidence, Finding, Kind};
+use anachron_experiment::assess::{DRILL, Evidence, Finding, Kind, Unanswered};
 use anachron_experiment::campaign::incomplete_after_healing;
-use anachron_experiment::run_failure::Unanswered;
 use anachron_experiment::watch::{InvariantViolation, invariant_title};
 use anachron_experiment::{CoverageWarning, Experiment, RunResult};
 use anachron_history::Record;
@@ -85,7 +84,7 @@ impl<'a> ScenarioRun<'a> {
         if self.trial.verdict_kind() != VerdictKind::Linearizable || history.is_vacuous() {
             return Unanswered::default();
         }
-        Unanswered::find(self.scenario, self.variant, history)
+        Unanswered::find(&anachron_experiment::Experiment::new, self.scenario, self.variant, history)
     }
 
     /// Returns a panic, or else the first invariant violation.
@@ -107,7 +106,7 @@ impl<'a> ScenarioRun<'a> {
         let unsuccessful =
             || run.history.iter().filter(|(_, record)| !matches!(record.outcome, Outcome::Ok(_)));
         // Silence under a fault says less than a failure that outlasts the fault.
-        let mut failures: Vec<Finding> = result.findings().collect();
+        let mut failures: Vec<Finding> = result.failures().to_vec();
         anachron_sorted::by_key(&mut failures, |failure| {
             matches!(failure.evidence, Some(Evidence::Silent { .. }))
         });
@@ -234,9 +233,9 @@ impl<'a> ScenarioRun<'a> {
             events: self.events,
             nodes,
             options: self.options,
-            judgement: &self.trial.judgement,
+            judgement: &self.trial.verdict,
             explanation: self.explanation,
-            beside: &self.trial.beside,
+            beside: &self.trial.summary_lines,
         }
     }
 

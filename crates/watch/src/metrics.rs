@@ -15,7 +15,7 @@ use traffic::Traffic;
 pub use traffic::{IDLE_PERIOD, Sent};
 
 /// The metrics collected from a run's trace.
-#[derive(Clone, PartialEq, Eq, Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub struct TraceMetrics {
     /// Whether the cluster ever had an available leader.
     pub has_led: bool,
@@ -32,12 +32,6 @@ pub struct TraceMetrics {
     pub asked: Vec<NodeId>,
     /// For each operation with a request during a partition, the side that the first such request was sent to.
     pub sides: SortedMap<OperationId, Side>,
-}
-
-/// The details of a trace that only some metrics need. Unlike [`TraceMetrics`], they are not kept with the result of a run.
-#[derive(Clone, Debug, Default)]
-#[non_exhaustive]
-pub struct TraceDetails {
     /// Whether the cluster had lost its leader and was still without one at the end.
     pub has_unfinished_election: bool,
     /// The number of nodes that have been a leader.
@@ -108,12 +102,7 @@ pub struct MetricsCollector {
 
 impl MetricsCollector {
     /// Creates a collector for a cluster of `nodes` nodes. Events after `end` are ignored.
-    pub fn new(nodes: u16, end: VirtualTime) -> Self {
-        Self::with_options(nodes, end, CollectorOptions::default())
-    }
-
-    /// Like [`new`](Self::new), with other options than the defaults.
-    pub fn with_options(nodes: u16, end: VirtualTime, options: CollectorOptions) -> Self {
+    pub fn new(nodes: u16, end: VirtualTime, options: CollectorOptions) -> Self {
         let nodes = usize::from(nodes);
         let mut reachability = Reachability::new(nodes, options.servers.unwrap_or(nodes));
         reachability.update(&options.dead_links, true);
@@ -243,25 +232,16 @@ impl MetricsCollector {
         }
     }
 
-    /// Returns the metrics up to the end of the run.
-    pub fn finish(self) -> TraceMetrics {
-        let end = self.end;
-        self.finish_workload(end).0
-    }
-
     /// Returns the metrics of a workload that lasted until its last response, or until the end of the run.
-    pub fn finish_workload(self, workload_end: VirtualTime) -> (TraceMetrics, TraceDetails) {
+    pub fn finish(self, workload_end: VirtualTime) -> TraceMetrics {
         let Self { mut metrics, mut reigns, traffic, options, faults, attempts, has_led, .. } = self;
-        let mut details = TraceDetails {
-            leaders: has_led.into_iter().filter(|&has_led| has_led).count(),
-            first_leader_at: reigns.first().map(|(start, _)| *start),
-            idle_messages: traffic.idle,
-            faults,
-            attempts: attempts.attempts,
-            ..TraceDetails::default()
-        };
-        details.sent = if workload_end < self.end { traffic.until_last_return() } else { traffic.total };
-        for sent in &details.sent {
+        metrics.leaders = has_led.into_iter().filter(|&has_led| has_led).count();
+        metrics.first_leader_at = reigns.first().map(|(start, _)| *start);
+        metrics.idle_messages = traffic.idle;
+        metrics.faults = faults;
+        metrics.attempts = attempts.attempts;
+        metrics.sent = if workload_end < self.end { traffic.until_last_return() } else { traffic.total };
+        for sent in &metrics.sent {
             metrics.messages += sent.messages;
             metrics.bytes += sent.bytes;
         }
@@ -280,10 +260,10 @@ impl MetricsCollector {
             match next {
                 Some(next) if lost >= options.start => metrics.elections.push(next.since(lost)),
                 Some(_) => {}
-                None => details.has_unfinished_election = true,
+                None => metrics.has_unfinished_election = true,
             }
         }
-        (metrics, details)
+        metrics
     }
 }
 
@@ -292,6 +272,7 @@ mod tests {
     use super::*;
 
     const MS: u64 = 1_000_000;
+    const END: VirtualTime = VirtualTime(1000 * MS);
 
     fn event(at_ms: u64, kind: EventKind) -> Event {
         Event { time: VirtualTime(at_ms * MS), step: 0, what: kind }
@@ -303,7 +284,7 @@ mod tests {
 
     #[test]
     fn crashed_paused_or_isolated_leader_is_unavailable() {
-        let mut collector = MetricsCollector::new(3, VirtualTime(1000 * MS));
+        let mut collector = MetricsCollector::new(3, END, CollectorOptions::default());
         let partition = EventKind::FaultBegins {
             fault: 0,
             label: String::new(),
@@ -327,7 +308,7 @@ mod tests {
         ] {
             collector.on_event(&event);
         }
-        let metrics = collector.finish();
+        let metrics = collector.finish(END);
         assert_eq!(metrics.elections, [30, 40, 5].map(VirtualDuration::millis));
         assert_eq!(metrics.leaderless, VirtualDuration::millis(175));
     }
@@ -335,7 +316,7 @@ mod tests {
     #[test]
     fn stopped_followers_are_not_part_of_a_majority() {
         let crash = |node| EventKind::Crashed { node: NodeId(node), lost_records: 0 };
-        let mut collector = MetricsCollector::new(3, VirtualTime(1000 * MS));
+        let mut collector = MetricsCollector::new(3, END, CollectorOptions::default());
         for event in [
             event(50, role(0, true)),
             event(100, crash(1)),
@@ -346,12 +327,12 @@ mod tests {
         ] {
             collector.on_event(&event);
         }
-        assert_eq!(collector.finish().elections, [300, 40].map(VirtualDuration::millis));
+        assert_eq!(collector.finish(END).elections, [300, 40].map(VirtualDuration::millis));
     }
 
     #[test]
     fn operations_have_the_side_of_a_request_and_the_node_that_answered() {
-        let mut collector = MetricsCollector::new(3, VirtualTime(1000 * MS));
+        let mut collector = MetricsCollector::new(3, END, CollectorOptions::default());
         collector.on_request(VirtualTime(1), OperationId(0), NodeId(1));
         let cuts = vec![(NodeId(1), NodeId(0)), (NodeId(1), NodeId(2))];
         let separates = vec![NodeId(1)];
@@ -363,7 +344,7 @@ mod tests {
             collector.on_request(VirtualTime(20 * MS), OperationId(operation), NodeId(node));
         }
         let sides = [(0, Side::Minority), (1, Side::Minority), (2, Side::Majority)];
-        let metrics = collector.clone().finish();
+        let metrics = collector.clone().finish(END);
         assert_eq!(
             metrics.sides,
             SortedMap::from(sides.map(|(operation, side)| (OperationId(operation), side)))
@@ -374,6 +355,6 @@ mod tests {
         for operation in [1, 2] {
             collector.on_other_responder(VirtualTime(30 * MS), OperationId(operation), NodeId(1));
         }
-        assert_eq!(collector.finish().asked, [1, 1, 0].map(NodeId));
+        assert_eq!(collector.finish(END).asked, [1, 1, 0].map(NodeId));
     }
 }

@@ -2,7 +2,7 @@
 //!
 //! A module depends on another if it names an item of that module, either by its path or through a re-export in `lib.rs`. It also
 //! depends on it if it calls a method that the other module adds to a type from elsewhere, because such a call needs no import.
-//! Unit tests and comments do not count.
+//! Unit tests, comments and the imports of a migration do not count.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -11,8 +11,8 @@ use super::Edges;
 /// The text of each file, by its path under `src/`.
 pub(crate) type Sources = BTreeMap<String, String>;
 
-/// The module that keeps released types and files working. It may use any module.
-const COMPATIBILITY_MODULE: &str = "released";
+/// The path of a migration within its module. Whatever reads stored data may call it, even from a lower layer.
+const MIGRATION: [&str; 3] = [":", ":", "migrate"];
 
 /// The keywords that are followed by the name of a new item.
 const ITEM_KEYWORDS: [&str; 6] = ["struct", "enum", "type", "fn", "const", "trait"];
@@ -48,6 +48,7 @@ impl<'a> File<'a> {
             let tail = &self.tokens[start..];
             if let Some(path) =
                 tail.strip_prefix(&["crate", ":", ":"]).or(tail.strip_prefix(&through_parents[..]))
+                && !path[1..].starts_with(&MIGRATION)
             {
                 names.extend(first_names(path));
             }
@@ -161,9 +162,6 @@ pub(crate) fn dependencies(sources: &Sources) -> Edges {
     let mut edges = Edges::new();
     for file in &files {
         let targets = edges.entry(file.module().to_owned()).or_default();
-        if file.module() == COMPATIBILITY_MODULE {
-            continue;
-        }
         let imported = file.root_names().into_iter().filter_map(|name| modules.get(name).copied());
         let called = added.iter().filter(|(method, _)| file.calls(method)).map(|&(_, module)| module);
         targets.extend(imported.chain(called).filter(|module| *module != file.module()).map(str::to_owned));

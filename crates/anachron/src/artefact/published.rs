@@ -99,7 +99,7 @@ impl Reproducer {
             _ => {
                 let source = Source::load_with(&figure.story, self.strategies)?;
                 let sums =
-                    figure.run_with(self.strategies, &source.text, seeds, self.limits, interrupted, &on_run);
+                    figure.run(self.strategies, &source.text, seeds, self.limits, interrupted, &on_run);
                 sums.map_err(|reason| Error::Invalid { figure: figure.of.clone(), reason })?
             }
         };

@@ -9,9 +9,8 @@ use anachron_check_runner::runs::first_violation;
 use anachron_checker::explain::{AnomalyKind, Explanation, explain_within};
 use anachron_checker::{Budget, CheckOptions, HistoryVerdict};
 use anachron_experiment::Experiment;
-use anachron_experiment::assess::{self, Assessment, assess_with_retry};
+use anachron_experiment::assess::{self, Assessment, assess_with_retry, unexpected_failures};
 use anachron_experiment::check::check_history as check_linearizability;
-use anachron_experiment::run_failure::unexpected_failures;
 use anachron_experiment::watch::InvariantViolation;
 use anachron_history::Record;
 use anachron_program::{

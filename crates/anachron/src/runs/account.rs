@@ -60,7 +60,8 @@ impl Report<'_> {
         let result = self.severity_of_findings(Policy::RUN.expecting(expectation));
 
         // An expectation alone decides about the verdict.
-        let mut found = notices::of_findings(&self.assessment, result, expectation.map(|_| LINEARIZABILITY));
+        let mut found =
+            notices::of_findings(&self.run.trial.assessment, result, expectation.map(|_| LINEARIZABILITY));
         found.splice(..0, expectation.and_then(|expected| self.unmet_expectation(expected, result)));
 
         // The verdict can fail a run without being a finding, for example if it is undecided under a mode that permits anomalies.
@@ -89,7 +90,7 @@ impl Report<'_> {
 
     /// Returns a note for each violated invariant that the variant lists, and that therefore does not fail the run.
     fn listed_violations(&self) -> impl Iterator<Item = Notice> {
-        let violations = self.run.trial.expected_breaches.iter();
+        let violations = self.run.trial.expected_violations.iter();
         violations.map(|violation| {
             Notice::note("expected-violation", format!("{violation}, as the scenario expects"))
         })

@@ -76,12 +76,16 @@ impl Report<'_> {
 
     /// Shows the run of a failed drill, unless this run is that one.
     fn drill_example(&self, style: Style) -> Option<Example> {
-        self.assessment.cause().filter(|cause| cause.rule == DRILL && cause.at == VirtualTime::ZERO)?;
+        self.run
+            .trial
+            .assessment
+            .cause()
+            .filter(|cause| cause.rule == DRILL && cause.at == VirtualTime::ZERO)?;
         let shrunk = self.runner.shrink(Some(1), self.interrupt, &|_| {}).ok()?;
         let mut source = Source::new(shrunk.scenario, String::new());
         source.strategies = self.source().strategies;
         let report = Runner::new(&source, &source.scenario.variants[0]).ok()?.run(self.interrupt).ok()?;
-        report.assessment.cause().filter(|cause| cause.at > VirtualTime::ZERO)?;
+        report.run.trial.assessment.cause().filter(|cause| cause.at > VirtualTime::ZERO)?;
 
         let text = report.text(Layout::default(), Wording { style, ..Wording::default() });
         let command = format!("Save: {}\n", self.runner.shrink_command(style));
@@ -134,7 +138,10 @@ impl Runner<'_> {
             };
             sentences.extend(change.or((!mechanism.is_empty()).then(|| format!("Cause: {mechanism}."))));
         } else {
-            sentences.push(format!("Result: {}.", report.assessment.cause()?.text.trim_end_matches('.')));
+            sentences.push(format!(
+                "Result: {}.",
+                report.run.trial.assessment.cause()?.text.trim_end_matches('.')
+            ));
         }
         Some(sentences.join(" "))
     }

@@ -74,12 +74,13 @@ impl Report<'_> {
     pub(super) fn leading_failure(&self) -> Option<Failure> {
         let (run, weaker_mode) = (self.scenario_run(), self.weaker_mode());
         // Only outside a campaign is a stall without any successful operation reported as an empty run.
-        let is_stuck = self.experiment().requirements.is_some() && self.assessment.has(&Evidence::Stuck);
+        let is_stuck =
+            self.experiment().requirements.is_some() && self.run.trial.assessment.has(&Evidence::Stuck);
         if is_stuck && self.run.history().is_vacuous() {
             return run.failure().or_else(|| Some(Failure::liveness(None, &Evidence::Stuck.to_string())));
         }
-        if weaker_mode.is_some() && self.assessment.find(Kind::Consistency).is_some() {
-            let find = || run.broken_guarantee(&weaker_mode?, &self.assessment);
+        if weaker_mode.is_some() && self.run.trial.assessment.find(Kind::Consistency).is_some() {
+            let find = || run.broken_guarantee(&weaker_mode?);
             if let Some(failure) = self.broken_guarantee.get_or_init(find) {
                 return Some(failure.clone());
             }

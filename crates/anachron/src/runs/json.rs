@@ -7,7 +7,7 @@ use serde_json::json;
 
 use super::Report;
 use crate::check::analysis::Evidence;
-use crate::released::troubles_json;
+use crate::records::run_failures_json;
 
 impl Report<'_> {
     /// Returns a JSON record for each operation and each step of the walkthrough, and then for the explanation.
@@ -49,15 +49,15 @@ impl Report<'_> {
             replay: &self.replay_command(),
         };
         let mut extra_fields = json!({
-            "answered": result.answering.answered,
-            "none_answered_since_ns": result.answering.none_since.map(|since| since.0),
+            "answered": result.responses.answered,
+            "none_answered_since_ns": result.responses.none_since.map(|since| since.0),
             "unanswered": self.unanswered.clients,
-            "troubles": troubles_json(result, &self.assessment),
+            "troubles": run_failures_json(result),
             "coverage": self.coverage().to_json(),
         });
         if self.experiment().requirements.is_some() {
-            extra_fields["cause"] = self.assessment.cause().map(Finding::label).into();
-            extra_fields["excused"] = self.assessment.excused().into();
+            extra_fields["cause"] = result.assessment.cause().map(Finding::label).into();
+            extra_fields["excused"] = result.assessment.excused().into();
         }
         jsonl::run(&summary, extra_fields)
     }

@@ -4,8 +4,7 @@ use std::io::{self, Write};
 use std::sync::atomic::AtomicBool;
 use std::sync::{Arc, OnceLock};
 
-use anachron_experiment::assess::{AssessedRun, Assessment, Expectation, Kind, Policy, Severity};
-use anachron_experiment::run_failure::Unanswered;
+use anachron_experiment::assess::{AssessedRun, Expectation, Kind, Policy, Severity, Unanswered};
 use anachron_experiment::{Coverage, Experiment};
 use anachron_history::write_json_lines;
 use anachron_page::{ScenarioRun, node_names};
@@ -73,7 +72,6 @@ pub struct Report<'a> {
     pub(super) runner: Runner<'a>,
     pub(super) interrupt: &'a AtomicBool,
     pub(super) run: Run,
-    pub(super) assessment: Assessment,
     pub(super) coverage: Coverage,
     /// The clients that should have received a response and did not.
     pub(super) unanswered: Unanswered,
@@ -90,7 +88,7 @@ pub struct Report<'a> {
 impl<'a> Report<'a> {
     pub(super) fn new(
         runner: Runner<'a>,
-        AssessedRun { result, assessment, explanation, unanswered, observed, .. }: AssessedRun,
+        AssessedRun { result, explanation, unanswered, observed, .. }: AssessedRun,
         deadline: Deadline<'a>,
         interrupt: &'a AtomicBool,
     ) -> Self {
@@ -102,7 +100,6 @@ impl<'a> Report<'a> {
             variant.expect.verdict = ExpectedVerdict::NotLinearizable;
         }
         Self {
-            assessment,
             coverage: observed.account,
             nodes: node_names(&source.scenario.cluster),
             run: Run { trial: result, events: trace.events, explanation },
@@ -162,7 +159,7 @@ impl<'a> Report<'a> {
     }
 
     pub(super) fn severity_of_findings(&self, policy: Policy) -> Severity {
-        policy.severity_of(&self.assessment, &self.run.trial, self.anomaly(), self.experiment().requirements)
+        policy.severity_of(&self.run.trial, self.anomaly(), self.experiment().requirements)
     }
 
     /// Returns the kind of anomaly, if the history is not linearizable.
@@ -175,15 +172,15 @@ impl<'a> Report<'a> {
         let result = &self.run.trial;
         result
             .invariant_violations()
-            .skip(result.expected_breaches.len())
+            .skip(result.expected_violations.len())
             .map(|violation| violation.invariant)
     }
 
     /// Returns the titles of the unexpectedly violated rules that `anachron explain` describes.
     #[doc(hidden)]
     pub fn explained_rules(&self) -> Vec<&'static str> {
-        let guarantee = self.assessment.find(Kind::Consistency).map(|finding| finding.rule);
-        let failures = self.run.trial.findings().map(|finding| finding.rule);
+        let guarantee = self.run.trial.assessment.find(Kind::Consistency).map(|finding| finding.rule);
+        let failures = self.run.trial.failures().iter().map(|finding| finding.rule);
 
         let mut titles = Vec::new();
         for name in self.violated_invariants().chain(guarantee).chain(failures) {
@@ -229,7 +226,7 @@ impl<'a> Report<'a> {
     /// Checks the weaker consistency levels, or the isolation levels of transactions. Returns a table and its JSON records.
     pub fn levels(&self, wording: Wording, on_level: impl FnMut(ConsistencyLevel)) -> (String, Vec<String>) {
         let (id, history, isolation) = (&self.source().scenario.id, self.run.history(), self.isolation());
-        let (options, verdict) = (&self.experiment().options, &self.run.trial.judgement);
+        let (options, verdict) = (&self.experiment().options, &self.run.trial.verdict);
         let results = &check_levels(history, options, verdict, &self.deadline, on_level);
         let wording = Wording { interrupted: self.deadline.is_interrupted(), ..wording };
         let levels = Levels { history, results };
@@ -244,7 +241,7 @@ impl<'a> Report<'a> {
     /// Fails if a certificate is invalid, which is a bug in the checker.
     pub fn verify(&self) -> Result<Verification, check::Error> {
         let result = &self.run.trial;
-        verify_objects(&result.run.history, &self.experiment().options, result.verdict(), &self.deadline)
+        verify_objects(&result.run.history, &self.experiment().options, &result.verdict, &self.deadline)
     }
 
     /// Simulates the seed twice more, with and without tracing, and compares the runs. Events are compared
@@ -297,7 +294,7 @@ impl<'a> Report<'a> {
     /// Replaces the checker's verdict, discards its explanation and restores the variant's original expectation.
     #[cfg(feature = "programs")]
     pub(crate) fn replace_verdict(&mut self, verdict: anachron_checker::HistoryVerdict) {
-        (self.run.trial.judgement, self.run.explanation) = (verdict, None);
+        (self.run.trial.verdict, self.run.explanation) = (verdict, None);
         self.variant.clone_from(self.runner.variant);
     }
 

@@ -119,7 +119,7 @@ impl Runner<'_> {
             variants: Some(Variants { scenario: &self.source.scenario, own: self.variant, prepare }),
             ..Assessor::new(&self.experiment, self.limits, interrupt)
         };
-        match assessor.run_to_end(&self.experiment, self.seed)?.assessment.findings() {
+        match assessor.run_to_end(&self.experiment, self.seed)?.result.assessment.findings() {
             [finding] if finding.rule == UNANSWERED => Some(finding.text.clone()),
             _ => None,
         }

@@ -87,8 +87,8 @@ impl Report<'_> {
             let number = script.steps.partition_point(|step| step.at <= violation.at);
             violation.describe(&format!("in step {number}"))
         });
-        let others = result.findings().filter(|finding| !finding.is_violation());
-        violations.chain(others.map(|finding| finding.text)).collect()
+        let others = result.failures().iter().filter(|finding| !finding.is_violation());
+        violations.chain(others.map(|finding| finding.text.clone())).collect()
     }
 
     /// Compares the run with that under the script's own strategy, unless this is that run.

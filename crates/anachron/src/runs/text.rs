@@ -207,7 +207,8 @@ impl Report<'_> {
 
     /// Returns a headline if the history violates the guarantee of a mode that does not promise linearizability.
     fn guarantee_headline(&self, style: Style) -> String {
-        let Some((mode, finding)) = self.weaker_mode().zip(self.assessment.find(Kind::Consistency)) else {
+        let Some((mode, finding)) = self.weaker_mode().zip(self.run.trial.assessment.find(Kind::Consistency))
+        else {
             return String::new();
         };
         // A promise of the configuration, unlike the level of its mode, is among the run's failures.
@@ -241,7 +242,7 @@ impl Report<'_> {
             None => (self.messages_until_last_response(), "up to the last response"),
         };
         let messages = format!("{} {period}, {} lost", count(sent, "message"), thousands(lost));
-        let mut text = verdict::footer(&[result.beside[0].clone(), messages], style);
+        let mut text = verdict::footer(&[result.summary_lines[0].clone(), messages], style);
         if let Some(state) = &result.run.rest {
             let replicas = match state.convergence() {
                 Some(true) => "the replicas converge",
@@ -355,12 +356,13 @@ impl Report<'_> {
     /// Describes what went wrong after healing without being a finding, because the scenario does not require it.
     pub(super) fn unrequired_failures(&self) -> Vec<&'static str> {
         let mut failures = Vec::new();
-        if let Some(state) = self.run.trial.run.rest.as_ref().filter(|_| self.assessment.excused().is_empty())
+        if let Some(state) =
+            self.run.trial.run.rest.as_ref().filter(|_| self.run.trial.assessment.excused().is_empty())
         {
-            if !state.converged && !self.assessment.has(&assess::Evidence::Diverged) {
+            if !state.converged && !self.run.trial.assessment.has(&assess::Evidence::Diverged) {
                 failures.push("the replicas did not converge after all faults healed");
             }
-            if !state.progressed && !self.assessment.has(&assess::Evidence::Stuck) {
+            if !state.progressed && !self.run.trial.assessment.has(&assess::Evidence::Stuck) {
                 failures.push("a new request did not complete after all faults healed");
             }
         }
@@ -373,14 +375,14 @@ impl Report<'_> {
         let mut lines = self.failure_descriptions();
         lines.retain(|line| leading.is_none_or(|failure| !failure.is_quoted_in(line)));
         let mut failures: Vec<&str> = lines.iter().map(String::as_str).collect();
-        let excused = self.assessment.excused();
+        let excused = self.run.trial.assessment.excused();
         failures.extend(self.unrequired_failures());
         if !self.unanswered.is_told {
             failures.push("the scenario does not expect this unavailability; if it is intended, declare it in `expect.available`");
         }
         let mut text: String = failures.iter().map(|failure| failure_lines(failure, style)).collect();
         if let Some(mode) = self.weaker_mode().filter(|_| !self.run.is_linearizable()) {
-            text += &if let Some(finding) = self.assessment.find(Kind::Consistency) {
+            text += &if let Some(finding) = self.run.trial.assessment.find(Kind::Consistency) {
                 let is_leading = leading.is_some_and(|failure| !failure.operations().is_empty());
                 if is_leading || failures.contains(&finding.text.as_str()) {
                     String::new()

@@ -99,7 +99,7 @@ impl Source {
         let id = path.to_str().filter(|_| !is_path);
         let generate = |id| {
             campaign::scenario_text(strategies, id)
-                .or_else(|| matrix::MatrixScenario::parse(id).map(|scenario| scenario.text_with(strategies)))
+                .or_else(|| matrix::MatrixScenario::parse(id).map(|scenario| scenario.text(strategies)))
         };
         let inline =
             path.to_str().filter(|text| text.starts_with('{') && text.ends_with('}') && !path.exists());

@@ -131,7 +131,7 @@ impl Campaign {
             }),
             ..Assessor::new(experiment, self.limits, &never_interrupted)
         };
-        let AssessedRun { result, assessment, observed, .. } = assessor.run(experiment, seed);
+        let AssessedRun { result, observed, .. } = assessor.run(experiment, seed);
         // A weaker guarantee may allow the history not to be linearizable, which is then not the failure.
         let is_consistent =
             matches!(failure.kind, FailureKind::Invariant | FailureKind::Liveness | FailureKind::Divergence);
@@ -158,7 +158,7 @@ impl Campaign {
         let page = Page { title: scenario.title.clone(), views: vec![view], open: 0, source: None };
         let files = [
             save_report(|file| page.write(&[coverage], file)),
-            save_scenario(&self.saved_case(scenario, seed, &assessment)),
+            save_scenario(&self.saved_case(scenario, seed, &result.assessment)),
             format!("Replay: {replay}"),
         ];
         let input = run.report_input(&nodes);

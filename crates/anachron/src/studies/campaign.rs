@@ -1,7 +1,8 @@
-//! Runs a sweep of modes, and converts its results to the released records of a campaign.
+//! Runs a sweep of modes, and reports its results as those of a campaign.
 
 mod render;
 mod retries;
+mod totals;
 
 use std::collections::BTreeMap;
 use std::ops::{ControlFlow, Range};
@@ -16,12 +17,12 @@ use anachron_experiment::strategy::{Mode, StrategyEntry};
 use anachron_report::notice::Notice;
 
 use super::{Error, Evaluator, Event, Status, StrategyMode, is_custom};
-use crate::released::ModeRun;
+use crate::records::ModeRun;
 use crate::scenarios::PROGRAM_STRATEGY;
 use crate::sweeps::{self, Entry, ModeSettings, Results, Row, SmallCase, Sweep};
 use render::{ModeRecord, RunRecord};
 
-/// The settings of [`Evaluator::campaign_with`]. Start from [`CampaignOptions::default`] and assign to its fields.
+/// The settings of [`Evaluator::plan_campaign`]. Start from [`CampaignOptions::default`] and assign to its fields.
 #[derive(Clone, Debug)]
 #[non_exhaustive]
 pub struct CampaignOptions {
@@ -89,50 +90,23 @@ impl Evaluator<'_> {
         bug: Option<&str>,
         seeds: Range<u64>,
     ) -> Result<CampaignResults, Error> {
-        self.campaign_with(
-            modes,
-            &CampaignOptions { seeds, bug: bug.map(str::to_owned), ..CampaignOptions::default() },
-        )
-    }
-
-    /// Like [`campaign`](Self::campaign), with a time budget, shrinking or another generator.
-    ///
-    /// # Errors
-    /// The same as for [`campaign`](Self::campaign).
-    pub fn campaign_with(
-        &self,
-        modes: &[StrategyMode],
-        options: &CampaignOptions,
-    ) -> Result<CampaignResults, Error> {
-        let search =
-            sweeps::Options { seeds: Some(options.seeds.clone()), time: options.time, ..Default::default() };
-        self.campaign_search(modes, options, &search)
-    }
-
-    /// Like [`campaign_with`](Self::campaign_with), but takes the seeds, time, shard, stop condition and storage from `search`.
-    ///
-    /// # Errors
-    /// Also fails if the file is unusable or belongs to another campaign.
-    pub fn campaign_search(
-        &self,
-        modes: &[StrategyMode],
-        options: &CampaignOptions,
-        search: &sweeps::Options,
-    ) -> Result<CampaignResults, Error> {
-        if modes.is_empty() && options.bug.is_none() || search.seeds.as_ref().is_some_and(Range::is_empty) {
+        let options = &CampaignOptions { seeds, bug: bug.map(str::to_owned), ..CampaignOptions::default() };
+        if modes.is_empty() && options.bug.is_none() || options.seeds.is_empty() {
             let modes = self.modes_with_bug(modes, options)?;
             let modes = modes.iter().map(|(_, mode)| ModeResult::new(mode)).collect();
             return Ok(CampaignResults { modes, options: options.clone(), is_complete: true, totals: None });
         }
-        let mut sweep = self.plan_campaign(modes, options, search)?;
+        let search = sweeps::Options { seeds: Some(options.seeds.clone()), ..Default::default() };
+        let mut sweep = self.plan_campaign(modes, options, &search)?;
         sweep.notices().iter().for_each(|notice| self.notify(notice));
         self.run_campaign(&mut sweep, options)
     }
 
-    /// Plans the sweep of [`campaign_search`](Self::campaign_search), so that the caller can open further outputs.
+    /// Plans the sweep of a campaign, so that the caller can open further outputs. `search` has the seeds, time, shard, stop condition
+    /// and storage.
     ///
     /// # Errors
-    /// See [`campaign_search`](Self::campaign_search).
+    /// Fails as [`campaign`](Self::campaign) does, or if the file is unusable or belongs to another campaign.
     #[doc(hidden)]
     pub fn plan_campaign(
         &self,
@@ -149,7 +123,7 @@ impl Evaluator<'_> {
     /// Runs a planned campaign.
     ///
     /// # Errors
-    /// See [`campaign_search`](Self::campaign_search).
+    /// Fails as [`campaign`](Self::campaign) does, or if the file is unusable or belongs to another campaign.
     #[doc(hidden)]
     pub fn run_campaign(
         &self,
@@ -212,9 +186,9 @@ impl Evaluator<'_> {
     }
 
     fn replay_command(&self, mode: &Mode, run: &ModeRun, generator: Generator) -> String {
-        let (scenario, seed) = (&run.scenario, run.seed());
+        let (scenario, seed) = (&run.scenario, run.seed);
         let expect =
-            run.fingerprint().map(|fingerprint| format!(" --expect-run {fingerprint}")).unwrap_or_default();
+            run.fingerprint.map(|fingerprint| format!(" --expect-run {fingerprint}")).unwrap_or_default();
         let program = if mode.name == PROGRAM_STRATEGY { self.program_command } else { "" };
         format!(
             "{} run {scenario} --seed {seed} --engine {}{expect}{program}",
@@ -271,14 +245,14 @@ impl Evaluator<'_> {
                     error = Some(Error::Nondeterministic { mode: mode.name, details: finding.text.clone() });
                     return ControlFlow::Break(());
                 }
-                if time.is_some() && run.seed().is_multiple_of(256) {
-                    self.emit(Event::Message(&format!("seed {}", run.seed())));
+                if time.is_some() && run.seed.is_multiple_of(256) {
+                    self.emit(Event::Message(&format!("seed {}", run.seed)));
                 }
                 if entry.cause.is_some() {
                     self.emit(Event::Failed);
                 }
                 self.emit(Event::Result(&RunRecord { mode, run, assessment, engine: generator.engine() }));
-                result.digest.add(run.fingerprint());
+                result.digest.add(run.fingerprint);
                 result.add_failure(entry, generator, self);
             }
             ControlFlow::Continue(())
@@ -337,7 +311,7 @@ impl ModeResult {
             return;
         }
         let replay = evaluator.replay_command(self.mode, run, generator);
-        self.failures.push(FirstFailure { cause, seed: run.seed(), verdict: entry.verdict_kind(), replay });
+        self.failures.push(FirstFailure { cause, seed: run.seed, verdict: entry.verdict_kind(), replay });
     }
 }
 

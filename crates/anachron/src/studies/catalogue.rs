@@ -408,7 +408,7 @@ impl<'s> VariantResult<'s> {
         plan: Plan,
         mut verification: Verification,
     ) -> Self {
-        verification.check_responses_with(source.strategies, &source.scenario, case);
+        verification.check_responses(source.strategies, &source.scenario, case);
         Self {
             source,
             label: selection.label(source),

@@ -163,7 +163,7 @@ impl Entry {
     }
 
     fn of_drawn_run(run: &AssessedRun, policy: Policy) -> Self {
-        let assessment = &run.assessment;
+        let assessment = &run.result.assessment;
         let mut entry = Self::of_run(run, policy, false);
         entry.cause = assessment.cause().filter(|_| assessment.has_failed()).map(Finding::label);
         entry.coverage = run.observed.states.clone();

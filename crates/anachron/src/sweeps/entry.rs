@@ -20,7 +20,7 @@ use anachron_trace::Fingerprint;
 
 use super::provenance::{FileHashes, RunIdentity};
 use super::tally::{EMPTY_RUN, FALSE_STATEMENT, STEP_LIMIT, SavedCase};
-use crate::released::{ModeRun, OutcomeCell};
+use crate::records::ModeRun;
 
 /// One run of a sweep.
 #[derive(Debug)]
@@ -56,7 +56,6 @@ pub(crate) struct Entry {
     pub saved: Option<SavedCase>,
     /// The run of a mode.
     pub mode_run: Option<Box<ModeRun>>,
-    pub outcome: OutcomeCell,
 }
 
 /// How a run ended, which is counted even where it is no failure.
@@ -107,20 +106,19 @@ impl Entry {
             identity: None,
             saved: None,
             mode_run: None,
-            outcome: OutcomeCell::new(),
         }
     }
 
     /// Creates the entry of a scenario's run, whose verdict is about linearizability unless `is_about_guarantee`.
     pub(super) fn of_run(run: &AssessedRun, policy: Policy, is_about_guarantee: bool) -> Self {
         let result = &run.result;
-        let mut entry = Self::new(result.seed, result.run.fingerprint, &run.assessment);
+        let mut entry = Self::new(result.seed, result.run.fingerprint, &run.result.assessment);
         if !is_about_guarantee {
             entry.verdict = match result.verdict_kind() {
                 VerdictKind::Linearizable => None,
                 VerdictKind::Undecided => Some(Finding::undecided(LINEARIZABILITY)),
                 VerdictKind::NotLinearizable => {
-                    Some(Finding::not_linearizable(&result.run.history, result.verdict(), run.anomaly))
+                    Some(Finding::not_linearizable(&result.run.history, &result.verdict, run.anomaly))
                 }
             };
             entry.counterexample_size = entry.verdict.as_ref().map_or(0, |verdict| verdict.operations.len());
@@ -141,7 +139,7 @@ impl Entry {
         ];
         let reached = milestones.into_iter().filter(|(_, is_reached)| *is_reached);
         Self {
-            failures: result.findings().collect(),
+            failures: result.failures().to_vec(),
             ending,
             severity: policy.severity(run),
             cause: None,

@@ -53,7 +53,7 @@ impl FixedRow {
             variants: self.compares_variants.then_some(variants),
             ..Assessor::new(experiment, limits, interrupted)
         };
-        let mut run = assessor.run_to_end(experiment, seed)?;
+        let run = assessor.run_to_end(experiment, seed)?;
 
         // The verdict on a weak mode's case refers to its own guarantee, unless one on linearizability is expected.
         let has_weaker_guarantee = run
@@ -67,11 +67,10 @@ impl FixedRow {
                 .extend(run.unanswered.clients.iter().map(|client| format!("{UNANSWERED}:{client}")));
         }
 
-        let leaders = run.observed.details.as_ref().map(|details| details.leaders);
-        entry.counts.push((ONE_LEADER, (leaders == Some(1)).into()));
+        entry.counts.push((ONE_LEADER, (run.result.trace_metrics.leaders == 1).into()));
 
         entry.coverage = run.observed.account;
-        if run.result.seen.leaderless > VirtualDuration::ZERO {
+        if run.result.trace_metrics.leaderless > VirtualDuration::ZERO {
             entry.coverage.failover_hint.clone_from(&self.failover_hint);
         }
         if seed.is_multiple_of(CONTROL_INTERVAL) {
@@ -82,8 +81,7 @@ impl FixedRow {
         }
 
         // Measuring may simulate the seed again, which an interrupt cuts short.
-        entry.metrics =
-            self.metrics.compute(experiment, &run.result, run.observed.details.take(), interrupted);
+        entry.metrics = self.metrics.compute(experiment, &run.result, interrupted);
         (!interrupted.load(Ordering::Relaxed)).then_some(entry)
     }
 

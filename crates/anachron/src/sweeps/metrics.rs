@@ -17,7 +17,7 @@ pub(super) mod counts;
 
 use std::sync::atomic::AtomicBool;
 
-pub use anachron_experiment::metrics::{CustomMetric, METRICS, Statistic, Unit, built_in_metrics};
+pub use anachron_experiment::metrics::{CustomMetric, Statistic, Unit, built_in_metrics};
 use anachron_experiment::metrics::{
     Metrics, OVERALL, Selection, Sums, collected_statistics, distribution_name, exact_name, expand_groups,
     statistic_names,
@@ -154,7 +154,7 @@ pub fn sums_of_run(
     interrupted: &AtomicBool,
 ) -> Sums {
     let mut sums = Sums::default();
-    sums.add(&Selection::with_context(experiment, selected).compute(experiment, run, None, interrupted));
+    sums.add(&Selection::with_context(experiment, selected).compute(experiment, run, interrupted));
     sums
 }
 

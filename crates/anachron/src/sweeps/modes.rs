@@ -9,7 +9,8 @@ use super::header::Header;
 use super::tally::{BROKEN_GUARANTEE, Tally};
 use super::{Entry, Row};
 use crate::coverage_text;
-use crate::released::ModeRun;
+pub(crate) use crate::records::ANSWERED;
+use crate::records::ModeRun;
 use crate::runs::Coverage;
 
 /// The name of a sweep of modes.
@@ -17,9 +18,6 @@ pub(super) const CAMPAIGN: &str = "campaign";
 
 /// The count of the seeds whose generated scenario the strategy rejected.
 pub(crate) const FALLBACKS: &str = "fallbacks";
-
-/// The count of the operations that succeeded.
-pub(crate) const ANSWERED: &str = "answered";
 
 /// What the rows of a sweep of modes have in common.
 #[derive(Clone, Copy, Debug)]

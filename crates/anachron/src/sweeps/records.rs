@@ -8,6 +8,7 @@
 //! A CSV file holds only one kind of record: individual runs if `every_run` is set, and otherwise summaries.
 
 use anachron_checker::VerdictKind;
+use anachron_checker::explain::AnomalyKind;
 use anachron_experiment::assess::{Severity, UNANSWERED};
 use anachron_report::jsonl;
 use anachron_report::number::wilson;
@@ -16,6 +17,7 @@ use serde_json::{Value as Json, json};
 use super::header::{Case, Header};
 use super::metrics::{self, Statistic, Unit};
 use super::{Criterion, Entry, Row};
+use crate::records::failures_json;
 use crate::scenarios::Number;
 
 const RUN_COLUMNS: &str = "seed verdict anomaly core converged progressed troubles fingerprint";
@@ -31,6 +33,11 @@ pub struct RunRecord<'a> {
 }
 
 impl<'a> RunRecord<'a> {
+    /// Returns the seed.
+    pub fn seed(self) -> u64 {
+        self.entry.seed
+    }
+
     /// Returns the name of the variant.
     pub fn variant(self) -> &'a str {
         &self.header.cases[self.row].variant
@@ -76,7 +83,14 @@ impl<'a> RunRecord<'a> {
         if !case.parameters.is_empty() {
             fields["point"] = case.parameters.clone().into();
         }
-        self.write_outcome(&mut fields);
+        fields["seed"] = entry.seed.into();
+        fields["verdict"] =
+            if entry.ending.is_empty { "nothing-observed" } else { entry.verdict_kind().name() }.into();
+        fields["anomaly"] = entry.anomaly().map(AnomalyKind::name).into();
+        fields["core"] = (entry.counterexample_size > 0).then_some(entry.counterexample_size).into();
+        fields["converged"] = entry.ending.has_converged.into();
+        fields["progressed"] = entry.ending.has_progressed.into();
+        fields["troubles"] = failures_json(&entry.failures).into();
         if let Some(cause) = &entry.cause {
             fields["cause"] = cause.as_str().into();
         }

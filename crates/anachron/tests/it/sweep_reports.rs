@@ -40,7 +40,7 @@ fn sweep(source: &Source, options: &Options) -> (Grid, Vec<u64>) {
     sweep.map_seeds().unwrap();
     let mut violations = Vec::new();
     let results = sweep.run_with(&AtomicBool::new(false), |runs| {
-        violations.extend(runs.iter().filter(|run| run.is_violation()).map(|run| run.outcome().seed));
+        violations.extend(runs.iter().filter(|run| run.is_violation()).map(|run| run.seed()));
         ControlFlow::Continue(())
     });
     (results.unwrap().grid(Some(source), "anachron", Style::default()).unwrap(), violations)

@@ -46,7 +46,7 @@ fn a_stopped_sweep_resumes_with_its_stored_options() {
         options.storage = Storage::Create(resumed.clone());
         let partial =
             Sweep::new(&scenario(), &options).expect("a plan").run_with(&AtomicBool::new(false), |runs| {
-                if runs[0].outcome().seed == 1 { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }
+                if runs[0].seed() == 1 { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }
             });
         assert!(!partial.expect("partial results").is_complete());
         assert_eq!(Results::open(&resumed).expect("a partial file").runs(), 12);

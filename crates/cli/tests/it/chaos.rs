@@ -405,8 +405,13 @@ fn a_mode_gets_the_same_runs_and_findings_under_another_name() {
             let [original, copy] = runners.each_ref().map(|runner| {
                 let case = runner.generated_case(seed).unwrap();
                 let checks = case.scenario.checks().unwrap();
-                let report = runner.run(&case, Limits::default(), &never);
-                (report.result.fingerprint, report.cause, checks.require, checks.observe)
+                let result = runner.assess(&case, Limits::default(), &never).unwrap().result;
+                (
+                    result.run.fingerprint,
+                    anachron::strategy::Cause::of(&result.assessment),
+                    checks.require,
+                    checks.observe,
+                )
             });
             assert_eq!(original, copy, "{} with seed {seed}", mode.name);
             failures += usize::from(original.1.is_some());

@@ -15,12 +15,13 @@ use crate::harness::{report_skip, runs_all_cases};
 const COPIED: [&str; 6] = ["Cargo.toml", "Cargo.lock", "README.md", "crates", "examples", "xtask"];
 
 /// The starts of the paths under `crates/` whose sentences are reworded.
-const REWORDED: [&str; 11] = [
+const REWORDED: [&str; 12] = [
     "anachron/src/runs/",
     "checker/src/explain/",
     "experiment/src/assess/",
     "experiment/src/coverage/",
-    "experiment/src/released/",
+    "experiment/src/result.rs",
+    "experiment/src/result/evidence.rs",
     "report/src/cause/",
     "report/src/failure/",
     "report/src/phrases",

@@ -1,5 +1,6 @@
 //! Runs one seed of a strategy and applies every check, for all commands alike.
 
+use std::ops::{ControlFlow, Range};
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use anachron_checker::VerdictKind;
@@ -8,10 +9,8 @@ use anachron_checker::levels::State;
 use anachron_scenario::{Scenario, Variant};
 use anachron_sim::{Ending, PANIC_INVARIANT, catch_panic};
 use anachron_trace::{Trace, TraceLimits};
-use anachron_watch::metrics::TraceDetails;
 
-use super::{Assessment, Checked, Evidence, Finding, Kind, Requirements};
-use crate::assess::failures::Unanswered;
+use super::{Assessment, Checked, Evidence, Finding, Kind, Requirements, SeedSearch, Unanswered};
 use crate::check::Limits;
 use crate::run::Prepare;
 use crate::{Coverage, Experiment, RunResult, determinism};
@@ -65,13 +64,11 @@ pub struct Assessor<'a> {
     pub determinism_index: Option<u64>,
 }
 
-/// A run with its findings.
+/// The result of a run, with what its [`Assessor`] has also explained and observed.
 #[doc(hidden)]
 pub struct AssessedRun {
-    /// The run. Its failures exclude those that a retry excused.
+    /// The result.
     pub result: RunResult,
-    /// The findings of every check.
-    pub assessment: Assessment,
     /// The requirements that were checked.
     pub requirements: Option<Requirements>,
     /// The kind of anomaly, if the history is not linearizable.
@@ -96,12 +93,8 @@ pub struct Observed {
     pub states: Coverage,
     /// The trace.
     pub trace: Trace,
-    /// The data for metrics that a result does not hold.
-    pub details: Option<TraceDetails>,
     /// The number of scheduled faults, with [`Recording::States`].
     pub faults: usize,
-    /// The failures that the scenario does not expect, before a campaign's requirements are applied.
-    pub(crate) failures: Vec<Finding>,
     /// Whether the nodes were seen to finish their handoffs and purges, with [`Recording::States`].
     pub(crate) is_backlog_done: bool,
 }
@@ -120,13 +113,13 @@ impl<'a> Assessor<'a> {
         }
     }
 
-    /// Like [`run`](Self::run), but returns `None` if an interrupt may have affected the findings.
+    /// Simulates a seed and checks the run. Returns `None` if an interrupt may have affected the findings.
     pub fn run_to_end(&self, experiment: &Experiment, seed: u64) -> Option<AssessedRun> {
         let assessed = self.run(experiment, seed);
         (!self.interrupted.load(Ordering::Relaxed)).then_some(assessed)
     }
 
-    /// Like [`run`](Self::run), for a strategy that may panic where the simulator does not catch it.
+    /// Simulates a seed and checks the run, for a strategy that may panic where the simulator does not catch it.
     ///
     /// # Errors
     /// Returns the assessment of such a panic, which leaves no run.
@@ -139,7 +132,7 @@ impl<'a> Assessor<'a> {
 
     /// Simulates a seed and checks the run.
     pub fn run(&self, experiment: &Experiment, seed: u64) -> AssessedRun {
-        let (result, mut observed) = self.simulate(experiment, seed);
+        let (result, observed) = self.simulate(experiment, seed);
 
         // A truncated run is not worth explaining, and would look like a liveness failure.
         let is_whole = result.run.ending != Ending::Interrupted;
@@ -153,19 +146,19 @@ impl<'a> Assessor<'a> {
             }
             None => (None, experiment.classify(&result)),
         };
-        let run = Checked::new(result, &mut observed, anomaly);
-        let (Checked { mut result, level, .. }, mut assessment) =
+        let run = Checked::new(result, &observed, anomaly);
+        let Checked { mut result, level, .. } =
             experiment.assess(run, requirements.as_ref(), self.limits, self.interrupted);
 
         let unanswered = if is_whole { self.find_unanswered(&result) } else { Unanswered::default() };
         if !unanswered.is_told {
-            assessment.extend([Evidence::Unanswered(unanswered.clone()).into()]);
+            result.assessment.extend([Evidence::Unanswered(unanswered.clone()).into()]);
         }
-        if let Some(finding) = self.find_nondeterminism(experiment, &result, &assessment) {
-            result.add_failure(&finding);
-            assessment.extend([finding]);
+        if let Some(finding) = self.find_nondeterminism(experiment, &result) {
+            result.add_failure(finding.clone());
+            result.assessment.extend([finding]);
         }
-        AssessedRun { result, assessment, requirements, anomaly, explanation, level, unanswered, observed }
+        AssessedRun { result, requirements, anomaly, explanation, level, unanswered, observed }
     }
 
     fn simulate(&self, experiment: &Experiment, seed: u64) -> (RunResult, Observed) {
@@ -188,24 +181,41 @@ impl<'a> Assessor<'a> {
             && !history.is_vacuous();
         match self.variants {
             Some(Variants { scenario, own, prepare }) if applies => {
-                Unanswered::find_with(prepare, scenario, own, history)
+                Unanswered::find(prepare, scenario, own, history)
             }
             _ => Unanswered::default(),
         }
     }
 
-    fn find_nondeterminism(
-        &self,
-        experiment: &Experiment,
-        result: &RunResult,
-        assessment: &Assessment,
-    ) -> Option<Finding> {
+    fn find_nondeterminism(&self, experiment: &Experiment, result: &RunResult) -> Option<Finding> {
         let index = self.determinism_index?;
-        if assessment.severity() <= super::Severity::Empty && !determinism::is_sampled(index) {
+        if result.assessment.severity() <= super::Severity::Empty && !determinism::is_sampled(index) {
             return None;
         }
         let difference =
             determinism::check(experiment, result.seed, result.run.fingerprint, self.interrupted)?;
         Some(Finding::nondeterminism(difference.to_string()))
+    }
+}
+
+impl Experiment {
+    /// Assesses a range of seeds on `limits.threads` threads, and passes what `measure` makes of each run to `consume`, in seed
+    /// order. After an interrupt, the consumed seeds are a prefix of the range.
+    pub fn assess_seeds<T: Send>(
+        &self,
+        seeds: Range<u64>,
+        limits: Limits,
+        interrupted: &AtomicBool,
+        measure: &(dyn Fn(AssessedRun) -> T + Sync),
+        consume: &mut (dyn FnMut(T) + Send),
+    ) {
+        let work = |_, seed| {
+            Assessor::new(self, limits.per_thread(), interrupted).run_to_end(self, seed).map(measure)
+        };
+        let search = SeedSearch { seeds, rows: 1, time: None, threads: limits.threads, interrupted };
+        search.run(&work, &mut |measured| {
+            measured.into_iter().for_each(&mut *consume);
+            ControlFlow::Continue(())
+        });
     }
 }

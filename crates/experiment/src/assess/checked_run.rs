@@ -6,7 +6,7 @@
 //! |---|---|
 //! | `run` | Nothing |
 //! | `run_accounted`, `run_observed` | Which of the scenario's faults and commands have acted |
-//! | `run_with_coverage`, `run_counting_states` | The states that a campaign looks for, in a given environment |
+//! | `run_counting_states` | The states that a campaign looks for, in a given environment |
 //! | `run_with_events` | The first events |
 //! | `run_with_trace`, `run_traced` | The events around the violation |
 
@@ -24,7 +24,7 @@ use anachron_watch::metrics::TraceMetrics;
 use super::failures::{silent_since, unexpected_failures};
 use super::observer::ActivityObserver;
 use super::states::CoverageObserver;
-use super::{Backlog, Evidence, Finding, Observed, convergence};
+use super::{Assessment, Backlog, Evidence, Finding, Observed, convergence};
 use crate::check::{Limits, check_history};
 use crate::coverage::Coverage;
 use crate::run::REPLY_INVARIANT;
@@ -69,19 +69,9 @@ impl Experiment {
         (RunResult { events: std::mem::take(&mut observed.trace.events), ..result }, observed)
     }
 
-    /// Runs and checks the strategy in `environment`, and returns the result with the run's coverage.
+    /// Runs and checks the strategy in `environment`, and counts the states that the run reaches.
     ///
     /// Setting `interrupted` stops only the check, because a truncated run would look like a liveness failure.
-    pub fn run_with_coverage(
-        &self,
-        environment: &Environment,
-        limits: Limits,
-        interrupted: &AtomicBool,
-    ) -> (RunResult, Coverage) {
-        let (result, observed) = self.run_counting_states(environment, limits, interrupted);
-        (result, observed.states)
-    }
-
     pub(crate) fn run_counting_states(
         &self,
         environment: &Environment,
@@ -97,10 +87,10 @@ impl Experiment {
         let run = self.strategy.simulate(environment, &mut observer, stop);
         let mut states = observer.finish(&run);
         let violations = self.review.violations(observer.monitor, self.keeps_commits);
-        let (result, failures) = self.check_run(environment.seed, run, violations, limits, interrupted);
-        self.review.add_notes(self, environment, &result, &failures, &mut states);
+        let result = self.check_run(environment.seed, run, violations, limits, interrupted);
+        self.review.add_notes(self, environment, &result, &mut states);
         let (faults, is_backlog_done) = (environment.faults.len(), observer.is_backlog_done);
-        (result, Observed { states, faults, failures, is_backlog_done, ..Observed::default() })
+        (result, Observed { states, faults, is_backlog_done, ..Observed::default() })
     }
 
     /// Like [`run`](Self::run), but also returns the events of the trace, up to [`MAX_EVENTS`].
@@ -211,16 +201,13 @@ impl Experiment {
         let violations = self.review.violations(observer.watch, self.keeps_commits);
         let trace_bytes = observer.chronicle.as_ref().map_or(0, BoundedRecorder::bytes);
         let limits = Limits { memory: limits.memory.saturating_sub(trace_bytes), ..limits };
-        let (result, failures) = self.check_run(seed, run, violations, limits, interrupted);
+        let result = self.check_run(seed, run, violations, limits, interrupted);
         let trace = observer.chronicle.map(BoundedRecorder::into_trace).unwrap_or_default();
         let mut account = self.checklist.account(&result, activity, &random);
         let coverage = if counts_states { &mut states } else { &mut account };
-        self.review.add_notes(self, &environment, &result, &failures, coverage);
-        let (collected, details) =
-            observer.meter.finish_workload(workload_end(&result.run.history, self.world.duration));
-        let recorded =
-            Observed { account, states, trace, details: Some(details), failures, ..Observed::default() };
-        (RunResult { seen: collected, ..result }, recorded)
+        self.review.add_notes(self, &environment, &result, coverage);
+        let trace_metrics = observer.meter.finish(workload_end(&result.run.history, self.world.duration));
+        (RunResult { trace_metrics, ..result }, Observed { account, states, trace, ..Observed::default() })
     }
 
     fn states_observer(&self, environment: &Environment) -> CoverageObserver {
@@ -232,7 +219,7 @@ impl Experiment {
         observer
     }
 
-    /// Checks a run's history, and returns the result with the failures that its scenario does not expect.
+    /// Checks a run's history, and assesses the run like that of an ordinary scenario. An anomaly is not classified.
     fn check_run(
         &self,
         seed: u64,
@@ -240,7 +227,7 @@ impl Experiment {
         mut violations: Vec<InvariantViolation>,
         limits: Limits,
         interrupted: &AtomicBool,
-    ) -> (RunResult, Vec<Finding>) {
+    ) -> RunResult {
         let stats = response_stats(&run, self.world.duration);
         if self.skipped_probes.is_some() && silent_since(&run, self.world.duration).is_some() {
             // The clients may only have contacted a node that was down. Ruling that out requires probing every node.
@@ -277,16 +264,18 @@ impl Experiment {
         let mut result = RunResult {
             seed,
             run,
-            judgement: verdict,
-            answering: stats,
-            troubles: Vec::new(),
-            expected_breaches: expected_violations,
-            beside: Vec::new(),
-            seen: TraceMetrics::default(),
+            verdict,
+            assessment: Assessment::default(),
+            failures,
+            expected_violations,
+            responses: stats,
+            summary_lines: Vec::new(),
+            trace_metrics: TraceMetrics::default(),
             events: Vec::new(),
         };
-        result.set_failures(&failures);
-        (result, failures)
+        result.assessment = self.findings(&result, result.verdict_finding(None)).collect();
+        result.summarize();
+        result
     }
 
     /// Explains why a run's history is not linearizable. Returns `None` if no violation was found.
@@ -296,8 +285,7 @@ impl Experiment {
 
     /// Like [`explain`](Self::explain), but returns a summary if the budget's callback asks to stop.
     pub fn explain_within(&self, result: &RunResult, budget: &mut Budget<'_>) -> Option<Explanation> {
-        let (subject, counterexample) =
-            first_violation(&result.run.history, &self.options, result.verdict())?;
+        let (subject, counterexample) = first_violation(&result.run.history, &self.options, &result.verdict)?;
         explain_within(&subject, counterexample, budget)
     }
 
@@ -305,7 +293,7 @@ impl Experiment {
     /// they occurred.
     pub fn explain_with_extent(&self, result: &RunResult) -> Option<Explanation> {
         let explanation = self.explain(result)?;
-        Some(explanation.with_extent(&result.run.history, &self.options, result.verdict()))
+        Some(explanation.with_extent(&result.run.history, &self.options, &result.verdict))
     }
 }
 
@@ -323,7 +311,7 @@ impl Holds<History> for RunResult {
 
 impl Holds<HistoryVerdict> for RunResult {
     fn held(&self) -> &HistoryVerdict {
-        self.verdict()
+        &self.verdict
     }
 }
 

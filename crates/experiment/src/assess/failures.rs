@@ -1,44 +1,21 @@
 //! Finds the failures of a run that its history's verdict does not cover, such as a cluster that has stopped responding.
 
-use std::fmt;
 use std::sync::atomic::AtomicBool;
 
-use anachron_history::{History, Record, Timestamp, describe_unanswered, unanswered_clients};
+use anachron_history::{History, Record, Timestamp, unanswered_clients};
 use anachron_scenario::{Available, Completes, Expectation, ExpectedVerdict, Scenario, Variant};
 use anachron_sim::{FinalState, Run};
 use anachron_vocabulary::{ClientId, Outcome, Value, VirtualDuration, VirtualTime};
 
-use super::{Evidence, Finding};
+use super::{Evidence, Finding, Unanswered};
 use crate::run::Prepare;
 use crate::watch::InvariantViolation;
 use crate::workload::{declares_silence, requests, response_stats, to_virtual_time};
 
-/// The clients that should have received a response in a run but did not, which makes their part of the
-/// history trivially correct.
-///
-/// If the variant has `expect.available` intervals, these are the clients of each interval in which no
-/// operation completed. Otherwise, they are the clients that receive a response in some variant with the
-/// anomaly, but not in this run. The variants have the same operations and faults, so a missing response is
-/// caused by the fix. A failed operation does not count as a response, but the denial of a lock that is
-/// already held does.
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub struct Unanswered {
-    /// The names of the clients.
-    pub clients: Vec<String>,
-    /// Whether the variant's expectations declare that these clients receive no response. Also `true` if there
-    /// are no such clients.
-    pub is_told: bool,
-}
-
 impl Unanswered {
-    /// Like [`find`](Self::find), but builds the other variants with `prepare`, so that they may use custom
-    /// strategies.
-    pub fn find_with(
-        prepare: Prepare<'_>,
-        scenario: &Scenario,
-        variant: &Variant,
-        history: &History,
-    ) -> Self {
+    /// Finds the unanswered clients in a run of `variant`. `prepare` builds the other variants, which run only if some client
+    /// received no response.
+    pub fn find(prepare: Prepare<'_>, scenario: &Scenario, variant: &Variant, history: &History) -> Self {
         // A script shows what became of each request.
         if scenario.has_steps() && variant.expect.available.is_empty() {
             return Self::default();
@@ -61,24 +38,6 @@ impl Unanswered {
             clients: clients.iter().map(|&client| history.client_name(client).to_owned()).collect(),
             is_told: is_declared,
         }
-    }
-
-    /// Returns whether there are no unanswered clients.
-    pub fn is_empty(&self) -> bool {
-        self.clients.is_empty()
-    }
-}
-
-/// No unanswered clients.
-impl Default for Unanswered {
-    fn default() -> Self {
-        Self { clients: Vec::new(), is_told: true }
-    }
-}
-
-impl fmt::Display for Unanswered {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&describe_unanswered(&self.clients))
     }
 }
 

@@ -3,12 +3,9 @@
 use anachron_checker::VerdictKind;
 use anachron_checker::explain::AnomalyKind;
 
-use super::{AssessedRun, Assessment, Expectation, Finding, Kind, LINEARIZABILITY, Requirements, Severity};
+use super::{AssessedRun, Expectation, Finding, Kind, LINEARIZABILITY, Requirements, Severity, UNANSWERED};
 use crate::coverage::Doubt;
 use crate::{Coverage, CoverageWarning, RunResult};
-
-/// The rule of the finding that a client received no response, although it does in another variant.
-pub const UNANSWERED: &str = "unanswered";
 
 /// How many runs of a search may have no successful operation.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -83,7 +80,7 @@ impl Policy {
 
     /// Returns the result of a run.
     pub fn severity(self, run: &AssessedRun) -> Severity {
-        self.severity_of(&run.assessment, &run.result, run.anomaly, run.requirements)
+        self.severity_of(&run.result, run.anomaly, run.requirements)
             .max(self.severity_of_coverage(&run.observed.account))
             .max(self.severity_of_coverage(&run.observed.states))
     }
@@ -120,12 +117,11 @@ impl Policy {
     /// Returns the result of a run's verdict and findings alone.
     pub fn severity_of(
         self,
-        assessment: &Assessment,
         result: &RunResult,
         anomaly: Option<AnomalyKind>,
         requirements: Option<Requirements>,
     ) -> Severity {
-        let verdict = result.verdict_kind();
+        let (assessment, verdict) = (&result.assessment, result.verdict_kind());
         if self.permits_weak_histories {
             let is_undecided = verdict == VerdictKind::Undecided;
             return assessment.severity().max(if is_undecided {

@@ -28,8 +28,6 @@ const GUARANTEE: &str = "Consistency guarantee";
 #[derive(Clone)]
 pub(crate) struct Checked {
     pub result: RunResult,
-    /// The findings other than the verdict on the history, in the order in which they are reported.
-    pub failures: Vec<Finding>,
     /// The kind of anomaly, if the history is not linearizable.
     pub anomaly: Option<AnomalyKind>,
     /// Whether the history satisfies the mode's weaker guarantee, if it has one that can be checked.
@@ -39,10 +37,9 @@ pub(crate) struct Checked {
 }
 
 impl Checked {
-    /// Takes the failures out of a run's observations.
-    pub(crate) fn new(result: RunResult, observed: &mut Observed, anomaly: Option<AnomalyKind>) -> Self {
-        let failures = std::mem::take(&mut observed.failures);
-        Self { result, failures, anomaly, level: None, is_backlog_done: observed.is_backlog_done }
+    /// Wraps a run to which no requirements have been applied.
+    pub(crate) fn new(result: RunResult, observed: &Observed, anomaly: Option<AnomalyKind>) -> Self {
+        Self { result, anomaly, level: None, is_backlog_done: observed.is_backlog_done }
     }
 }
 
@@ -55,19 +52,29 @@ impl Experiment {
         requirements: Option<&Requirements>,
         limits: Limits,
         interrupted: &AtomicBool,
-    ) -> (Checked, Assessment) {
+    ) -> Checked {
         let subject =
             Simulation { experiment: self, requirements: requirements.copied(), limits, interrupted };
         let Ok((mut run, assessment)) = assess_with_retry(&subject, subject.check(run, None));
         if requirements.is_some() {
-            run.failures.retain(|failure| assessment.findings().contains(failure));
-            run.result.set_failures(&run.failures);
+            run.result.retain_failures(|failure| assessment.findings().contains(failure));
         }
-        (run, assessment)
+        run.result.assessment = assessment;
+        run
+    }
+
+    /// Returns a run's failures, the finding about its `consistency`, and the finding that it has nothing to check.
+    pub(super) fn findings(
+        &self,
+        result: &RunResult,
+        consistency: Option<Finding>,
+    ) -> impl Iterator<Item = Finding> {
+        let empty = self.observes_nothing(&result.run).then(Finding::empty);
+        result.failures.iter().cloned().chain(consistency).chain(empty)
     }
 
     pub(crate) fn classify(&self, result: &RunResult) -> Option<AnomalyKind> {
-        first_violation(&result.run.history, &self.options, result.verdict())
+        first_violation(&result.run.history, &self.options, &result.verdict)
             .and_then(|(subject, found)| classify(subject, found))
     }
 }
@@ -79,7 +86,7 @@ impl RunResult {
             VerdictKind::Linearizable => None,
             VerdictKind::Undecided => Some(Finding::undecided(LINEARIZABILITY)),
             VerdictKind::NotLinearizable => {
-                Some(Finding::not_linearizable(&self.run.history, self.verdict(), anomaly))
+                Some(Finding::not_linearizable(&self.run.history, &self.verdict, anomaly))
             }
         }
     }
@@ -120,7 +127,7 @@ impl Simulation<'_> {
         let result = Guarantee::from(level).check(
             &result.run.history,
             &experiment.options,
-            Some(result.verdict()),
+            Some(&result.verdict),
             &mut budget,
         );
         result.expect("a scenario's operations match its model").state
@@ -129,7 +136,9 @@ impl Simulation<'_> {
     /// Applies the checks that only a campaign's scenarios have. A retry passes the environment that it has `changed`.
     fn check(&self, run: Checked, changed: Option<Environment>) -> Checked {
         let Some(requirements) = &self.requirements else { return run };
-        let Checked { mut result, mut failures, anomaly, is_backlog_done, .. } = run;
+        let Checked { mut result, anomaly, is_backlog_done, .. } = run;
+        let has_panicked = result.panic().is_some();
+        let mut failures = std::mem::take(&mut result.failures);
         let mode = &requirements.mode;
         failures.retain(|failure| match &failure.evidence {
             Some(Evidence::LostValues(values)) => values.len() > updates_during_probes(&result.run.history),
@@ -148,16 +157,17 @@ impl Simulation<'_> {
             }),
         };
         // A panic ends the run early, so the run says nothing about liveness or convergence.
-        if result.panic().is_none() {
+        if !has_panicked {
             self.check_recovery(&result.run, requirements, &mut failures);
             failures.extend(self.check_promises(&result, requirements, changed, is_backlog_done));
         }
-        failures.extend(result.expected_breaches.drain(..).map(|violation| Finding::from(&violation)));
+        failures.extend(result.expected_violations.drain(..).map(|violation| Finding::from(&violation)));
         // A program that has exited or broken the protocol explains any request that is left unanswered.
         if self.experiment.strategy.declared().is_program && failures.iter().any(Finding::is_violation) {
             failures.retain(|failure| failure.kind != Kind::Liveness);
         }
-        Checked { result, failures, anomaly, level, is_backlog_done }
+        result.failures = failures;
+        Checked { result, anomaly, level, is_backlog_done }
     }
 
     fn check_promises(
@@ -211,12 +221,12 @@ impl Subject for Simulation<'_> {
     type Error = Infallible;
 
     fn execute(&self, environment: Environment) -> Result<Checked, Infallible> {
-        let (result, mut observed) =
+        let (result, observed) =
             self.experiment.run_counting_states(&environment, self.limits, self.interrupted);
-        Ok(self.check(Checked::new(result, &mut observed, None), Some(environment)))
+        Ok(self.check(Checked::new(result, &observed, None), Some(environment)))
     }
 
-    fn assess(&self, Checked { result, failures, anomaly, level, .. }: &Checked) -> Assessment {
+    fn assess(&self, Checked { result, anomaly, level, .. }: &Checked) -> Assessment {
         let weaker =
             self.requirements.map(|requirements| requirements.mode).filter(|mode| !mode.is_linearizable());
         let consistency = match (weaker, level) {
@@ -230,8 +240,7 @@ impl Subject for Simulation<'_> {
             }
             (Some(_), Some(_)) => Some(Finding::undecided(GUARANTEE)),
         };
-        let empty = self.experiment.observes_nothing(&result.run).then(Finding::empty);
-        let findings = failures.iter().cloned().chain(consistency).chain(empty);
+        let findings = self.experiment.findings(result, consistency);
 
         // A note reports what was not promised.
         let promised = self.requirements.and_then(|required| required.promised);

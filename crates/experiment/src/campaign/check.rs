@@ -4,8 +4,7 @@ use std::fmt;
 
 use anachron_checker::explain::AnomalyKind;
 
-use crate::RunResult;
-use crate::assess::{Assessment, Finding, Kind, LINEARIZABILITY};
+use crate::assess::{Assessment, Kind, LINEARIZABILITY};
 use crate::watch::invariant_title;
 
 /// The most specific symptom of a failing run, by which failures are grouped.
@@ -33,11 +32,6 @@ pub enum Cause {
 }
 
 impl Cause {
-    /// Returns the panic or the first invariant violation of a run, which is closer to the bug than any later symptom.
-    pub fn violated_invariant(result: &RunResult) -> Option<Self> {
-        Self::of(&result.invariant_violations().map(Finding::from).collect())
-    }
-
     /// Returns the cause of a run, unless it has passed.
     #[doc(hidden)]
     pub fn of(assessment: &Assessment) -> Option<Self> {

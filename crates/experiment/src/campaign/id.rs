@@ -1,7 +1,7 @@
 //! Reads the IDs of a campaign's scenarios, such as `campaign-raft-log` and `swarm-raft-log-17-reduced`.
 //!
 //! A generated or saved scenario states its checks, so its ID is only a name. [`scenario_text`] generates the scenario that an ID
-//! names, and `released/checks.rs` migrates the files whose ID implied their checks. No other module parses such an ID.
+//! names, and `migrate.rs` migrates the files whose ID implied their checks. No other module parses such an ID.
 
 use anachron_scenario::{Check, Scenario};
 

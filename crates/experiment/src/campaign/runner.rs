@@ -26,13 +26,13 @@ type Prepare<'a> = Box<dyn Fn(&Scenario, &Variant) -> Result<Experiment, Experim
 ///
 /// ```
 /// use std::sync::atomic::AtomicBool;
-/// use anachron_experiment::campaign::{Generator, Runner, find};
+/// use anachron_experiment::campaign::{Cause, Generator, Runner, find};
 /// use anachron_experiment::check::Limits;
 ///
 /// let (entry, mode) = find("abd").unwrap();
 /// let runner = Runner::new(entry, mode, Some("abd-writer-skips-query"), Generator::Swarm)?;
-/// let fails = |seed| runner.run(&runner.case(seed), Limits::default(), &AtomicBool::new(false)).cause.is_some();
-/// assert!((0..10).any(fails));
+/// let run = |seed| runner.assess(&runner.case(seed), Limits::default(), &AtomicBool::new(false)).unwrap();
+/// assert!((0..10).any(|seed| Cause::of(&run(seed).result.assessment).is_some()));
 /// # Ok::<(), anachron_experiment::ExperimentError>(())
 /// ```
 pub struct Runner<'a> {
@@ -298,6 +298,9 @@ impl<'a> Runner<'a> {
 
     /// Runs a case and checks the mode's guarantees.
     ///
+    /// Except with the classic generator, a liveness or convergence failure of a run that may merely be slow to recover counts
+    /// only if it recurs in a second run that has longer.
+    ///
     /// # Errors
     /// See [`Assessor::try_run`].
     #[doc(hidden)]
@@ -412,7 +415,13 @@ mod tests {
                     vec![Check::Probes, Check::Promises],
                 )));
                 let case = runner.prepare_case(stated, scenario.variants[0].seed).unwrap();
-                runner.run(&case, Limits::default(), &AtomicBool::new(false)).cause
+                Cause::of(
+                    &runner
+                        .assess(&case, Limits::default(), &AtomicBool::new(false))
+                        .unwrap()
+                        .result
+                        .assessment,
+                )
             };
             // In one Raft run, the only replica that lags is not a member. In the other, the snapshot is resent in time.
             let is_late = matches!(cause(None), Some(Cause::Liveness | Cause::Divergence));

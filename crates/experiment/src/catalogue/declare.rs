@@ -169,7 +169,7 @@ impl Declarer<'_> {
                 Expectation { kind, ..Expectation::new(ExpectedVerdict::NotLinearizable) };
         }
         if !self.passes_own_seed(scenario, index)? {
-            declare_failure(scenario, index, &run.assessment);
+            declare_failure(scenario, index, &run.result.assessment);
         }
         Ok(())
     }

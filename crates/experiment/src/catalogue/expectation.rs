@@ -14,7 +14,7 @@ use anachron_vocabulary::VirtualDuration;
 
 use super::{Case, INVARIANTS_FIELD, Mismatch, VACUOUS_FIELD};
 use crate::assess::failures::{count_completed, silent_since};
-use crate::assess::{AssessedRun, Assessment, Evidence, Finding, Kind, Requirements, Severity};
+use crate::assess::{Assessment, Evidence, Finding, Kind, Requirements, Severity};
 use crate::check::Limits;
 use crate::metrics::bounds::to_number;
 use crate::metrics::{Metrics, Sums, Unit};
@@ -25,10 +25,8 @@ use crate::{Experiment, RunResult, find_anomaly};
 
 /// Returns a run without its known failures, and the expectations that it does not meet. A campaign's case also gets the
 /// campaign's checks, as in `run` and `sweep`.
-pub(super) fn check_result(
-    case: &Case<'_>,
-    AssessedRun { mut result, assessment, .. }: AssessedRun,
-) -> (RunResult, Vec<Mismatch>) {
+pub(super) fn check_result(case: &Case<'_>, mut result: RunResult) -> (RunResult, Vec<Mismatch>) {
+    let assessment = &result.assessment;
     let Case { variant, experiment } = case;
     let known: Vec<&Finding> = assessment
         .findings()
@@ -36,7 +34,7 @@ pub(super) fn check_result(
         .filter(|finding| finding.kind.severity() >= Severity::Failure && is_known(experiment, finding.rule))
         .collect();
     let mut collector = Collector { result: &result, unmet: Vec::new() };
-    collector.require_known_failures(&experiment.known_failures, &known, &assessment);
+    collector.require_known_failures(&experiment.known_failures, &known, assessment);
 
     let mut unmet = compare_with_expectation(variant, experiment, &result, &known);
     if let Some(requirements) = &experiment.requirements {
@@ -61,9 +59,7 @@ pub(super) fn check_result(
 
     let unmet = collector.unmet;
     if !known.is_empty() {
-        let others: Vec<Finding> =
-            result.findings().filter(|finding| !is_known(experiment, finding.rule)).collect();
-        result.set_failures(&others);
+        result.retain_failures(|finding| !is_known(experiment, finding.rule));
     }
     (result, unmet)
 }
@@ -203,7 +199,7 @@ pub(super) fn check_certificate_and_levels(
     let options = &case.experiment.options;
     let mut collector = Collector { result, unmet: Vec::new() };
     let verifier = Verifier::new(&result.run.history);
-    for subhistory in &result.verdict().parts {
+    for subhistory in &result.verdict.parts {
         match verifier.verify(options, subhistory) {
             // An undecided subhistory is already reported through the verdict.
             Ok(()) | Err(Flaw::Undecided) => {}
@@ -286,7 +282,7 @@ pub(super) fn check_levels(
     let mut stop =
         || interrupted.load(Ordering::Relaxed) || deadline.is_some_and(|deadline| Instant::now() >= deadline);
     let mut budget = Budget::with_stop(&mut stop).memory(limits.memory);
-    let verdict = result.verdict().clone();
+    let verdict = result.verdict.clone();
     classify_with_verdict(&result.run.history, &case.experiment.options, verdict, &mut budget, &mut |_| {})
         .expect("the history was just checked against this model")
 }

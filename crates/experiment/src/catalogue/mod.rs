@@ -30,14 +30,12 @@ use anachron_scenario::{ExpectedVerdict, Scenario, Variant};
 use anachron_sorted::{SortedMap, SortedSet};
 use anachron_trace::Fingerprint;
 
-use crate::assess::{Assessor, Evidence, Severity, Variants};
+use crate::assess::{Assessor, Evidence, Finding, Severity, Unanswered, Variants};
 use crate::check::Limits;
 use crate::run::Prepare;
-use crate::run_failure::Unanswered;
-use crate::strategy::{StrategyEntry, built_in_strategies};
-use crate::{Coverage, Experiment};
+use crate::strategy::StrategyEntry;
+use crate::{Coverage, Experiment, RunResult};
 
-pub use crate::released::catalogue::Warning;
 pub use declare::{Declarations, declare_failure, declare_idle_parts, declare_outcomes};
 #[doc(hidden)]
 pub use expectation::check_expectations;
@@ -132,18 +130,7 @@ impl Verification {
     ///
     /// Does nothing unless the variant is expected to be linearizable and has met its expectations. A campaign's case may
     /// leave clients without a response.
-    pub fn check_responses(&mut self, scenario: &Scenario, case: &Case<'_>) {
-        self.check_responses_with(built_in_strategies(), scenario, case);
-    }
-
-    /// Like [`check_responses`](Self::check_responses), for variants that may use any of `strategies`.
-    #[doc(hidden)]
-    pub fn check_responses_with(
-        &mut self,
-        strategies: &[StrategyEntry],
-        scenario: &Scenario,
-        case: &Case<'_>,
-    ) {
+    pub fn check_responses(&mut self, strategies: &[StrategyEntry], scenario: &Scenario, case: &Case<'_>) {
         let prepare = &|scenario: &_, variant: &_| Experiment::with_strategies(strategies, scenario, variant);
         self.check_responses_of(prepare, scenario, case);
     }
@@ -165,7 +152,7 @@ impl Verification {
         self.unanswered = run.unanswered;
         if !self.unanswered.is_told {
             let failure = Evidence::Unanswered(self.unanswered.clone()).into();
-            self.warnings.push(Warning::new(&failure, &run.result));
+            self.warnings.push(Warning::new(failure, &run.result));
         }
     }
 
@@ -177,6 +164,23 @@ impl Verification {
     /// Returns whether the only problem is that the checker reached its time or memory limit.
     pub fn is_undecided(&self) -> bool {
         !self.missed.is_empty() && self.missed.iter().all(|unmet| unmet.undecided)
+    }
+}
+
+/// A run failure that the scenario does not expect, such as clients that stop receiving responses.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct Warning {
+    /// The failure.
+    pub finding: Finding,
+    /// The seed.
+    pub seed: u64,
+    /// The run's fingerprint.
+    pub fingerprint: Fingerprint,
+}
+
+impl Warning {
+    fn new(finding: Finding, result: &RunResult) -> Self {
+        Self { finding, seed: result.seed, fingerprint: result.run.fingerprint }
     }
 }
 

@@ -149,9 +149,9 @@ fn run_unit(
         }
         let mut run = Assessor::new(&case.experiment, limits, interrupted).run(&case.experiment, seed);
         let coverage = std::mem::take(&mut run.observed.account);
-        let failures = failure_names(&run.assessment);
-        let unlisted = unlisted_invariants(case, &run.assessment);
-        let (result, mut unmet) = check_result(case, run);
+        let failures = failure_names(&run.result.assessment);
+        let unlisted = unlisted_invariants(case, &run.result.assessment);
+        let (result, mut unmet) = check_result(case, run.result);
         if is_default_seed && occurs != Occurs::Never {
             unmet.extend(check_certificate_and_levels(case, &result, limits, interrupted));
         }
@@ -288,15 +288,17 @@ impl Verification {
     /// Adds a warning for each run failure, except for the invariant violations that count as unmet expectations.
     fn warn_about_failures(&mut self, result: &RunResult, case: &Case<'_>) {
         let includes_invariants = reports_invariants_as_failures(case);
-        for failure in result.findings().filter(|failure| includes_invariants || !failure.is_violation()) {
-            self.add_warning(Warning::new(&failure, result));
+        for failure in
+            result.failures().iter().filter(|failure| includes_invariants || !failure.is_violation())
+        {
+            self.add_warning(Warning::new(failure.clone(), result));
         }
     }
 
     /// Adds a warning, keeping only the smallest seed of each kind.
     fn add_warning(&mut self, warning: Warning) {
-        let kind = warning.trouble.name();
-        match self.warnings.iter_mut().find(|existing| existing.trouble.name() == kind) {
+        let kind = warning.finding.name();
+        match self.warnings.iter_mut().find(|existing| existing.finding.name() == kind) {
             None => self.warnings.push(warning),
             Some(existing) if warning.seed < existing.seed => *existing = warning,
             Some(_) => {}

@@ -18,7 +18,7 @@ use anachron_scenario::Scenario;
 use serde_json::{Value as Json, json};
 
 use crate::strategy::mode::{Clocks, Cluster, Crashes, Object, options, with_value};
-use crate::strategy::{Mode, StrategyEntry, built_in_strategies, is_built_in, modes, modes_in};
+use crate::strategy::{Mode, StrategyEntry, is_built_in, modes, modes_in};
 use crate::{Experiment, ExperimentError};
 
 /// The number of replicas.
@@ -110,15 +110,10 @@ impl MatrixScenario {
         Some(Self { trouble: faults, cluster })
     }
 
-    /// Like [`text_with`](Self::text_with), for the built-in strategies.
-    pub fn text(self) -> String {
-        self.text_with(built_in_strategies())
-    }
-
     /// Returns the scenario as JSON, with a variant for each mode in `table` that supports it.
     ///
     /// The operations and faults do not depend on `table`, so adding a strategy changes no other variant's runs.
-    pub fn text_with(self, table: &[StrategyEntry]) -> String {
+    pub fn text(self, table: &[StrategyEntry]) -> String {
         let modes = modes_in(table).filter(|&(entry, mode)| {
             mode.cluster == self.cluster
                 && !entry.has_manual_failover(mode)

@@ -152,7 +152,7 @@ impl Survey<'_> {
     ) {
         let mut stop = || self.is_interrupted();
         let mut budget = Budget::with_stop(&mut stop).configurations(MAX_CONFIGURATIONS).memory(MEMORY_LIMIT);
-        let verdict = result.verdict().clone();
+        let verdict = result.verdict.clone();
         let history = &result.run.history;
         let level_results =
             classify_with_verdict(history, &experiment.options, verdict, &mut budget, &mut |_| {})

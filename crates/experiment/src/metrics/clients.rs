@@ -157,7 +157,7 @@ pub(super) fn faulty(set: &OperationSet<'_>) -> Option<MetricValue> {
     let duration = set.run.experiment.world.duration.0;
     let mut active = 0;
     let mut covered = 0;
-    for (start, end) in &set.run.details().faults {
+    for (start, end) in &set.run.result.trace_metrics.faults {
         let end = end.map_or(duration, |end| end.0);
         if start.0 > 0 || end < duration {
             active += set.overlap(&(start.0.max(covered)..end));

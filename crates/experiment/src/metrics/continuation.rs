@@ -50,11 +50,11 @@ pub(super) fn follow(
     for _ in 0..MAX_ATTEMPTS {
         // Timestamps are signed.
         environment.duration = VirtualDuration(duration.0.saturating_add(extra).min(u64::MAX / 2));
-        let (run, trace, details) = experiment.run_metered(&environment, interrupted);
+        let (run, trace) = experiment.run_metered(&environment, interrupted);
         if !extends(&run.history.records, workload_records(&result.run.history, duration)) {
             break;
         }
-        let longer = Continuation { history: run.history, nodes: trace.asked, attempts: details.attempts };
+        let longer = Continuation { history: run.history, nodes: trace.asked, attempts: trace.attempts };
         let history = &continued.insert(longer).history;
         if run.ending != Ending::TimeUp || Requests::new(experiment, result.seed, history, &[]).have_ended() {
             break;

@@ -15,7 +15,7 @@ use anachron_vocabulary::{Endpoint, NodeId};
 
 use super::clients::{OperationSet, outcome_name};
 use super::observed::{MeasuredOperation, Observed};
-use super::{METRICS, MetricValue};
+use super::{MetricValue, table};
 use crate::Experiment;
 use crate::measurement::expression::{Expression, Field, Kind, Parser, Value, tokenize};
 use crate::measurement::{Aggregation, CustomMetric};
@@ -73,8 +73,7 @@ impl CustomMetric {
         if name.is_empty() || !name.chars().all(is_name_char) {
             return Err(format!("invalid metric name `{name}`\nhint: use only letters, digits, `-` and `_`"));
         }
-        // Definitions that predate a built-in metric may use its name.
-        if METRICS.iter().any(|doc| doc.name == name) {
+        if table::is_reserved(name) {
             return Err(format!("metric `{name}` already exists"));
         }
         let tokens = tokenize(rest)?;

@@ -230,7 +230,7 @@ fn early_failures(set: &OperationSet<'_>) -> Option<MetricValue> {
 
 /// Returns the time at which the first election ended, which is zero for a strategy without a leader.
 fn first_leader_at(set: &OperationSet<'_>) -> u64 {
-    set.run.details().first_leader_at.map_or(0, |time| time.0)
+    set.run.result.trace_metrics.first_leader_at.map_or(0, |time| time.0)
 }
 
 /// Returns the share of the successful operations' total latency that `time` accounts for.

@@ -43,7 +43,7 @@ pub use scope::{expand_groups, split_window};
 #[doc(hidden)]
 pub use selection::Selection;
 pub use sums::{Pairs, Statistic, Sums, Unit};
-pub use table::{METRICS, MetricDoc, built_in_metrics};
+pub use table::{MetricDoc, built_in_metrics};
 
 use clients::OUTCOMES;
 use scope::{Group, Scope, split_prefix};
@@ -205,10 +205,8 @@ impl Metrics {
         self.0.retain(|name, _| wanted.iter().any(|wanted| is_related(name, wanted)));
     }
 
-    /// Like [`from_run`](Self::from_run), but adds the metrics of each group or window that `wanted` names, as in
+    /// Computes the metrics of a run, and those of each group or window that `wanted` names, as in
     /// `tokyo:latency`. A group is a client, a node, a region, `reads` or `writes`.
-    ///
-    /// The run is simulated again if `wanted` names a node, or a metric that `from_run` leaves out.
     pub fn with_groups(experiment: &Experiment, result: &RunResult, wanted: &[String]) -> Self {
         let mut names = wanted.to_vec();
         let prefixes: SortedSet<&str> =
@@ -219,15 +217,15 @@ impl Metrics {
             names.extend(metrics.map(|metric| format!("{prefix}{metric}")));
         }
         let selection = Selection::all(experiment).with(experiment, &names);
-        selection.compute(experiment, result, None, &AtomicBool::new(false))
+        selection.compute(experiment, result, &AtomicBool::new(false))
     }
 
     /// Computes the metrics of a run. Metrics that do not apply to the run are omitted, and so are `faulty`, `idle-messages`,
-    /// `unfinished-elections`, `siblings` and `version-bytes`, for which the result holds too little of the trace.
+    /// `unfinished-elections`, `siblings` and `version-bytes`, which must be named.
     ///
     /// The seed is simulated again for metrics over events, for the sides of a partition, and to follow requests that the end of the run has cut off. To compare
     /// `available` between experiments, give their scenarios the same `measurement.max_wait`.
     pub fn from_run(experiment: &Experiment, result: &RunResult) -> Self {
-        Selection::all(experiment).compute(experiment, result, None, &AtomicBool::new(false))
+        Selection::all(experiment).compute(experiment, result, &AtomicBool::new(false))
     }
 }

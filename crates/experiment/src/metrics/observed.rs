@@ -9,7 +9,7 @@ use anachron_history::staleness::{self, DataType, Staleness};
 use anachron_history::{History, Record};
 use anachron_sim::Arrivals;
 use anachron_vocabulary::{ClientId, NodeId, Outcome};
-use anachron_watch::metrics::{Attempt, TraceDetails};
+use anachron_watch::metrics::Attempt;
 
 use super::versions::Samples;
 use crate::workload::{end_of, workload_end, workload_records};
@@ -122,7 +122,6 @@ pub(super) struct Observed<'r> {
     /// The length from which a wait counts as unavailability, if a selected metric needs it.
     pub max_wait: Option<u64>,
     pub interrupted: &'r AtomicBool,
-    pub details: OnceCell<TraceDetails>,
     pub staleness: OnceCell<Vec<Option<Staleness>>>,
     /// The attempts of the [continuation](super::continuation), if `requests` are from one.
     pub continued_attempts: Option<&'r [Attempt]>,
@@ -135,7 +134,7 @@ impl<'r> Observed<'r> {
     /// Returns the requests that were sent for an operation, in order.
     pub(super) fn attempts(&self, operation: &MeasuredOperation<'_>) -> &[Attempt] {
         let all = self.attempts.get_or_init(|| {
-            let mut all = self.continued_attempts.unwrap_or_else(|| &self.details().attempts).to_vec();
+            let mut all = self.continued_attempts.unwrap_or(&self.result.trace_metrics.attempts).to_vec();
             anachron_sorted::by_key(&mut all, |attempt| attempt.operation);
             all
         });
@@ -158,15 +157,6 @@ impl<'r> Observed<'r> {
             });
         }
         abandoned
-    }
-
-    /// Returns the details of the trace, for which the run may have to be simulated again.
-    pub(super) fn details(&self) -> &TraceDetails {
-        self.details.get_or_init(|| {
-            let (_, _, details) =
-                self.experiment.run_metered(&self.experiment.environment(self.result.seed), self.interrupted);
-            details
-        })
     }
 
     pub(super) fn staleness(&self, operation: &MeasuredOperation<'_>) -> Option<Staleness> {

@@ -4,8 +4,6 @@ use std::cell::OnceCell;
 use std::ops::Range;
 use std::sync::atomic::AtomicBool;
 
-use anachron_watch::metrics::TraceDetails;
-
 use super::clients::{Members, OperationSet, latencies};
 use super::observed::{Observed, Requests};
 use super::scope::{Group, Scope, split_prefix};
@@ -48,10 +46,10 @@ enum Definition {
 }
 
 impl Selection {
-    /// Selects every metric of the whole run that needs no details.
+    /// Selects every metric of the whole run that need not be named.
     pub(crate) fn all(experiment: &Experiment) -> Self {
         let built_in =
-            unshadowed_metrics(experiment).filter(|doc| !doc.needs_details).map(|doc| doc.name.to_owned());
+            unshadowed_metrics(experiment).filter(|doc| !doc.must_be_named).map(|doc| doc.name.to_owned());
         let names: Vec<String> =
             built_in.chain(experiment.own.iter().map(|custom| custom.name.clone())).collect();
         Self::default().with(experiment, &names)
@@ -153,20 +151,15 @@ impl Selection {
         }
     }
 
-    /// Computes the metrics of a run, and simulates it again if they need more than the result and `details` hold.
+    /// Computes the metrics of a run, and simulates it again if they need more than the result holds.
     /// They may be wrong if `interrupted` has been set.
-    pub fn compute(
-        &self,
-        experiment: &Experiment,
-        result: &RunResult,
-        details: Option<TraceDetails>,
-        interrupted: &AtomicBool,
-    ) -> Metrics {
+    pub fn compute(&self, experiment: &Experiment, result: &RunResult, interrupted: &AtomicBool) -> Metrics {
         let mut metrics = self.constants.clone();
         if self.groups.is_empty() && self.over_events.is_empty() {
             return metrics;
         }
-        let requests = Requests::new(experiment, result.seed, &result.run.history, &result.seen.asked);
+        let requests =
+            Requests::new(experiment, result.seed, &result.run.history, &result.trace_metrics.asked);
         let continued = if self.needs_outcomes && experiment.measurement.follows_requests {
             continuation::follow(experiment, result, &requests, interrupted)
         } else {
@@ -182,7 +175,6 @@ impl Selection {
             }),
             max_wait,
             interrupted,
-            details: details.map_or_else(OnceCell::new, OnceCell::from),
             staleness: OnceCell::new(),
             continued_attempts: continued.as_ref().map(|longer| &longer.attempts[..]),
             versions: OnceCell::new(),

@@ -17,7 +17,7 @@ const OVERDUE_FACTOR: u64 = 2;
 /// Returns the proportion of the operations sent to a side that it answered with a result.
 pub(super) fn completed_on(set: &OperationSet<'_>, side: Side) -> Option<MetricValue> {
     // The attempts may require another simulation.
-    if set.run.result.seen.sides.is_empty() {
+    if set.run.result.trace_metrics.sides.is_empty() {
         return None;
     }
     if !set.run.experiment.measurement.follows_requests {

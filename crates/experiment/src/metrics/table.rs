@@ -35,8 +35,8 @@ pub struct MetricDoc {
     pub(crate) needs_message_sizes: bool,
     /// The unit of its statistics.
     pub(super) unit: Unit,
-    /// Whether the metric needs more than a run's result holds, such as the [`TraceDetails`](anachron_watch::metrics::TraceDetails).
-    pub(crate) needs_details: bool,
+    /// Whether the metric is computed only if it is selected by name.
+    pub(crate) must_be_named: bool,
     /// Whether the metric needs the outcomes of the requests that the end of the run cuts off.
     pub(super) needs_outcomes: bool,
     pub(super) compute: Compute,
@@ -69,7 +69,7 @@ const fn run_metric(name: &'static str, description: &'static str, compute: Comp
         of_clients: false,
         needs_message_sizes: false,
         unit: Unit::Share,
-        needs_details: false,
+        must_be_named: false,
         needs_outcomes: false,
         compute,
     }
@@ -79,8 +79,8 @@ const fn client_metric(name: &'static str, description: &'static str, compute: C
     MetricDoc { of_clients: true, ..run_metric(name, description, compute) }
 }
 
-const fn with_details(doc: MetricDoc) -> MetricDoc {
-    MetricDoc { needs_details: true, ..doc }
+const fn only_if_named(doc: MetricDoc) -> MetricDoc {
+    MetricDoc { must_be_named: true, ..doc }
 }
 
 const fn with_outcomes(doc: MetricDoc) -> MetricDoc {
@@ -107,17 +107,21 @@ pub fn built_in_metrics() -> &'static [MetricDoc] {
     TABLE
 }
 
-/// The first 19 [built-in metrics](built_in_metrics). This array cannot grow.
-pub const METRICS: [MetricDoc; 19] = *TABLE.first_chunk().expect("no metric is removed");
+/// Returns whether a custom metric may not have this name. It may hide a metric that is further down in the table, so that adding
+/// one rejects no stored definition.
+pub(super) fn is_reserved(name: &str) -> bool {
+    const RESERVED_ROWS: usize = 19;
+    TABLE[..RESERVED_ROWS].iter().any(|doc| doc.name == name)
+}
 
 const TABLE: &[MetricDoc] = &[
     run_metric("broken-invariants", "fraction of runs that violate a protocol invariant", |set| {
-        proportion(set.run.result.findings().any(|finding| finding.is_violation()).into(), 1)
+        proportion(set.run.result.failures().iter().any(|finding| finding.is_violation()).into(), 1)
     }),
     with_message_sizes(run_metric(
         "bytes",
         "payload bytes sent between nodes until the last response, per operation",
-        |set| per_operation(set, set.run.result.seen.bytes, |sent| sent.bytes),
+        |set| per_operation(set, set.run.result.trace_metrics.bytes, |sent| sent.bytes),
     )),
     with_outcomes(client_metric("completed", "fraction of operations that returned a result", completed)),
     with_outcomes(run_metric(
@@ -138,7 +142,7 @@ const TABLE: &[MetricDoc] = &[
     distribution(run_metric(
         "election",
         "time from the loss of a leader until there is one again, if that happens",
-        |set| times(&set.run.result.seen.elections),
+        |set| times(&set.run.result.trace_metrics.elections),
     )),
     with_outcomes(distribution(client_metric(
         LATENCY,
@@ -148,12 +152,18 @@ const TABLE: &[MetricDoc] = &[
     distribution(run_metric(
         "leaderless",
         "time per run without a running leader that has two-way links with a running majority, counted after the first leader takes over",
-        |set| if set.run.result.seen.has_led { times(&[set.run.result.seen.leaderless]) } else { None },
+        |set| {
+            if set.run.result.trace_metrics.has_led {
+                times(&[set.run.result.trace_metrics.leaderless])
+            } else {
+                None
+            }
+        },
     )),
     with_message_sizes(run_metric(
         "messages",
         "messages sent between nodes until the last response, per operation",
-        |set| per_operation(set, set.run.result.seen.messages, |sent| sent.messages),
+        |set| per_operation(set, set.run.result.trace_metrics.messages, |sent| sent.messages),
     )),
     distribution(client_metric(
         "outage",
@@ -199,12 +209,12 @@ const TABLE: &[MetricDoc] = &[
         "fraction of time outside long intervals in which clients sent requests and none succeeded",
         available,
     ),
-    with_details(run_metric(
+    only_if_named(run_metric(
         "faulty",
         "fraction of time with an active fault, except for faults that last the whole run",
         faulty,
     )),
-    with_details(with_message_sizes(run_metric(
+    only_if_named(with_message_sizes(run_metric(
         "idle-messages",
         "messages sent between nodes per second, in the second after the last response",
         idle_messages,
@@ -218,23 +228,23 @@ const TABLE: &[MetricDoc] = &[
         unit: Unit::Count,
         ..client_metric("throughput", "operations that returned a result, per second", throughput)
     },
-    with_details(run_metric(
+    only_if_named(run_metric(
         "unfinished-elections",
         "fraction of the losses of a leader after which there was none again",
         |set| {
-            let unfinished = set.run.details().has_unfinished_election.into();
-            proportion(unfinished, unfinished + set.run.result.seen.elections.len() as u64)
+            let unfinished = set.run.result.trace_metrics.has_unfinished_election.into();
+            proportion(unfinished, unfinished + set.run.result.trace_metrics.elections.len() as u64)
         },
     )),
     client_metric("unfinished-outages", "fraction of runs whose longest outage did not end", |set| {
         proportion(longest_outage(set)?.is_unfinished.into(), 1)
     }),
-    with_details(count_distribution(run_metric(
+    only_if_named(count_distribution(run_metric(
         "siblings",
         "number of concurrent versions that a read of a written key finds, in leaderless and multi-leader replication",
         siblings,
     ))),
-    with_details(count_distribution(run_metric(
+    only_if_named(count_distribution(run_metric(
         "version-bytes",
         "size of the timestamp or vectors that a write replicates, in leaderless and multi-leader replication",
         version_bytes,
@@ -268,7 +278,7 @@ fn operations_with_traffic(set: &OperationSet<'_>) -> Option<u64> {
 /// Returns the `total` traffic, or a node's part of it, per operation of the whole cluster.
 fn per_operation(set: &OperationSet<'_>, total: u64, part: fn(&Sent) -> u64) -> Option<MetricValue> {
     let total = match set.members.group {
-        Group::Node(node) => set.run.details().sent.get(node.index()).map_or(0, part),
+        Group::Node(node) => set.run.result.trace_metrics.sent.get(node.index()).map_or(0, part),
         _ => total,
     };
     Some(MetricValue::Ratio { total, of: operations_with_traffic(set)? })
@@ -279,7 +289,7 @@ fn idle_messages(set: &OperationSet<'_>) -> Option<MetricValue> {
     if !has_idle_period(set) {
         return None;
     }
-    per_second(set.run.details().idle_messages, IDLE_PERIOD.0)
+    per_second(set.run.result.trace_metrics.idle_messages, IDLE_PERIOD.0)
 }
 
 /// Returns whether all of the [`IDLE_PERIOD`] was simulated. A part of it may fall between two heartbeats.

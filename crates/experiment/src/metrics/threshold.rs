@@ -24,7 +24,7 @@ pub(super) fn calibrate(experiment: &Experiment, groups: &[&Group], interrupted:
     if let Some(&threshold) = cache.and_then(|cache| cache.get()) {
         return threshold;
     }
-    let (run, trace, _) = experiment.run_metered(&without_faults(&experiment.world), interrupted);
+    let (run, trace) = experiment.run_metered(&without_faults(&experiment.world), interrupted);
     let requests = Requests::new(experiment, 0, &run.history, &trace.asked);
     let longest = groups.iter().map(|group| healthy_wait(&requests, group, experiment.world.duration)).max();
     let threshold = (longest.unwrap_or(0) + 1).next_multiple_of(RESOLUTION.0);

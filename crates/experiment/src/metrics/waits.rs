@@ -94,7 +94,8 @@ impl Silence {
     fn continues_outage(&self, run: &Observed<'_>) -> bool {
         let interval = self.idle.start..self.next_end;
         !self.is_next_prompt
-            && (self.is_brief || !run.details().faults.iter().any(|(start, _)| interval.contains(&start.0)))
+            && (self.is_brief
+                || !run.result.trace_metrics.faults.iter().any(|(start, _)| interval.contains(&start.0)))
     }
 }
 

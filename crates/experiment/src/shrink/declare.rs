@@ -31,7 +31,7 @@ pub fn declare_results(strategies: &[StrategyEntry], scenario: &mut Scenario, li
     if !is_stated {
         let run =
             Assessor::new(&case.experiment, limits, &never_interrupted).run(&case.experiment, variant.seed);
-        declare_failure(scenario, 0, &run.assessment);
+        declare_failure(scenario, 0, &run.result.assessment);
     }
 
     // The variant without the bug has yet to be tested as `catalogue` does. If it cannot run, `catalogue` reports that.

@@ -16,9 +16,9 @@ use super::strategy::without_bug;
 use super::values::renumber_values;
 use super::{Failure, Prepare, SMALLEST_SUFFIX, Shrinker};
 use crate::assess::Kind;
+use crate::assess::Unanswered;
 use crate::check::Limits;
 use crate::events::default_label;
-use crate::run_failure::Unanswered;
 use crate::strategy::Declared;
 use crate::{Experiment, RunResult};
 
@@ -213,7 +213,7 @@ pub(crate) fn describe_scenario(
 fn declare_unanswered(prepare: Prepare<'_>, scenario: &mut Scenario, limits: Limits) {
     let Some(fixed) = scenario.variants.get(1) else { return };
     let Some((_, result)) = run_variant(prepare, scenario, fixed, limits) else { return };
-    let unanswered = Unanswered::find_with(prepare, scenario, fixed, &result.run.history);
+    let unanswered = Unanswered::find(prepare, scenario, fixed, &result.run.history);
     if unanswered.is_told {
         return;
     }
@@ -397,7 +397,7 @@ fn describe_operation(operation: &Operation) -> String {
 fn notice(scenario: &Scenario, description: String, failing_run: Option<&(Experiment, RunResult)>) -> String {
     let mut sentences = vec![description];
     if let Some((_, result)) = failing_run
-        && let Some((_, counterexample)) = result.verdict().first_violation(&result.run.history)
+        && let Some((_, counterexample)) = result.verdict.first_violation(&result.run.history)
     {
         let records = &result.run.history.records;
         for id in counterexample.operations.iter().map(|operation| operation.id) {

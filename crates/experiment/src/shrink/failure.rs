@@ -40,8 +40,8 @@ impl Failure {
     /// Returns how a run fails, or `None` if no failure was found. An undecided verdict is not a failure.
     pub fn of(experiment: &Experiment, result: &RunResult) -> Option<Self> {
         let anomaly = experiment.explain(result).map(|explanation| explanation.kind);
-        let expected = result.expected_breaches.iter().map(Finding::from);
-        let failures = expected.chain(result.findings());
+        let expected = result.expected_violations.iter().map(Finding::from);
+        let failures = expected.chain(result.failures().iter().cloned());
         let assessment: Assessment = failures.chain(result.verdict_finding(anomaly)).collect();
         assessment.has_failed().then(|| Self::from_symptoms(&assessment))
     }
@@ -56,17 +56,6 @@ impl Failure {
             }
         }
         failure
-    }
-
-    /// Returns whether a run has this failure, possibly among others.
-    pub fn occurs_in(self, experiment: &Experiment, result: &RunResult) -> bool {
-        let violates = |name| result.invariant_violations().any(|violation| violation.invariant == name);
-        let has_run_failure = |name| result.findings().any(|finding| finding.rule == name);
-        self.breaks.is_none_or(violates)
-            && self.trouble.is_none_or(has_run_failure)
-            && self.anomaly.is_none_or(|kind| {
-                experiment.explain(result).is_some_and(|explanation| explanation.kind == kind)
-            })
     }
 
     /// Returns a title, such as `Stale read`.

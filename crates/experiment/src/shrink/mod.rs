@@ -12,13 +12,13 @@
 //! The result does not depend on the number of threads.
 
 mod budgeted;
-mod custom;
 mod declare;
 mod describe;
 mod edit;
 mod explicit;
 mod failure;
 mod passes;
+mod schedule;
 mod search;
 mod shortcuts;
 mod strategy;
@@ -31,7 +31,6 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use anachron_scenario::{Scenario, Variant};
 use anachron_sim::Run;
 
-pub use custom::{CustomChecker, RuleViolation, shrink_by, shrink_faults, shrink_schedule};
 pub use declare::{KEPT_BY_SHRINKING, declare_results};
 pub use describe::expect_observed;
 pub(crate) use describe::{describe_scenario, expecting_success};
@@ -39,13 +38,13 @@ pub(crate) use edit::relabel_faults;
 pub(crate) use explicit::effective_faults;
 pub use explicit::make_explicit;
 pub use failure::Failure;
+pub use schedule::shrink_schedule;
 pub use strategy::Constraints;
 pub(crate) use strategy::without_bug;
 
 use crate::assess::{Assessment, LINEARIZABILITY, Severity};
 use crate::check::Limits;
 pub use crate::run::Prepare;
-use crate::strategy::{StrategyEntry, built_in_strategies};
 use crate::{Experiment, ExperimentError};
 use search::Search;
 
@@ -84,21 +83,6 @@ impl Default for Settings {
     fn default() -> Self {
         let limits = Limits::default();
         Self { threads: limits.threads, limits, most_runs: 30_000 }
-    }
-}
-
-/// The strategy table that the shrinker uses, and whether its runs are slow.
-#[derive(Clone, Copy)]
-pub struct ShrinkTarget {
-    /// The strategies that the scenario may name.
-    pub strategies: &'static [StrategyEntry],
-    /// Whether runs are so slow that only hundreds can be tried, instead of thousands.
-    pub is_slow: bool,
-}
-
-impl Default for ShrinkTarget {
-    fn default() -> Self {
-        Self { strategies: built_in_strategies(), is_slow: false }
     }
 }
 
@@ -207,26 +191,7 @@ pub fn shrink(
     interrupted: &AtomicBool,
     observe: &(dyn Fn(u64, Size) + Sync),
 ) -> Result<Shrunk, ShrinkError> {
-    shrink_with(ShrinkTarget::default(), scenario, variant, seed, settings, interrupted, observe)
-}
-
-/// Like [`shrink`], with a custom table of strategies.
-///
-/// # Errors
-/// See [`shrink`].
-pub fn shrink_with(
-    target: ShrinkTarget,
-    scenario: &Scenario,
-    variant: &Variant,
-    seed: u64,
-    settings: Settings,
-    interrupted: &AtomicBool,
-    observe: &(dyn Fn(u64, Size) + Sync),
-) -> Result<Shrunk, ShrinkError> {
-    let prepare = &|scenario: &Scenario, variant: &Variant| {
-        Experiment::with_strategies(target.strategies, scenario, variant)
-    };
-    Shrinker { prepare, is_slow: target.is_slow, settings, interrupted, observe }
+    Shrinker { prepare: &Experiment::new, is_slow: false, settings, interrupted, observe }
         .shrink(scenario, variant, seed)
 }
 

@@ -33,7 +33,7 @@ pub(super) struct Search<'a> {
     /// The number of runs after which no further batch of candidates starts. Unless runs are slow, the last
     /// batch may exceed it.
     pub max_runs: u64,
-    /// See [`ShrinkTarget::is_slow`](super::ShrinkTarget::is_slow).
+    /// See [`Shrinker::is_slow`](super::Shrinker::is_slow).
     pub is_slow: bool,
     /// Whether the nodes are processes, so that the search has a `budget`.
     pub is_program: bool,

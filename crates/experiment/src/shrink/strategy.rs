@@ -12,11 +12,9 @@ use super::{
     REDUCED_SUFFIX, Scope, ShrinkError, Shrinker, Shrunk, Size, describe, explicit, passes, require_failure,
     shortcuts,
 };
-use crate::assess::{
-    AssessedRun, Assessment, Assessor, Checked, DRILL, Kind, Requirements, Severity, failed_drill,
-};
+use crate::assess::{Assessment, Assessor, Checked, DRILL, Kind, Requirements, Severity, failed_drill};
+use crate::campaign::migrate::with_stated_checks;
 use crate::check::Limits;
-use crate::released::checks::with_stated_checks;
 use crate::rerun::STEPS_PER_OPERATION;
 use crate::strategy::Mode;
 use crate::{Experiment, ExperimentError};
@@ -80,10 +78,10 @@ impl Oracle<'_> {
                 requirements: self.requirements,
                 ..Assessor::new(&experiment, limits, interrupted)
             };
-            let AssessedRun { result, assessment, .. } = assessor.run(&experiment, seed);
+            let result = assessor.run(&experiment, seed).result;
             let checking = STEPS_PER_OPERATION * result.run.history.records.len() as u64;
             self.steps.fetch_add(STEPS_PER_RUN + result.run.statistics.steps + checking, Ordering::Relaxed);
-            (result.run.ending == Ending::TimeUp).then_some(assessment)
+            (result.run.ending == Ending::TimeUp).then_some(result.assessment)
         };
         catch_panic(run).ok()?.filter(|_| !interrupted.load(Ordering::Relaxed))
     }
@@ -196,12 +194,15 @@ impl Shrinker<'_> {
         let scenario = &*with_stated_checks(entry.as_ref(), scenario, variant);
         let variant = &describe::expecting_success(variant);
         let experiment = prepare(scenario, variant).map_err(ShrinkError::Experiment)?;
-        let (result, mut observed) = experiment.run_observed(seed, settings.limits, false, interrupted);
+        let (result, observed) = experiment.run_observed(seed, settings.limits, false, interrupted);
         let anomaly = experiment.classify(&result);
-        let run = Checked::new(result, &mut observed, anomaly);
+        let run = Checked::new(result, &observed, anomaly);
         let result = &run.result;
         let assess = |requirements: Option<Requirements>| {
-            experiment.assess(run.clone(), requirements.as_ref(), settings.limits, interrupted).1
+            experiment
+                .assess(run.clone(), requirements.as_ref(), settings.limits, interrupted)
+                .result
+                .assessment
         };
         let is_generated = requirements.is_some();
         // Some invariants, such as the durability of promises, apply only under a scenario's `checks`.
@@ -304,7 +305,7 @@ impl Shrinker<'_> {
         let seed = drill.variants[0].seed;
         let experiment = (self.prepare)(&drill, &drill.variants[0]).ok()?;
         let run = Assessor::new(&experiment, self.settings.limits, self.interrupted).run(&experiment, seed);
-        run.assessment.cause().filter(|cause| cause.rule == DRILL)?;
+        run.result.assessment.cause().filter(|cause| cause.rule == DRILL)?;
 
         let failure = super::Failure::from_symptoms(original);
         let scenario = Scenario {
@@ -328,7 +329,9 @@ impl Shrinker<'_> {
     /// Assesses a run as that of an ordinary scenario. Returns `None` if it cannot be run as one.
     fn assess_without_checks(self, scenario: &Scenario, variant: &Variant, seed: u64) -> Option<Assessment> {
         let plain = (self.prepare)(&with_needed_checks(scenario, false), variant).ok()?;
-        Some(Assessor::new(&plain, self.settings.limits, self.interrupted).run(&plain, seed).assessment)
+        Some(
+            Assessor::new(&plain, self.settings.limits, self.interrupted).run(&plain, seed).result.assessment,
+        )
     }
 
     /// Shrinks the search's run and, until the result is small, later seeds of `scenario` that fail in the same way. A failure

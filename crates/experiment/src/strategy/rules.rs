@@ -26,15 +26,6 @@ pub struct Rules {
 impl Rules {
     /// The `order` of a protocol with one log.
     pub const LOG_ORDER: &str = "one leader orders the writes in its log";
-    /// A `read` at any node.
-    pub const LOCAL_READ: &str = "any node serves a read from its own copy";
-    /// A `read` at a node that believes that it leads.
-    pub const LEADER_READ: &str =
-        "the leader serves a read from its own copy, without checking that it still leads";
-    /// A `read` that goes through the log.
-    pub const LOG_READ: &str = "a read takes a place in the log, like a write";
-    /// An `election` as in Raft.
-    pub const VOTE: &str = "a node needs the votes of a majority, and gets none from a node with a newer log";
 
     /// Returns the rules of a strategy that says nothing about order or elections.
     pub const fn new(update: &'static str, read: &'static str) -> Self {

@@ -42,7 +42,7 @@ fn every_scenario_matches_the_report() {
             let result = experiment.run(variant.seed, single_threaded(), &never_interrupted);
             let kind = experiment.explain(&result).map_or("–", |explanation| explanation.kind.name());
             let size =
-                result.verdict().violation().map_or(0, |(_, counterexample)| counterexample.operations.len());
+                result.verdict.violation().map_or(0, |(_, counterexample)| counterexample.operations.len());
             let size = if size == 0 { "–".to_owned() } else { size.to_string() };
             let final_state = result.run.rest.as_ref();
             writeln!(

@@ -106,8 +106,8 @@ fn explanations_blame_earliest_impossible_result() {
             }
             let result = experiment.run(variant.seed, single_threaded(), &AtomicBool::new(false));
             let history = &result.run.history;
-            let Some((_, counterexample)) = result.verdict().first_violation(history) else { continue };
-            let keys = result.verdict().parts.iter().map(|subhistory| subhistory.key);
+            let Some((_, counterexample)) = result.verdict.first_violation(history) else { continue };
+            let keys = result.verdict.parts.iter().map(|subhistory| subhistory.key);
             let first_per_key: Result<Vec<_>, LimitExceeded> =
                 keys.map(|key| first_impossible(history, &experiment.options, key)).collect();
             let Ok(first_per_key) = first_per_key else {

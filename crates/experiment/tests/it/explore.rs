@@ -251,6 +251,7 @@ fn finding_due_to_bug(broken: &Scenario, correct: &Scenario) -> Option<Finding> 
     let assess = |experiment: &Experiment, seed| {
         Assessor::new(experiment, super::single_threaded(), &AtomicBool::new(false))
             .run(experiment, seed)
+            .result
             .assessment
     };
     (0..12).find_map(|seed| {

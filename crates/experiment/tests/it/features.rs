@@ -53,8 +53,8 @@ fn violated_rules(file: &Json, actual: &Json) -> BTreeSet<&'static str> {
                 .run(&experiment, seed)
         });
         // A search follows handoffs and purges in the run itself, instead of always repeating it.
-        assert_eq!(searched.assessment.findings(), run.assessment.findings(), "seed {seed}");
-        rules.extend(run.assessment.findings().iter().map(|finding| finding.rule));
+        assert_eq!(searched.result.assessment.findings(), run.result.assessment.findings(), "seed {seed}");
+        rules.extend(run.result.assessment.findings().iter().map(|finding| finding.rule));
     }
     rules
 }
@@ -162,7 +162,10 @@ fn a_vote_is_harmless_unless_the_leader_can_rely_on_its_lease() {
 fn assess_drawn(prefix: &str, seed: u64) -> Assessment {
     let scenario = Scenario::parse(&builtin_scenario_text(&format!("{prefix}-{seed}")).unwrap()).unwrap();
     let experiment = Experiment::new(&scenario, &scenario.variants[0]).unwrap();
-    Assessor::new(&experiment, Limits::default(), &AtomicBool::new(false)).run(&experiment, seed).assessment
+    Assessor::new(&experiment, Limits::default(), &AtomicBool::new(false))
+        .run(&experiment, seed)
+        .result
+        .assessment
 }
 
 /// Asserts that a campaign's run violates no invariant.
@@ -227,7 +230,10 @@ fn a_failed_drill_shrinks_to_its_own_run() {
     let drill_of = |scenario: &Scenario, variant: &Variant| {
         let experiment: Experiment = prepare(scenario, variant).unwrap();
         let run = Assessor::new(&experiment, Limits::default(), &interrupted).run(&experiment, variant.seed);
-        (run.assessment.cause().filter(|cause| cause.rule == "drill").cloned(), experiment.requirements)
+        (
+            run.result.assessment.cause().filter(|cause| cause.rule == "drill").cloned(),
+            experiment.requirements,
+        )
     };
 
     let original = Scenario::parse(&scenario("raft-read-index", &json!({})).to_string()).unwrap();
@@ -307,7 +313,7 @@ fn a_panic_in_a_drill_is_reported() {
     experiment.strategy = nodes;
 
     let run = Assessor::new(&experiment, Limits::default(), &AtomicBool::new(false)).run(&experiment, 0);
-    let drill = run.assessment.findings().iter().find(|finding| finding.rule == "drill").unwrap();
+    let drill = run.result.assessment.findings().iter().find(|finding| finding.rule == "drill").unwrap();
     assert!(drill.text.contains("fails: promote n") && drill.text.ends_with("no commands"), "{}", drill.text);
 }
 
@@ -317,7 +323,7 @@ fn a_recovering_node_must_remember_the_view_that_it_has_announced() {
         let scenario = Scenario::parse(&text).unwrap();
         let experiment = Experiment::new(&scenario, &scenario.variants[0]).unwrap();
         let run = Assessor::new(&experiment, Limits::default(), &AtomicBool::new(false)).run(&experiment, 2);
-        run.assessment.find(Kind::Invariant).map(|finding| finding.rule)
+        run.result.assessment.find(Kind::Invariant).map(|finding| finding.rule)
     };
     let correct = builtin_scenario_text("chaos3-viewstamped-2").unwrap();
     let amnesiac = builtin_scenario_text("chaos3-viewstamped-2+vr-amnesiac-replica-counts").unwrap();

@@ -17,7 +17,7 @@ use anachron_scenario::{Model, Scenario};
 use anachron_trace::EventKind;
 use anachron_vocabulary::{Key, NodeId, Operation, Reply, Value};
 
-use crate::single_threaded;
+use crate::{cause, run_case, single_threaded};
 
 static NEVER: AtomicBool = AtomicBool::new(false);
 
@@ -212,9 +212,9 @@ fn runner(mode: &str) -> Runner<'static> {
 fn search(runner: &Runner<'_>) -> Result<Coverage, Cause> {
     let mut coverage = Coverage::default();
     for seed in 0..100 {
-        let report = runner.run(&runner.case(seed), single_threaded(), &NEVER);
-        report.cause.map_or(Ok(()), Err)?;
-        coverage.merge(&report.coverage);
+        let run = run_case(runner, &runner.case(seed));
+        cause(&run).map_or(Ok(()), Err)?;
+        coverage.merge(&run.observed.states);
     }
     Ok(coverage)
 }
@@ -384,13 +384,13 @@ fn every_mode_passes_replays_by_name_and_keeps_its_runs() {
         for seed in index * 3..index * 3 + 3 {
             let case = runner.case(seed);
             assert_eq!(case.name(), format!("full-{}-{seed}", mode.name));
-            let report = runner.run(&case, single_threaded(), &NEVER);
-            assert_eq!(report.cause, None, "{}", case.name());
+            let run = run_case(&runner, &case);
+            assert_eq!(cause(&run), None, "{}", case.name());
             let text = campaign::scenario_text(built_in_strategies(), &case.name()).unwrap();
             let named = Scenario::parse(&text).unwrap();
             let (entry, _) = campaign::find(mode.name).unwrap();
             assert_eq!(*campaign::with_stated_checks(Some(entry), &named, case.variant()), case.scenario);
-            runs.extend([" ", &report.result.fingerprint.unwrap().to_string()[..6]]);
+            runs.extend([" ", &run.result.run.fingerprint.to_string()[..6]]);
         }
         runs.push('\n');
     }
@@ -437,7 +437,7 @@ fn correct_modes_pass_in_corner_cases() {
         ("lease-lock-raft", 160, "a probe is the first to append to its list"),
     ] {
         let runner = runner(mode);
-        assert_eq!(runner.run(&runner.case(seed), single_threaded(), &NEVER).cause, None, "{situation}");
+        assert_eq!(cause(&run_case(&runner, &runner.case(seed))), None, "{situation}");
     }
 }
 

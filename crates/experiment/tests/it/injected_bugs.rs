@@ -9,7 +9,7 @@ use std::sync::atomic::AtomicBool;
 
 use anachron_experiment::campaign::Generator;
 use anachron_experiment::check::Limits;
-use anachron_experiment::mutants::{Mutant, MutantSearch, expose};
+use anachron_experiment::mutants::{Mutant, MutantSearch, exposing_run};
 
 use crate::single_threaded;
 
@@ -48,8 +48,13 @@ fn exposes(row: &str, mutant: &Mutant) -> bool {
     id == mutant.id()
         && mutant.runners(Generator::default()).any(|(other, runner)| {
             other.name == mode
-                && expose(&runner, seed.parse().unwrap(), single_threaded(), &AtomicBool::new(false))
-                    .is_some()
+                && exposing_run(
+                    &runner,
+                    &runner.case(seed.parse().unwrap()),
+                    single_threaded(),
+                    &AtomicBool::new(false),
+                )
+                .is_some()
         })
 }
 

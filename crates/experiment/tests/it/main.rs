@@ -27,13 +27,26 @@ mod sweeps;
 mod transactions;
 
 use std::num::NonZeroUsize;
+use std::sync::atomic::AtomicBool;
 
+use anachron_experiment::assess::AssessedRun;
+use anachron_experiment::campaign::{Case, Cause, Runner};
 use anachron_experiment::check::Limits;
 use anachron_scenario::Scenario;
 
 /// Returns the default limits with one thread.
 fn single_threaded() -> Limits {
     Limits { threads: NonZeroUsize::MIN, ..Limits::default() }
+}
+
+/// Runs and checks a case of a campaign on this thread.
+fn run_case(runner: &Runner<'_>, case: &Case<'_>) -> AssessedRun {
+    runner.assess(case, single_threaded(), &AtomicBool::new(false)).expect("no panic escapes the simulator")
+}
+
+/// Returns the cause of a run's failure, unless the run has passed.
+fn cause(run: &AssessedRun) -> Option<Cause> {
+    Cause::of(&run.result.assessment)
 }
 
 /// Returns every scenario in the catalogue, sorted by number with unnumbered ones last.

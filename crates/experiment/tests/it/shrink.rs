@@ -3,9 +3,9 @@
 use std::num::NonZeroUsize;
 use std::sync::atomic::AtomicBool;
 
-use anachron_experiment::Experiment;
 use anachron_experiment::campaign;
 use anachron_experiment::shrink::{Failure, Settings, ShrinkError, Shrunk, make_explicit, shrink};
+use anachron_experiment::{Experiment, RunResult};
 use anachron_scenario::Scenario;
 use anachron_sim::ScheduledFault;
 
@@ -20,6 +20,16 @@ fn shrink_run(scenario: &Scenario, seed: u64, threads: usize) -> Result<Shrunk, 
     let threads = NonZeroUsize::new(threads).expect("the thread count is not zero");
     let settings = Settings { threads, limits: single_threaded(), most_runs: 20_000 };
     shrink(scenario, &scenario.variants[0], seed, settings, &AtomicBool::new(false), &|_, _| {})
+}
+
+/// Returns whether a run has a failure, possibly among others.
+fn occurs_in(failure: Failure, experiment: &Experiment, result: &RunResult) -> bool {
+    let violates = |name| result.invariant_violations().any(|violation| violation.invariant == name);
+    let has_run_failure = |name| result.failures().iter().any(|finding| finding.rule == name);
+    let has_anomaly = |kind| experiment.explain(result).is_some_and(|explanation| explanation.kind == kind);
+    failure.breaks.is_none_or(violates)
+        && failure.trouble.is_none_or(has_run_failure)
+        && failure.anomaly.is_none_or(has_anomaly)
 }
 
 #[test]
@@ -70,7 +80,7 @@ fn injected_bugs_shrink_to_few_operations() {
         for (variant, fails) in [(buggy, true), (fixed, false)] {
             let experiment = Experiment::new(&parsed, variant).expect("the variant is valid");
             let result = experiment.run(variant.seed, single_threaded(), &AtomicBool::new(false));
-            assert_eq!(shrunk.failure.occurs_in(&experiment, &result), fails, "{id} {}", variant.name);
+            assert_eq!(occurs_in(shrunk.failure, &experiment, &result), fails, "{id} {}", variant.name);
         }
         assert_eq!(
             shrink_run(&scenario, seed, 1),

@@ -14,7 +14,7 @@ use anachron_sim::Fault;
 use anachron_trace::Fingerprint;
 use anachron_vocabulary::VirtualTime;
 
-use crate::single_threaded;
+use crate::{cause, run_case, single_threaded};
 
 static NEVER: AtomicBool = AtomicBool::new(false);
 
@@ -59,10 +59,10 @@ fn every_mode_passes_and_replays_from_a_file() {
         for seed in index * 6..index * 6 + 6 {
             let case = runner.case(seed);
             assert_eq!(case.name(), format!("swarm-{}-{seed}", mode.name));
-            let report = runner.run(&case, single_threaded(), &NEVER);
-            assert_eq!(report.cause, None, "{}", case.name());
+            let run = run_case(&runner, &case);
+            assert_eq!(cause(&run), None, "{}", case.name());
             let saved = Scenario::parse(&case.scenario.to_json().unwrap()).unwrap();
-            assert_eq!(Some(fingerprint(&saved, seed)), report.result.fingerprint, "{}", case.name());
+            assert_eq!(fingerprint(&saved, seed), run.result.run.fingerprint, "{}", case.name());
         }
     }
 }
@@ -138,15 +138,13 @@ fn seeds_keep_their_runs() {
 #[test]
 fn a_failure_replays_by_name_and_shrinks() {
     let runner = runner("abd", Some("abd-writer-skips-query"));
-    let fails = |seed| {
-        Some((seed, runner.run(&runner.case(seed), single_threaded(), &NEVER)))
-            .filter(|(_, report)| report.cause.is_some())
-    };
-    let (seed, report) = (0..20).find_map(fails).unwrap();
+    let fails =
+        |seed| Some((seed, run_case(&runner, &runner.case(seed)))).filter(|(_, run)| cause(&run).is_some());
+    let (seed, run) = (0..20).find_map(fails).unwrap();
     let case = runner.case(seed);
     let named =
         Scenario::parse(&campaign::scenario_text(built_in_strategies(), &case.name()).unwrap()).unwrap();
-    assert_eq!(Some(fingerprint(&named, seed)), report.result.fingerprint);
+    assert_eq!(fingerprint(&named, seed), run.result.run.fingerprint);
     let settings = Settings { most_runs: 300, ..Settings::default() };
     let shrunk = runner.shrink(&case, settings, &NEVER, &|_, _| ()).unwrap();
     shrunk.scenario.to_json().unwrap();
@@ -158,7 +156,7 @@ fn coverage_lists_only_the_states_that_apply() {
     let coverage = |mode| {
         let (runner, mut coverage) = (runner(mode, None), Coverage::default());
         for seed in 0..30 {
-            coverage.merge(&runner.run(&runner.case(seed), single_threaded(), &NEVER).coverage);
+            coverage.merge(&run_case(&runner, &runner.case(seed)).observed.states);
         }
         assert_eq!((coverage.runs(), coverage.unreached().next()), (30, None));
         coverage.states().map(|(state, _)| state).collect::<Vec<_>>()
@@ -179,7 +177,7 @@ fn failure_cause(text: &str) -> Option<Cause> {
     let scenario = Scenario::parse(text).unwrap();
     let (seed, (_, mode)) = (scenario.variants[0].seed, campaign::find(&scenario.variants[0].name).unwrap());
     let runner = Runner::with_scenarios(mode, Generator::Classic, vec![scenario], Experiment::new).unwrap();
-    runner.run(&runner.case(seed), single_threaded(), &NEVER).cause
+    cause(&run_case(&runner, &runner.case(seed)))
 }
 
 /// In this run, a failed write loses one record of a leader's journal, and a later local write survives.

@@ -1,6 +1,6 @@
 //! Reproduces the run of a cell in the WebAssembly module.
 
-use anachron_experiment::assess::{Assessment, Kind};
+use anachron_experiment::assess::Kind;
 use anachron_experiment::campaign::{self, Generator, Runner};
 use anachron_experiment::strategy;
 use serde_json::{Value as Json, json};
@@ -33,13 +33,12 @@ pub(crate) fn draw(run: &PreparedRun, named: Vec<String>, generator: Option<&str
 pub(crate) fn show_guarantee(
     run: &ScenarioRun<'_>,
     mode: &strategy::Mode,
-    assessment: &Assessment,
     view: &mut View<'_>,
     coverage: &mut Coverage,
 ) {
     view.unanswered.clear();
-    let is_history_allowed = assessment.find(Kind::Consistency).is_none();
-    let failure = if is_history_allowed { run.failure() } else { run.broken_guarantee(mode, assessment) };
+    let is_history_allowed = run.trial.assessment.find(Kind::Consistency).is_none();
+    let failure = if is_history_allowed { run.failure() } else { run.broken_guarantee(mode) };
     if let Some(failure) = failure {
         view.ruling = Some(PropertyVerdict::from(&failure));
         view.telling.explanation = None;

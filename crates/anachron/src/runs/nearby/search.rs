@@ -92,7 +92,7 @@ impl Observed {
             coverage.operations().map(|(name, _, succeeded)| (name, succeeded)).collect();
         Self {
             is_anomalous: result.verdict_kind() == VerdictKind::NotLinearizable,
-            breaks_invariant: result.invariant_violations().count() > result.expected_breaches.len(),
+            breaks_invariant: result.invariant_violations().count() > result.expected_violations.len(),
             has_run_failure: !result.failures().is_empty(),
             successes: successes_by_name.values().sum(),
             successes_by_name,

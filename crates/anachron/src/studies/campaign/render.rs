@@ -11,9 +11,10 @@ use anachron_report::text::paragraph;
 use anachron_report::{Style, jsonl};
 use serde_json::{Value as Json, json};
 
+use super::totals::{markdown_report, totals_json};
 use super::{CampaignResults, FirstFailure, ModeResult};
 use crate::coverage_text::percentage;
-use crate::released::{ModeRun, markdown_report, totals_json};
+use crate::records::ModeRun;
 use crate::studies::Render;
 use crate::sweeps::{FALLBACKS, Row, SmallCase, Summary, text};
 
@@ -34,7 +35,7 @@ pub(super) struct RunRecord<'a> {
 impl CampaignResults {
     /// Formats the results as a Markdown report.
     pub fn markdown(&self) -> String {
-        let mut text = markdown_report(self.rows().map(|(result, row)| (result.mode, row, &result.digest)));
+        let mut text = markdown_report(self.rows());
         let mut remarks = Vec::new();
         if let Some(totals) = &self.totals {
             remarks = totals.account(false).remarks(&[Shown::Always, Shown::IfVerbose, Shown::InResult]);
@@ -125,7 +126,7 @@ impl Render for ModeRecord<'_> {
     fn json_lines(&self) -> Vec<String> {
         let Self { row, result: ModeResult { mode, digest, failures, resumed, .. }, runner, generator } =
             self;
-        let mut fields = totals_json(mode, *row, digest);
+        let mut fields = totals_json(mode, *row, digest.fingerprint());
         let details = json!({
             "engine": generator.engine(), "generator": generator.name(),
             "coverage": row.coverage().states().collect::<Json>(),

@@ -155,7 +155,7 @@ impl VariantResult<'_> {
     }
 
     fn run_failure(&self, warning: &Warning) -> Remark {
-        let (field, remedy) = match warning.finding().evidence {
+        let (field, remedy) = match warning.finding.evidence {
             Some(Evidence::Silent { .. }) => ("falls_silent", Some("set `expect.stalls` to true")),
             Some(Evidence::Unanswered(_)) => ("available", Some("declare it in `expect.available`")),
             Some(Evidence::Diverged) => ("converges", Some("set `expect.converges` to false")),
@@ -168,7 +168,7 @@ impl VariantResult<'_> {
         let known = self.source.scenario.known_failures().remove(&self.variant.name);
         let hint = match known {
             Some(mut rules) => {
-                rules.push(warning.finding().rule.to_owned());
+                rules.push(warning.finding.rule.to_owned());
                 format!("if this is known too, set its `known_failures` to {}", serde_json::json!(rules))
             }
             None => remedy.map(|remedy| format!("if this is intended, {remedy}")).unwrap_or_default(),
@@ -177,7 +177,7 @@ impl VariantResult<'_> {
         // As in `run`, a run in which nothing succeeded is empty rather than stalled, unless it is a campaign's case.
         let is_empty = self.verification.is_vacuous() && self.campaign_mode.is_none();
         let failure = if is_empty { Failure::Empty } else { Failure::Run };
-        let notice = Notice::failure(failure, "run-failure", warning.trouble.to_string()).with_hint(hint);
+        let notice = Notice::failure(failure, "run-failure", warning.finding.to_string()).with_hint(hint);
         self.remark(notice, Some(field), Some((warning.seed, warning.fingerprint)))
     }
 }

@@ -79,9 +79,8 @@ impl ScenarioResult<'_> {
             Some(Status::Pass) => mark(true, style),
             Some(Status::Failure)
                 if self.0.iter().all(|result| result.verification.is_met())
-                    && warnings.all(|warning| {
-                        matches!(warning.finding().evidence, Some(Evidence::Unanswered(_)))
-                    }) =>
+                    && warnings
+                        .all(|warning| matches!(warning.finding.evidence, Some(Evidence::Unanswered(_)))) =>
             {
                 style.no_response()
             }
@@ -158,7 +157,7 @@ impl Render for VariantResult<'_> {
         });
         let warnings = verification.warnings.iter().map(|warning| {
             json!({
-                "trouble": warning.trouble.name(), "text": warning.trouble.to_string(),
+                "trouble": warning.finding.name(), "text": warning.finding.to_string(),
                 "seed": warning.seed, "replay": self.source.replay_command(self.variant, warning.seed, warning.fingerprint),
             })
         });

@@ -152,12 +152,17 @@ fn a_failing_ambush_replays_from_a_file_and_shrinks() {
     let fails = |&seed: &u64| {
         let case = runner.case(seed);
         case.scenario.faults.iter().any(|fault| fault.label.contains(" after "))
-            && runner.run(&case, Limits::default(), &AtomicBool::new(false)).cause.is_some()
+            && runner
+                .assess(&case, Limits::default(), &AtomicBool::new(false))
+                .unwrap()
+                .result
+                .assessment
+                .has_failed()
     };
     let seed = (0..200).find(fails).unwrap();
     let case = runner.case(seed);
     let fingerprint =
-        runner.run(&case, Limits::default(), &AtomicBool::new(false)).result.fingerprint.unwrap();
+        runner.assess(&case, Limits::default(), &AtomicBool::new(false)).unwrap().result.run.fingerprint;
 
     let dir = TestDir::new();
     dir.write("case.json", case.scenario.to_json().unwrap());

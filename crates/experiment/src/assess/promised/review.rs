@@ -7,7 +7,7 @@ use anachron_sim::{Environment, Run};
 use anachron_trace::NoopObserver;
 
 use super::{Promised, background};
-use crate::assess::{Assessment, Evidence, Finding, Kind};
+use crate::assess::{Assessment, Evidence, Kind};
 use crate::coverage::{Coverage, FaultClasses, OPTION_EFFECTS, SearchNote};
 use crate::requirements::{FAULT_MODEL, Review, incomplete_after_healing, with_longer_deadlines};
 use crate::{Experiment, RunResult};
@@ -19,7 +19,6 @@ impl Review {
         experiment: &Experiment,
         environment: &Environment,
         result: &RunResult,
-        failures: &[Finding],
         coverage: &mut Coverage,
     ) {
         for note in self.notes.iter() {
@@ -51,7 +50,7 @@ impl Review {
             let note = if self.accepts_excess { note } else { note.into_warning() };
             coverage.add_note(&note.about_seed(environment.seed));
 
-            let findings = failures.iter().cloned().chain(result.verdict_finding(None));
+            let findings = result.failures.iter().cloned().chain(result.verdict_finding(None));
             let excused: Assessment = findings.filter(|finding| finding.kind != Kind::Panic).collect();
             if let Some(finding) = excused.cause() {
                 let text = format!("observed outside the fault model: {}", finding.text);
@@ -76,7 +75,7 @@ impl Review {
 
         let run = &result.run;
         let is_stalled = run.rest.as_ref().is_some_and(|state| !state.progressed)
-            || failures.iter().any(|failure| matches!(failure.evidence, Some(Evidence::LockedOut(_))))
+            || result.failures.iter().any(|failure| matches!(failure.evidence, Some(Evidence::LockedOut(_))))
             || checks.require.contains(&Check::Probes) && !incomplete_after_healing(&run.history).is_empty();
         if self.may_stall && is_stalled {
             let text =

@@ -6,7 +6,7 @@ use std::borrow::Cow;
 
 use anachron_scenario::{Against, Check, Checks, Scenario, Variant};
 
-use crate::campaign::{CaseId, Generator, Runner, cluster_configs};
+use super::{CaseId, Generator, Runner, cluster_configs};
 use crate::shrink::{SMALLEST_SUFFIX, expecting_success};
 use crate::strategy::obligations::may_lose_synced_data;
 use crate::strategy::{Mode, StrategyEntry};

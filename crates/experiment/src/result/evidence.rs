@@ -2,11 +2,11 @@
 
 use std::fmt;
 
+use anachron_history::describe_unanswered;
 use anachron_sim::PANIC_INVARIANT;
 use anachron_vocabulary::{Value, VirtualTime};
 
 use super::{Finding, Kind, UNANSWERED};
-use crate::assess::failures::Unanswered;
 use crate::watch::InvariantViolation;
 
 /// The observation behind a [`Finding`], for code that must tell such findings apart or show their details.
@@ -96,5 +96,42 @@ impl fmt::Display for Evidence {
             }
             Self::StepLimit => f.write_str("the run reached its step limit"),
         }
+    }
+}
+
+/// The clients that should have received a response in a run but did not, which makes their part of the
+/// history trivially correct.
+///
+/// If the variant has `expect.available` intervals, these are the clients of each interval in which no
+/// operation completed. Otherwise, they are the clients that receive a response in some variant with the
+/// anomaly, but not in this run. The variants have the same operations and faults, so a missing response is
+/// caused by the fix. A failed operation does not count as a response, but the denial of a lock that is
+/// already held does.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct Unanswered {
+    /// The names of the clients.
+    pub clients: Vec<String>,
+    /// Whether the variant's expectations declare that these clients receive no response. Also `true` if there
+    /// are no such clients.
+    pub is_told: bool,
+}
+
+impl Unanswered {
+    /// Returns whether there are no unanswered clients.
+    pub fn is_empty(&self) -> bool {
+        self.clients.is_empty()
+    }
+}
+
+/// No unanswered clients.
+impl Default for Unanswered {
+    fn default() -> Self {
+        Self { clients: Vec::new(), is_told: true }
+    }
+}
+
+impl fmt::Display for Unanswered {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(&describe_unanswered(&self.clients))
     }
 }

@@ -1,15 +1,22 @@
-//! A simulated run with the verdict on its history, and the released form of its other findings.
+//! The result of a simulated run: its history, the verdict on that, and the findings of every check.
+
+mod assessment;
+mod evidence;
 
 use anachron_checker::{HistoryVerdict, VerdictKind};
 use anachron_history::ResponseStats;
 use anachron_sim::{PANIC_INVARIANT, Run};
 use anachron_trace::Event;
+use anachron_watch::metrics::TraceMetrics;
 
-use crate::assess::Finding;
-use crate::metrics::TraceMetrics;
-use crate::run_failure::RunFailure;
 use crate::watch::InvariantViolation;
 use crate::workload::to_virtual_time;
+
+pub use assessment::{
+    Assessment, DETERMINISM, Excused, Expectation, Finding, Kind, LINEARIZABILITY, Severity, TEST_ERROR,
+    UNANSWERED,
+};
+pub use evidence::{Evidence, Unanswered};
 
 /// The result of running one variant with one seed.
 #[derive(Clone, Debug)]
@@ -19,58 +26,53 @@ pub struct RunResult {
     /// The run.
     pub run: Run,
     /// The verdict on the history, with certificates.
-    pub judgement: HistoryVerdict,
-    /// The number of operations that received a response, and the time after which none did.
-    pub answering: ResponseStats,
-    /// The run failures that the scenario does not expect, such as invariant violations. Linearizability
-    /// violations are reported in the verdict instead.
-    pub troubles: Vec<RunFailure>,
+    pub verdict: HistoryVerdict,
+    /// The findings of every check, including the verdict.
+    pub assessment: Assessment,
+    /// The findings that are listed next to the verdict, in the order in which the checks report them.
+    pub(crate) failures: Vec<Finding>,
     /// The invariant violations that the scenario expects.
-    pub expected_breaches: Vec<InvariantViolation>,
+    pub expected_violations: Vec<InvariantViolation>,
+    /// The number of operations that received a response, and the time after which none did.
+    pub responses: ResponseStats,
     /// The lines to show next to the verdict: the response summary, the expected violations and the failures.
-    pub beside: Vec<String>,
+    pub summary_lines: Vec<String>,
     /// The data collected from the trace for [`Metrics`](crate::metrics::Metrics).
-    pub seen: TraceMetrics,
+    pub trace_metrics: TraceMetrics,
     /// The events of the trace, up to [`MAX_EVENTS`](anachron_trace::MAX_EVENTS). Empty unless a custom metric is defined over events.
     pub events: Vec<Event>,
 }
 
 impl RunResult {
-    /// Returns the verdict on the history, with certificates.
-    pub fn verdict(&self) -> &HistoryVerdict {
-        &self.judgement
+    /// Returns the failures that the scenario does not expect and no retry has excused, apart from the verdict.
+    pub fn failures(&self) -> &[Finding] {
+        &self.failures
     }
 
-    /// Returns the failures that the scenario does not expect, excluding linearizability violations.
-    pub fn failures(&self) -> &[RunFailure] {
-        &self.troubles
+    /// Keeps only some of the failures, and describes those in the summary lines.
+    pub(crate) fn retain_failures(&mut self, keep: impl FnMut(&Finding) -> bool) {
+        self.failures.retain(keep);
+        self.summarize();
     }
 
-    /// Returns the findings behind [`failures`](Self::failures), for code that receives a run without its assessment.
+    /// Writes the summary lines.
+    pub(crate) fn summarize(&mut self) {
+        self.summary_lines = summary_lines(&self.responses, &self.expected_violations, &self.failures);
+    }
+
+    /// Adds a failure that is reported apart from the summary lines.
     #[doc(hidden)]
-    pub fn findings(&self) -> impl Iterator<Item = Finding> {
-        self.troubles.iter().map(RunFailure::to_finding)
-    }
-
-    /// Replaces the failures, and the lines that describe them.
-    pub(crate) fn set_failures(&mut self, findings: &[Finding]) {
-        self.troubles = findings.iter().map(RunFailure::of).collect();
-        self.beside = summary_lines(&self.answering, &self.expected_breaches, &self.troubles);
-    }
-
-    /// Adds a failure that is reported apart from the lines next to the verdict.
-    #[doc(hidden)]
-    pub fn add_failure(&mut self, finding: &Finding) {
-        self.troubles.push(RunFailure::of(finding));
+    pub fn add_failure(&mut self, finding: Finding) {
+        self.failures.push(finding);
     }
 
     /// Returns the invariant violations, one per invariant, whether expected or not. See [`crate::watch`].
     pub fn invariant_violations(&self) -> impl Iterator<Item = &InvariantViolation> {
-        let unexpected = self.failures().iter().filter_map(|failure| match failure {
-            RunFailure::Broken(violation) => Some(violation),
+        let unexpected = self.failures.iter().filter_map(|failure| match &failure.evidence {
+            Some(Evidence::Violation(violation)) => Some(violation),
             _ => None,
         });
-        self.expected_breaches.iter().chain(unexpected)
+        self.expected_violations.iter().chain(unexpected)
     }
 
     /// Returns the panic that ended the run, if a replica panicked. Its text has the node, location and message.
@@ -80,7 +82,7 @@ impl RunResult {
 
     /// Returns the kind of verdict: linearizable, not linearizable or undecided.
     pub fn verdict_kind(&self) -> VerdictKind {
-        self.verdict().kind()
+        self.verdict.kind()
     }
 }
 
@@ -89,7 +91,7 @@ impl RunResult {
 fn summary_lines(
     stats: &ResponseStats,
     expected: &[InvariantViolation],
-    failures: &[RunFailure],
+    failures: &[Finding],
 ) -> Vec<String> {
     let ResponseStats { called, answered, none_since } = *stats;
     let operations = if called == 1 { "1 operation".to_owned() } else { format!("{called} operations") };
