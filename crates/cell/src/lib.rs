@@ -88,7 +88,6 @@ mod unsupported;
 pub use unsupported::Supervisor;
 
 pub mod diagnostics;
-#[doc(hidden)]
 pub mod environment;
 
 /// The values of a program's clocks, in nanoseconds.
@@ -127,7 +126,6 @@ pub enum KillReason {
 }
 
 /// What a node program has done to its simulated disk.
-#[doc(hidden)]
 #[derive(Clone, Copy, Default, Debug)]
 #[non_exhaustive]
 pub struct DiskUse {
@@ -220,11 +218,9 @@ pub const MAX_SYSCALLS: u64 = 200_000;
 pub const MAX_OUTPUT_BYTES: usize = 64 << 20;
 
 /// The least number of bytes with which a line counts towards [`MAX_OUTPUT_BYTES`], because it takes about that much memory.
-#[doc(hidden)]
 pub const MIN_LINE_BYTES: usize = 64;
 
 /// Makes further threads share glibc's existing heaps. Otherwise, each reserves 64 MiB of address space.
-#[doc(hidden)]
 pub fn share_heaps() {
     #[cfg(all(target_os = "linux", target_arch = "x86_64", target_env = "gnu"))]
     linux::kernel::share_heaps();

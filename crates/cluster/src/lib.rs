@@ -187,7 +187,6 @@ pub struct Outcome {
     /// The name of each action whose command has exited, and whether it succeeded.
     pub actions: Vec<(String, bool)>,
     /// For each exit of a server that is no failure, its time, its host and whether it causes a restart.
-    #[doc(hidden)]
     pub allowed_exits: Vec<(VirtualTime, NodeId, bool)>,
     /// The packets between hosts, in the order in which they were sent.
     pub traffic: Vec<PacketRecord>,

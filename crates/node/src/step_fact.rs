@@ -60,7 +60,6 @@ pub enum StepFact {
 impl StepFact {
     /// Returns the fact's name and data, as a trace file shows them.
     // Hidden because `anachron` re-exports this type, and only the writer of traces needs the method.
-    #[doc(hidden)]
     pub fn into_property(self) -> (Property, Datum) {
         let pair = |value: Value, number: i64| Datum::Value([value, number.into()].into_iter().collect());
         let (name, datum) = match self {

@@ -27,7 +27,6 @@ pub(crate) fn unused_keys(keys: &[String]) -> impl Iterator<Item = i64> + use<> 
 }
 
 /// Returns a different integer for each key. A key that is an integer already stays as it is.
-#[doc(hidden)]
 pub fn integer_keys(keys: &[String]) -> Vec<String> {
     let mut unused = unused_keys(keys);
     let number = |key: &String| key_number(key).or_else(|| unused.next());
@@ -35,7 +34,6 @@ pub fn integer_keys(keys: &[String]) -> Vec<String> {
 }
 
 /// The values that integers have replaced in one run, in the order of their first use.
-#[doc(hidden)]
 #[derive(Clone, Default)]
 pub struct Substitutes(Vec<Value>);
 

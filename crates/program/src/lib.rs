@@ -79,7 +79,6 @@ pub use check::{
 };
 pub use environment::NodeEnvironment;
 pub use export::write_history;
-#[doc(hidden)]
 pub use integers::{Substitutes, integer_keys};
 pub use journal::{JournalEntry, MessageCounts, NetStats, first_difference, with_service_messages};
 pub use live::Recording;
@@ -89,7 +88,6 @@ pub use scenario::{final_reads_start, from_file_form, to_file_form};
 pub use shared_state::{ProgramConfig, SharedState};
 pub use simulation::{RunOptions, simulate, simulate_with};
 pub use stderr::{Diagnostic, DiagnosticKind, LogLine};
-#[doc(hidden)]
 pub use storm::loop_warning;
 pub use test::{NOTICE, Nemesis, Test, variant};
 pub use topology::Topology;

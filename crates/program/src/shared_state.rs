@@ -176,25 +176,21 @@ impl SharedState {
     }
 
     /// Returns the integers that were sent in place of the scenario's values.
-    #[doc(hidden)]
     pub fn substitutes(&self) -> Substitutes {
         self.lock().clients.substitutes.clone()
     }
 
     /// Returns when a node first exited or was stopped for an error, and a description with its last output.
-    #[doc(hidden)]
     pub fn first_stop(&self) -> Option<(VirtualTime, String)> {
         self.lock().first_stop.clone()
     }
 
     /// Describes the first node that failed before it had answered `init` and `topology` at the start of the run.
-    #[doc(hidden)]
     pub fn failed_setup(&self) -> Option<String> {
         self.lock().failed_setup.clone()
     }
 
     /// Returns whether the run was stopped because of a storm or an endless loop of messages.
-    #[doc(hidden)]
     pub fn has_storm(&self) -> bool {
         self.lock().has_storm
     }

@@ -89,7 +89,6 @@ impl Change {
     ///
     /// # Errors
     /// Returns a message if the path cannot be resolved.
-    #[doc(hidden)]
     pub fn apply_to_canonical(&self, scenario: &mut Json) -> Result<(), String> {
         let dotted = self.path.replace('[', ".").replace(']', "");
         let mut segments: Vec<&str> = dotted.split('.').collect();

@@ -38,7 +38,6 @@ impl Claims {
     }
 
     /// Returns an error for each claim in `text` that names no variant or fault of `scenario`, which was parsed from it.
-    #[doc(hidden)]
     pub fn find_unknown_names(text: &str, scenario: &Scenario) -> Vec<ScenarioError> {
         let (Some(claims), Ok(tree)) = (Self::parse(text), json::parse(text)) else { return Vec::new() };
         let variants: Vec<&str> = scenario.variants.iter().map(|variant| &*variant.name).collect();

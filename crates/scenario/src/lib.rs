@@ -53,7 +53,6 @@ mod variant;
 
 pub use canonical::canonical_json;
 pub use change::Change;
-#[doc(hidden)]
 pub use checks::{Against, Check, Checks};
 pub use claims::Claims;
 pub use cluster::{Cluster, LinkChange, Network};
@@ -64,7 +63,6 @@ pub use quantity::{Fraction, parse_duration};
 pub use regions::{PublishedTable, Regions};
 pub use scenario::{InPractice, Presets, Recovery, Scenario};
 pub use serialize::WriteError;
-#[doc(hidden)]
 pub use serialize::layout::format_file;
 pub use simulation::{Measurement, SimulationOverrides};
 pub use suggest::nearest;
@@ -74,7 +72,6 @@ pub use variant::{
 };
 // Re-exports of the shared types that appear in a scenario.
 pub use anachron_vocabulary::{CaptionSegment, Endpoint, OperationFact, Placeholder};
-#[doc(hidden)]
 pub use anachron_world::script::{Script, StepOutcome};
 pub use anachron_world::{
     AfterTimeout, ClientPlan, ClockSettings, DiskSettings, FaultPlan, LATEST_ENGINE, Link, NodeChoice,

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use anachron_vocabulary::{CaptionSegment, ClientId, Endpoint, Key, NodeId, Value, VirtualDuration};
 use anachron_world::{
     ClientPlan, Distribution, Environment, FaultPlan, FinalProbes, LinkOverride, OperatorAction,
-    ScheduledFault, SimulationSettings, Workload,
+    ScheduledFault, Workload,
 };
 use serde::{Deserialize, Serialize};
 
@@ -177,7 +177,6 @@ impl Scenario {
     }
 
     /// Returns a copy with one variant. Unlike `clone`, this does not copy the others.
-    #[doc(hidden)]
     #[must_use]
     pub fn with_only_variant(&self, variant: Variant) -> Self {
         Self {
@@ -263,7 +262,6 @@ impl Scenario {
 
     /// Returns a test of whether a text is a caption without placeholders that seems to hard-code no result. Creating the test
     /// reads the whole scenario, and applying it does not.
-    #[doc(hidden)]
     pub fn caption_validator(&self) -> impl Fn(&str) -> bool + use<> {
         crate::caption_lint::text_validator(self)
     }
@@ -289,8 +287,8 @@ impl Scenario {
         variant.operator.as_deref().unwrap_or(&self.operator)
     }
 
-    /// Builds the environment for a variant, with the scheduled faults and seed 0, and the settings that must accompany it.
-    pub fn environment_and_settings(&self, variant: &Variant) -> (Environment, SimulationSettings) {
+    /// Builds the environment for a variant, with the scheduled faults and seed 0.
+    pub fn environment(&self, variant: &Variant) -> Environment {
         let network = &self.cluster.network;
         let to_override = |(&(from, to), link): (_, &_)| LinkOverride { from, to, link: Clone::clone(link) };
         let mut environment = Environment {
@@ -307,21 +305,20 @@ impl Scenario {
             operator: self.operator_for(variant).to_vec(),
             duration: self.duration,
             step_limit: STEP_LIMIT,
-            recovery: self.recovery.heal.then(|| self.final_probes(self.recovery.settle)),
+            afterwards: self.afterwards.heal.then(|| self.final_probes(self.afterwards.settle)),
+            settings: self.simulation_settings(),
         };
-        let settings = self.simulation_settings();
-        if settings.script.is_some() {
+        if environment.settings.script.is_some() {
             // The steps decide when a message arrives.
             environment.network.latency = Distribution::ZERO;
             environment.client_network.latency = Distribution::ZERO;
             environment.disks.clear();
             environment.step_limit = SCRIPT_STEP_LIMIT;
         }
-        (environment, settings)
+        environment
     }
 
     /// Returns the checks of a recovery phase that allows `settle` for each.
-    #[doc(hidden)]
     pub fn final_probes(&self, settle: VirtualDuration) -> FinalProbes {
         FinalProbes { settle, probe: (Key::from_index(self.keys.len()), self.model.probe()), within: settle }
     }

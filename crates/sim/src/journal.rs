@@ -29,7 +29,6 @@ impl<Record> Records for Vec<Record> {
 
 /// A change to a node's journal, for replicas whose data is in files that must change likewise.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-#[doc(hidden)]
 #[non_exhaustive]
 pub enum DiskEvent {
     /// A sync is about to be reported as complete.
@@ -48,7 +47,6 @@ pub enum DiskEvent {
 }
 
 /// Receives each [`DiskEvent`] as it happens.
-#[doc(hidden)]
 pub type DiskListener<'a> = &'a dyn Fn(NodeId, DiskEvent);
 
 /// The durability state of one node's records.

@@ -21,7 +21,6 @@ struct Run {
 }
 
 /// A step that a replica has not finished.
-#[doc(hidden)]
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct RunningStep {
     serial: u64,
@@ -34,7 +33,6 @@ pub struct RunningStep {
 }
 
 /// Returns the unfinished steps of all simulations in this process.
-#[doc(hidden)]
 pub fn running_steps() -> Vec<RunningStep> {
     runs().iter().filter_map(|run| run.latest_step()).collect()
 }

@@ -116,7 +116,6 @@ pub struct Rate {
 }
 
 /// Returns the weights of `keys` keys, of which the k-th is proportional to `1 / k^exponent`. Their sum fits in a `u32`.
-#[doc(hidden)]
 pub fn zipf_weights(keys: usize, exponent: f64) -> Vec<u32> {
     const TOTAL: f64 = 4e9;
     let weights = (1_u32..).take(keys).map(|rank| libm::pow(rank.into(), -exponent));

@@ -10,10 +10,8 @@ use crate::VersionRules;
 #[non_exhaustive]
 pub struct Duties {
     /// The type of the message that renews a leader's lease, and the time for which its receiver may not vote.
-    #[doc(hidden)]
     pub lease: Option<(&'static str, VirtualDuration)>,
     /// The rules for the versions of a key.
-    #[doc(hidden)]
     pub versions: Option<VersionRules>,
 }
 
@@ -30,7 +28,6 @@ impl Duties {
     }
 
     /// Checks what the replicas report about their versions against these rules.
-    #[doc(hidden)]
     #[must_use]
     pub const fn with_versions(self, rules: VersionRules) -> Self {
         Self { versions: Some(rules), ..self }

@@ -11,7 +11,6 @@ pub use expectation::{Claim, Expectation, StepOutcome, StoredVersion, VersionClo
 
 /// The steps of a run, and the state from which it starts.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
-#[doc(hidden)]
 pub struct Script {
     /// The steps, in order.
     pub steps: Vec<ScriptStep>,
@@ -46,7 +45,6 @@ impl Script {
 
 /// The persistent state of the nodes before the first step.
 #[derive(Clone, PartialEq, Eq, Debug)]
-#[doc(hidden)]
 pub struct GivenLogs {
     /// The term that every node has reached.
     pub term: u64,
@@ -56,7 +54,6 @@ pub struct GivenLogs {
 
 /// One step of a [`Script`].
 #[derive(Clone, PartialEq, Eq, Debug)]
-#[doc(hidden)]
 pub struct ScriptStep {
     /// The step as it was understood, without its outcome. It is a line that gives the same run.
     pub text: String,
@@ -79,7 +76,6 @@ impl ScriptStep {
 
 /// The event that starts a step.
 #[derive(Clone, PartialEq, Eq, Debug)]
-#[doc(hidden)]
 pub enum StepAction {
     /// A client calls its next operation.
     Call(Attempt),
@@ -103,7 +99,6 @@ pub enum StepAction {
 
 /// A request of a client.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-#[doc(hidden)]
 pub struct Attempt {
     /// The client.
     pub client: ClientId,
@@ -115,7 +110,6 @@ pub struct Attempt {
 
 /// A set of directed links. An empty list stands for every endpoint.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
-#[doc(hidden)]
 pub struct Links {
     /// The senders.
     pub from: Vec<Endpoint>,
@@ -132,7 +126,6 @@ impl Links {
 
 /// The limits on the messages of a step. By default, all of them arrive.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
-#[doc(hidden)]
 pub struct Reach {
     /// The only nodes that receive messages, apart from those at which the step starts.
     pub nodes: Option<Vec<NodeId>>,

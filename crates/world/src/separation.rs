@@ -6,7 +6,6 @@ use crate::Fault;
 
 impl Fault {
     /// Returns whether a network fault applies to a link.
-    #[doc(hidden)]
     pub fn covers(&self, (from, to): (Endpoint, Endpoint)) -> bool {
         match self {
             Self::Partition { groups } => groups.iter().enumerate().any(|(index, group)| {
@@ -30,7 +29,6 @@ impl Fault {
     }
 
     /// Like [`cuts`](Self::cuts), but includes the links on which the fault loses every message in another way.
-    #[doc(hidden)]
     pub fn dead_links(&self, nodes: u16) -> Vec<(NodeId, NodeId)> {
         let mut links = self.cuts(nodes);
         for part in self.parts() {

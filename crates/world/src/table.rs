@@ -18,7 +18,6 @@ use parsers::{bridge, crash_parameters, deaf, nonzero_probability, on_clients, o
 pub(crate) type Parser<T> = fn(&mut dyn Fields) -> T;
 
 /// A row of [`FAULTS`].
-#[doc(hidden)]
 pub struct FaultType {
     pub name: &'static str,
     /// Other names that `--faults` accepts.
@@ -40,7 +39,6 @@ pub struct FaultType {
 }
 
 /// The form of a scheduled fault's targets.
-#[doc(hidden)]
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum TargetType {
     Groups,
@@ -54,7 +52,6 @@ pub enum TargetType {
 }
 
 /// Something that a protocol may assume about its environment.
-#[doc(hidden)]
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Assumption {
     DurableSyncs,

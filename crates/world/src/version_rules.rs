@@ -4,7 +4,6 @@ use anachron_vocabulary::{Key, NodeId, VirtualDuration};
 
 /// The rules against which the simulator checks the `VersionFact`s of replicas.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-#[doc(hidden)]
 pub struct VersionRules {
     /// The rule by which a version supersedes others.
     pub supersession: Supersession,
@@ -63,7 +62,6 @@ impl VersionRules {
 
 /// The writes that a node must apply before a given write.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-#[doc(hidden)]
 pub enum DeliveryOrder {
     /// A node may apply writes in any order.
     Any,
@@ -75,7 +73,6 @@ pub enum DeliveryOrder {
 
 /// The rule by which a version supersedes others.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-#[doc(hidden)]
 pub enum Supersession {
     /// The greatest timestamp wins, and a new one exceeds all that its node has seen.
     LogicalClock,
@@ -87,7 +84,6 @@ pub enum Supersession {
 
 /// The versions that a write has seen.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-#[doc(hidden)]
 pub enum CausalContext {
     /// The versions that its coordinator stores.
     Stored,
@@ -99,7 +95,6 @@ pub enum CausalContext {
 
 /// How a kind of vector departs from the causal past.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-#[doc(hidden)]
 pub enum Precision {
     /// A write supersedes exactly its causal past.
     Exact,
@@ -113,7 +108,6 @@ pub enum Precision {
 
 /// What a read does about stale replicas.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-#[doc(hidden)]
 pub enum Repair {
     /// It leaves them stale.
     Never,

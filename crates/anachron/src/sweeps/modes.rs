@@ -7,7 +7,8 @@ use serde::{Deserialize, Serialize};
 use super::entry::Ending;
 use super::{Entry, Row};
 use crate::coverage_text;
-use crate::released::ModeRun;
+pub(crate) use crate::records::ANSWERED;
+use crate::records::ModeRun;
 use crate::runs::Coverage;
 use crate::scenarios::MissingGenerator;
 
@@ -16,9 +17,6 @@ pub(super) const CAMPAIGN: &str = "campaign";
 
 /// The count of the seeds whose generated scenario the strategy rejected.
 pub(crate) const FALLBACKS: &str = "fallbacks";
-
-/// The count of the operations that succeeded.
-pub(crate) const ANSWERED: &str = "answered";
 
 /// What the rows of a sweep of modes have in common.
 #[derive(Clone, Copy, Debug)]

@@ -8,7 +8,6 @@ use crate::linux::wait::{Condition, Deadline, Wait};
 impl Supervisor {
     /// Returns a clause for each group of threads that have the same name and wait for the same thing, such as
     /// ``2 threads `worker` wait for another thread``.
-    #[doc(hidden)]
     pub fn describe_threads(&self) -> Vec<String> {
         let mut groups: Vec<(String, &str, usize)> = Vec::new();
         for thread in self.threads.all.iter().filter(|thread| !thread.has_exited) {

@@ -234,7 +234,6 @@ impl Host {
     }
 
     /// Kills the host's program, even if another thread is running it and it never blocks.
-    #[doc(hidden)]
     pub fn interrupt(&self) {
         self.is_interrupted.store(true, Ordering::Relaxed);
     }

@@ -319,7 +319,6 @@ impl Supervisor {
     }
 
     /// Returns whether a thread is stalled, or must let virtual time pass because it has been busy.
-    #[doc(hidden)]
     pub fn is_delayed(&self) -> bool {
         self.threads.waits().any(|wait| matches!(wait.condition, Condition::Delay))
     }

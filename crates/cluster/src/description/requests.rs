@@ -10,7 +10,6 @@ use crate::Effect;
 
 impl ClusterFile {
     /// Returns a request for each entry of `schedule` and `faults`. `misses` has the result of each fault of `plan`.
-    #[doc(hidden)]
     pub fn requests(&self, plan: &Plan, misses: &[Option<Miss>]) -> Vec<Request> {
         let instances = |is_instance: &dyn Fn(&PlannedFault) -> bool| -> Vec<Option<Miss>> {
             plan.faults

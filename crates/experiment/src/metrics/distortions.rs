@@ -187,10 +187,7 @@ pub(super) fn constants(row: &Experiment, has_other_paces: bool, wanted: &[Strin
     if let Some(think_time) = own.filter(|_| compares_pace) {
         figures.0.insert(format!("{CONTEXT}{THINK_TIME}"), MetricValue::Ratio { total: think_time, of: 1 });
     }
-    if own.is_some()
-        && !row.measurement.settings.benchmark
-        && (compares_pace || !context_for(wanted).is_empty())
-    {
+    if own.is_some() && !row.world.settings.benchmark && (compares_pace || !context_for(wanted).is_empty()) {
         figures.0.insert(format!("{CONTEXT}{HAS_REMEDY}"), MetricValue::Share { hits: 1, of: 1 });
     }
     figures
@@ -233,7 +230,7 @@ fn early_failures(set: &OperationSet<'_>) -> Option<MetricValue> {
 
 /// Returns the time at which the first election ended, which is zero for a strategy without a leader.
 fn first_leader_at(set: &OperationSet<'_>) -> u64 {
-    set.run.details().first_leader_at.map_or(0, |time| time.0)
+    set.run.result.trace_metrics.first_leader_at.map_or(0, |time| time.0)
 }
 
 /// Returns the share of the successful operations' total latency that `time` accounts for.

@@ -45,7 +45,7 @@ fn violated_rules(file: &Json, actual: &Json) -> BTreeSet<&'static str> {
         variant.strategy.options.extend(actual.as_object().unwrap().clone());
         let nodes = Experiment::new(&scenario, &variant).unwrap().strategy;
         let mislabelled = experiment.strategy.declared().attach(nodes);
-        experiment.strategy = Experiment::with_strategy(mislabelled, &scenario, &variant).unwrap().strategy;
+        experiment.strategy = mislabelled;
 
         let interrupted = AtomicBool::new(false);
         let [run, searched] = [Recording::Account, Recording::States].map(|recording| {
@@ -53,8 +53,8 @@ fn violated_rules(file: &Json, actual: &Json) -> BTreeSet<&'static str> {
                 .run(&experiment, seed)
         });
         // A search follows handoffs and purges in the run itself, instead of always repeating it.
-        assert_eq!(searched.assessment.findings(), run.assessment.findings(), "seed {seed}");
-        rules.extend(run.assessment.findings().iter().map(|finding| finding.rule));
+        assert_eq!(searched.result.assessment.findings(), run.result.assessment.findings(), "seed {seed}");
+        rules.extend(run.result.assessment.findings().iter().map(|finding| finding.rule));
     }
     rules
 }
@@ -162,7 +162,10 @@ fn a_vote_is_harmless_unless_the_leader_can_rely_on_its_lease() {
 fn assess_drawn(prefix: &str, seed: u64) -> Assessment {
     let scenario = Scenario::parse(&builtin_scenario_text(&format!("{prefix}-{seed}")).unwrap()).unwrap();
     let experiment = Experiment::new(&scenario, &scenario.variants[0]).unwrap();
-    Assessor::new(&experiment, Limits::default(), &AtomicBool::new(false)).run(&experiment, seed).assessment
+    Assessor::new(&experiment, Limits::default(), &AtomicBool::new(false))
+        .run(&experiment, seed)
+        .result
+        .assessment
 }
 
 /// Asserts that a campaign's run violates no invariant.
@@ -220,14 +223,17 @@ fn a_failed_drill_shrinks_to_its_own_run() {
         let mut actual = variant.clone();
         actual.strategy.options.insert("reads".to_owned(), "lease".into());
         let nodes = experiment.strategy.declared().attach(Experiment::new(scenario, &actual)?.strategy);
-        experiment.strategy = Experiment::with_strategy(nodes, scenario, variant)?.strategy;
+        experiment.strategy = nodes;
         Ok(experiment)
     };
     let interrupted = AtomicBool::new(false);
     let drill_of = |scenario: &Scenario, variant: &Variant| {
         let experiment: Experiment = prepare(scenario, variant).unwrap();
         let run = Assessor::new(&experiment, Limits::default(), &interrupted).run(&experiment, variant.seed);
-        (run.assessment.cause().filter(|cause| cause.rule == "drill").cloned(), experiment.requirements)
+        (
+            run.result.assessment.cause().filter(|cause| cause.rule == "drill").cloned(),
+            experiment.requirements,
+        )
     };
 
     let original = Scenario::parse(&scenario("raft-read-index", &json!({})).to_string()).unwrap();
@@ -304,10 +310,10 @@ fn a_panic_in_a_drill_is_reported() {
     let variant = &scenario.variants[0];
     let mut experiment = Experiment::new(&scenario, variant).unwrap();
     let nodes = experiment.strategy.declared().attach(Box::new(Configured::<Allergic>(())));
-    experiment.strategy = Experiment::with_strategy(nodes, &scenario, variant).unwrap().strategy;
+    experiment.strategy = nodes;
 
     let run = Assessor::new(&experiment, Limits::default(), &AtomicBool::new(false)).run(&experiment, 0);
-    let drill = run.assessment.findings().iter().find(|finding| finding.rule == "drill").unwrap();
+    let drill = run.result.assessment.findings().iter().find(|finding| finding.rule == "drill").unwrap();
     assert!(drill.text.contains("fails: promote n") && drill.text.ends_with("no commands"), "{}", drill.text);
 }
 
@@ -317,7 +323,7 @@ fn a_recovering_node_must_remember_the_view_that_it_has_announced() {
         let scenario = Scenario::parse(&text).unwrap();
         let experiment = Experiment::new(&scenario, &scenario.variants[0]).unwrap();
         let run = Assessor::new(&experiment, Limits::default(), &AtomicBool::new(false)).run(&experiment, 2);
-        run.assessment.find(Kind::Invariant).map(|finding| finding.rule)
+        run.result.assessment.find(Kind::Invariant).map(|finding| finding.rule)
     };
     let correct = builtin_scenario_text("chaos3-viewstamped-2").unwrap();
     let amnesiac = builtin_scenario_text("chaos3-viewstamped-2+vr-amnesiac-replica-counts").unwrap();

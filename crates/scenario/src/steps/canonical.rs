@@ -20,7 +20,6 @@ impl Scenario {
     /// Returns `None` if the scenario is not a script, or if `steps` do not fit its setup.
     ///
     /// Only a run shows where a request without `at` goes. `receivers` has that node for each step, if it is known.
-    #[doc(hidden)]
     pub fn canonical_script(&self, steps: &[String], receivers: Vec<Option<NodeId>>) -> Option<Script> {
         let own = self.script()?;
         let mut setup = self.steps.clone()?;

@@ -323,14 +323,12 @@ impl Scenario {
     }
 
     /// Returns the steps, if the scenario is a script.
-    #[doc(hidden)]
     pub fn script(&self) -> Option<Script> {
         let lines = self.steps.as_ref()?;
         Some(Compiler::run(lines.iter().map(String::as_str), &self.cluster.nodes).script)
     }
 
     /// Returns the lines of a script, and the indices of those that choose its strategy or inject its bugs.
-    #[doc(hidden)]
     pub fn script_lines(&self) -> (Vec<String>, Vec<usize>) {
         let lines = self.steps.clone().unwrap_or_default();
         let indices = (0..lines.len()).filter(|&index| {
@@ -342,7 +340,6 @@ impl Scenario {
     }
 
     /// Returns the names by which a script's lines refer to its clients.
-    #[doc(hidden)]
     pub fn script_clients(&self) -> Vec<String> {
         self.script().map(|script| script.clients).unwrap_or_default()
     }
@@ -363,7 +360,6 @@ impl Scenario {
     ///
     /// # Errors
     /// Returns a message if the steps no longer describe the scenario.
-    #[doc(hidden)]
     pub fn validate_steps(&self) -> Result<(), String> {
         let Some(lines) = &self.steps else { return Ok(()) };
         let compiler = Compiler::run(lines.iter().map(String::as_str), &self.cluster.nodes);

@@ -10,7 +10,6 @@ use crate::path::Path;
 
 impl ScenarioError {
     /// Creates an error located at one of the lines of a script, by its index.
-    #[doc(hidden)]
     pub fn in_steps(text: &str, line: usize, message: String) -> Self {
         let text = text.trim_start_matches('\u{feff}');
         let path = Path::default().field("steps").index(line);
@@ -21,7 +20,6 @@ impl ScenarioError {
     /// Returns an error for each line in the `steps` of a valid scenario that no variant follows.
     ///
     /// Parsing cannot refuse such a line, because `--strategy` and `--set` override lines in the same way.
-    #[doc(hidden)]
     pub fn of_ignored_lines(text: &str) -> Vec<Self> {
         let Ok(mut tree) = json::parse(text.trim_start_matches('\u{feff}')) else { return Vec::new() };
         let Some(lines) = Lines::of(&tree).filter(|lines| lines.is_json) else { return Vec::new() };

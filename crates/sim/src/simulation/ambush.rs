@@ -20,7 +20,6 @@ use crate::{AmbushLimits, Distribution, Fault, ScheduledFault, UnsyncedTail};
 use cue::{Cue, Sighting};
 
 /// The names under which a campaign counts the runs that have each kind of cue.
-#[doc(hidden)]
 pub const AMBUSH_CUES: [&str; 5] = [
     "ambush after an acknowledged update",
     "ambush after a message",

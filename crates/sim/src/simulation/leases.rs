@@ -28,7 +28,6 @@ const KEEP_ALIVES_PER_LEASE: u64 = 8;
 const MIN_KEEP_ALIVE_INTERVAL: VirtualDuration = VirtualDuration::micros(100);
 
 /// Returns whether a record of a simulated history stands for the expiry of a lock, instead of a client's request.
-#[doc(hidden)]
 pub fn is_expiry(history: &History, record: &Record) -> bool {
     record.end == Some(record.call)
         && record.outcome == Outcome::Unknown

@@ -109,7 +109,6 @@ pub(super) const LEASE_SUPPORT: Rule = Rule {
 };
 
 /// The rules behind [`OBLIGATIONS`].
-#[doc(hidden)]
 pub const OBLIGATION_RULES: [Rule; 16] = [
     READ_CONFIRMATION,
     UPDATE_DURABILITY,

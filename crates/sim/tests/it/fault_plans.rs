@@ -2,9 +2,8 @@
 
 use std::collections::BTreeSet;
 
-use anachron_sim::ClientPlan;
 use anachron_sim::plan::{FaultKind, FaultPlan, RandomEntry, RecurringFault, Scope, Topology};
-use anachron_sim::{Fault, ScheduledFault, UnsyncedTail, simulate};
+use anachron_sim::{ClientPlan, Control, Fault, ScheduledFault, UnsyncedTail, simulate};
 use anachron_trace::{Endpoint, Recorder};
 use anachron_vocabulary::{NodeId, Ratio, VirtualDuration, VirtualTime};
 
@@ -82,7 +81,8 @@ fn every_kind_is_valid_for_every_cluster_size() {
                     draw_faults(&FaultPlan { entries: vec![entry.clone()], ..full_plan() }, seed, nodes);
                 fault_count += env.faults.len();
                 let mut recorder = Recorder::default();
-                let run = simulate::<Broadcaster>(&env, &Traffic::default(), &mut recorder);
+                let run =
+                    simulate::<Broadcaster>(&env, &Traffic::default(), &mut recorder, Control::default());
                 Trace::new(recorder.events);
                 assert!(!run.step_limit_reached);
             }
@@ -98,7 +98,7 @@ fn all_kinds_can_be_combined() {
         env.seed = seed;
         env.faults = draw_faults(&full_plan(), seed, 5);
         let mut recorder = Recorder::default();
-        let run = simulate::<Broadcaster>(&env, &Traffic::default(), &mut recorder);
+        let run = simulate::<Broadcaster>(&env, &Traffic::default(), &mut recorder, Control::default());
         let trace = Trace::new(recorder.events);
         let in_flight = trace.messages.iter().filter(|message| message.end.is_none()).count() as u64;
         assert_eq!(run.statistics.sent, run.statistics.delivered + run.statistics.lost() + in_flight);

@@ -6,7 +6,6 @@ use anachron_vocabulary::{ClientId, NodeId, Value};
 
 /// The stated outcome of a step, or an `expect` line about the state after one. Neither changes the run.
 #[derive(Clone, PartialEq, Eq, Debug)]
-#[doc(hidden)]
 pub struct Expectation {
     /// The number of steps that have run when it must hold.
     pub step: usize,
@@ -27,7 +26,6 @@ impl Expectation {
 
 /// The content of an [`Expectation`].
 #[derive(Clone, PartialEq, Eq, Debug)]
-#[doc(hidden)]
 pub enum Claim {
     /// The step has this outcome when it ends.
     Outcome(StepOutcome),
@@ -54,7 +52,6 @@ pub enum Claim {
 
 /// How a step ends.
 #[derive(Clone, PartialEq, Eq, Debug)]
-#[doc(hidden)]
 pub enum StepOutcome {
     /// The operation returns a value. `true` and `false` are text.
     Returns(Value),
@@ -89,7 +86,6 @@ impl fmt::Display for StepOutcome {
 
 /// A value at a node.
 #[derive(Clone, PartialEq, Eq, Debug)]
-#[doc(hidden)]
 pub struct StoredVersion {
     /// The value. A deleted one is null.
     pub value: Value,
@@ -99,7 +95,6 @@ pub struct StoredVersion {
 
 /// A clock that a script can state.
 #[derive(Clone, PartialEq, Eq, Debug)]
-#[doc(hidden)]
 pub enum VersionClock {
     /// A Lamport timestamp, such as `2@B`.
     Timestamp(u64, NodeId),

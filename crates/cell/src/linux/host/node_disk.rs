@@ -11,7 +11,6 @@ use crate::{Clocks, DiskUse, StartError, Supervisor};
 impl Supervisor {
     /// Like [`start_on`](Self::start_on), but the program keeps its working directory, and its syncs wait for
     /// [`complete_sync`](Self::complete_sync).
-    #[doc(hidden)]
     pub fn start_node_on(host: &Host, command: Command, seed: u64, now: Clocks) -> Result<Self, StartError> {
         // A node's monotonic clock has a new origin at each start, so the age of a change is unknown.
         host.lock().disk.suspend_write_back();
@@ -19,13 +18,11 @@ impl Supervisor {
     }
 
     /// Returns what the program has done to the disk since the last call.
-    #[doc(hidden)]
     pub fn take_disk_use(&mut self) -> DiskUse {
         std::mem::take(&mut self.guest.disk_use)
     }
 
     /// Lets the oldest sync complete when the program next runs.
-    #[doc(hidden)]
     pub fn complete_sync(&mut self) {
         self.guest.completed_syncs += 1;
         let blocking = self.threads.all.iter_mut().filter_map(|thread| match &mut thread.state {

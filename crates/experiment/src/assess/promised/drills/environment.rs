@@ -94,7 +94,8 @@ fn idle_cluster(original: &Environment, seed: u64, period: VirtualDuration) -> E
         operator: Vec::new(),
         duration: period,
         step_limit: u64::MAX,
-        recovery: None,
+        afterwards: None,
+        settings: original.settings.clone(),
     }
 }
 
