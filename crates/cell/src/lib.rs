@@ -1,5 +1,7 @@
 //! A supervisor that runs one program in virtual time, including its threads and timers.
 //!
+//! This crate is internal to Anachron, and may change in any release. Programs should depend on `anachron`.
+//!
 //! ```no_run
 //! use std::process::Command;
 //! use anachron_cell::{Clocks, RunStatus, Supervisor};

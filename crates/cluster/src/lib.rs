@@ -1,5 +1,7 @@
 //! Runs unmodified servers and their clients in the simulator.
 //!
+//! This crate is internal to Anachron, and may change in any release. Programs should depend on `anachron`.
+//!
 //! Each host is a node of the simulation, and each TCP segment or UDP datagram is a message, so the simulator's links, clocks
 //! and faults apply unchanged. The last host runs the client program, which prints the history.
 //!

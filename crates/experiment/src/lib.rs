@@ -1,6 +1,8 @@
 //! Runs one scenario with a configured strategy, and decides whether the run passes. It describes the options and guarantees of each
 //! built-in strategy, generates the scenarios of campaigns and `--chaos`, computes a run's metrics, and shrinks failures.
 //!
+//! This crate is internal to Anachron, and may change in any release. Programs should depend on `anachron`.
+//!
 //! # Source files
 //!
 //! | Topic | Location |

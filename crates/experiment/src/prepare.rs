@@ -86,7 +86,7 @@ impl Experiment {
         let mut environment = scenario.environment(variant);
         scenario.validate_steps().and_then(|()| environment.validate()).map_err(ExperimentError::World)?;
         // A strategy without an entry may be a recording, which cannot run again with probes.
-        let needs_probes = !scenario.afterwards.heal
+        let needs_probes = !scenario.recovery.heal
             && environment.settings.script.is_none()
             && entry.is_some()
             && !declares_silence(&variant.expect, scenario.duration);

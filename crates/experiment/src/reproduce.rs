@@ -123,9 +123,9 @@ impl Figure {
     /// Returns whether the figure's runs collect the metrics of the whole run, instead of only its own.
     fn collects_all(&self) -> bool {
         // Throughput is measured under overload, where other metrics would have to follow a long backlog.
-        self.measure != "throughput"
-            && !self.measure.contains(':')
-            && !built_in_metrics().iter().any(|metric| metric.must_be_named && metric.name == self.measure)
+        self.metric != "throughput"
+            && !self.metric.contains(':')
+            && !built_in_metrics().iter().any(|metric| metric.must_be_named && metric.name == self.metric)
     }
 
     /// Returns whether both figures can be computed from the same runs.

@@ -173,11 +173,6 @@ impl Experiment {
         &self.world.settings
     }
 
-    /// Returns whether the requests of some client arrive at a given rate.
-    pub(crate) fn has_rate(&self) -> bool {
-        self.world.settings.clients.values().any(|client| client.rate.is_some())
-    }
-
     /// Also returns the schedule from which the random faults have been moved to the environment.
     pub(crate) fn environment_with_origins(&self, seed: u64) -> (Environment, RandomSchedule) {
         let mut environment = self.world.clone();

@@ -1,6 +1,8 @@
 //! A bounded model checker. It runs the real replica code under every interleaving of deliveries, calls,
 //! timeouts and crashes.
 //!
+//! This crate is internal to Anachron, and may change in any release. Programs should depend on `anachron`.
+//!
 //! ```text
 //! ABD, 3 nodes, 6 operations   → no reachable state has a violation
 //! ABD without write-back       → a stale read after 9 steps, the shortest path to one

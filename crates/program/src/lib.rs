@@ -1,5 +1,7 @@
 //! Runs node programs, written in any language, as replicas in the simulator.
 //!
+//! This crate is internal to Anachron, and may change in any release. Programs should depend on `anachron`.
+//!
 //! Nodes use Maelstrom's protocol: one JSON object per line on standard input and output. Each runs
 //! unmodified under its own [supervisor](anachron_cell), so a run is reproducible from its seed.
 //!

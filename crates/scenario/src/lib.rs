@@ -1,5 +1,7 @@
 //! The scenario file format: parsing, validation and serialization.
 //!
+//! This crate is internal to Anachron, and may change in any release. Programs should depend on `anachron`.
+//!
 //! A scenario describes a cluster, its clients, the faults to inject and one or more strategies to run. The file is JSON with
 //! optional comments and trailing commas; `scenarios/schema.json` describes it for editors.
 //!

@@ -305,7 +305,7 @@ impl Scenario {
             operator: self.operator_for(variant).to_vec(),
             duration: self.duration,
             step_limit: STEP_LIMIT,
-            afterwards: self.afterwards.heal.then(|| self.final_probes(self.afterwards.settle)),
+            recovery: self.recovery.heal.then(|| self.final_probes(self.recovery.settle)),
             settings: self.simulation_settings(),
         };
         if environment.settings.script.is_some() {

@@ -86,7 +86,7 @@ fn environment(nodes: u16, duration: VirtualDuration) -> Environment {
         operator: Vec::new(),
         duration,
         step_limit: u64::MAX,
-        afterwards: None,
+        recovery: None,
         settings: SimulationSettings::default(),
     }
 }

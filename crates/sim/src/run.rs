@@ -147,7 +147,7 @@ pub fn simulate<R: Replica>(
     if let Err(error) = env.validate() {
         panic!("{error}");
     }
-    let probes = env.afterwards.as_ref().map(|settings| ProbePlans::new(env, settings));
+    let probes = env.recovery.as_ref().map(|settings| ProbePlans::new(env, settings));
     for coverage_point in R::SOMETIMES {
         observer.sometimes(coverage_point, false);
     }

@@ -1,5 +1,7 @@
 //! The simulator and the model checker's cluster, instantiated once for each built-in strategy.
 //!
+//! This crate is internal to Anachron, and may change in any release. Programs should depend on `anachron`.
+//!
 //! ```ignore
 //! let run = Raft::simulate(&environment, &config, &mut NoopObserver, &interrupted);
 //! ```

@@ -19,9 +19,11 @@ pub(crate) type Parser<T> = fn(&mut dyn Fields) -> T;
 
 /// A row of [`FAULTS`].
 pub struct FaultType {
+    /// The name in files and flags.
     pub name: &'static str,
     /// Other names that `--faults` accepts.
     pub aliases: &'static [&'static str],
+    /// The description that `anachron list faults` shows.
     pub meaning: &'static str,
     /// What a scheduled fault names as its targets.
     pub targets: TargetType,
@@ -31,19 +33,26 @@ pub struct FaultType {
     pub parameters: &'static [&'static str],
     /// The fields and values that `--faults` gives a random fault.
     pub typical: &'static [(&'static str, &'static str)],
+    /// Whether the fault has no duration.
     pub is_instantaneous: bool,
     /// The assumption that the fault violates even with its typical values.
     pub violates: Option<Assumption>,
+    /// Reads an entry of `faults`.
     pub scheduled: Parser<Fault>,
+    /// Reads an entry of `fault_plan`.
     pub random: Parser<FaultKind>,
 }
 
 /// The form of a scheduled fault's targets.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum TargetType {
+    /// The sides of a partition.
     Groups,
+    /// Senders and receivers.
     Links,
+    /// A list of nodes.
     Nodes,
+    /// A list of clients.
     Clients,
     /// Nodes and clients.
     Endpoints,
@@ -54,8 +63,11 @@ pub enum TargetType {
 /// Something that a protocol may assume about its environment.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Assumption {
+    /// Synced data survives a crash.
     DurableSyncs,
+    /// Clocks run at nearly the same rate.
     BoundedDrift,
+    /// At most a minority of the nodes crash.
     MinorityCrashes,
 }
 

@@ -129,7 +129,7 @@ impl ClusterRun {
             clients: Vec::new(),
             duration: until.unwrap_or(limit),
             step_limit: u64::MAX,
-            afterwards: None,
+            recovery: None,
             // The settings of a scenario are about simulated clients and replicas, which a cluster does not have.
             settings: anachron_sim::SimulationSettings::default(),
             ..scenario.environment(&scenario.variants[0])

@@ -134,7 +134,7 @@ impl ProgramStrategy {
         let mut environment = environment.clone();
         environment.settings.warm_up = self.warm_up;
         environment.settings.program_disk = self.has_disk;
-        if let Some((probes, warm_up)) = environment.afterwards.as_mut().zip(self.warm_up) {
+        if let Some((probes, warm_up)) = environment.recovery.as_mut().zip(self.warm_up) {
             // An election after the faults may take as long as the first one.
             probes.within = probes.within.max(warm_up.limit);
             probes.settle = probes.settle.max(VirtualDuration(warm_up.limit.0 / 2));

@@ -231,8 +231,7 @@ impl Experiment {
         let stats = response_stats(&run, self.world.duration);
         if self.skipped_probes.is_some() && silent_since(&run, self.world.duration).is_some() {
             // The clients may only have contacted a node that was down. Ruling that out requires probing every node.
-            let environment =
-                Environment { afterwards: self.skipped_probes.clone(), ..self.environment(seed) };
+            let environment = Environment { recovery: self.skipped_probes.clone(), ..self.environment(seed) };
             let probed = self.strategy.simulate(&environment, &mut NoopObserver, interrupted);
             run.asked.progressed_in_trouble = Some(silent_since(&probed, self.world.duration).is_none());
         }

@@ -617,7 +617,7 @@ impl Chaos<'_> {
         let mut checks = Checks::new(mode.name, window.end, required);
         checks.observe = observed;
         checks.time_scale = (self.time_scale() > 1).then(|| self.time_scale());
-        scenario.set_checks(Some(checks));
+        scenario.checks = Some(checks);
         scenario
     }
 }

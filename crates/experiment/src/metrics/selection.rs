@@ -160,7 +160,7 @@ impl Selection {
         }
         let requests =
             Requests::new(experiment, result.seed, &result.run.history, &result.trace_metrics.asked);
-        let continued = if self.needs_outcomes && experiment.measurement.follows_requests {
+        let continued = if self.needs_outcomes {
             continuation::follow(experiment, result, &requests, interrupted)
         } else {
             None

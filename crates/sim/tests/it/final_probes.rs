@@ -162,7 +162,7 @@ fn divergence_is_detected() {
         assert_eq!((final_state.converged, final_state.progressed), (!diverge, true));
         assert_eq!(final_state.contents.map(|nodes| nodes.len()), Some(3));
     }
-    let without_probes = Environment { afterwards: None, ..with_probes(3) };
+    let without_probes = Environment { recovery: None, ..with_probes(3) };
     assert_eq!(
         simulate::<Unreplicated>(&without_probes, &true, &mut NoopObserver, Control::default()).rest,
         None

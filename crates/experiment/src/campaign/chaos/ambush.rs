@@ -190,7 +190,7 @@ impl Chaos<'_> {
         let mut environment = experiment.environment(seed);
         environment.step_limit = environment.step_limit.min(storm_limit(&environment));
         environment.duration = limits.window.end.since(VirtualTime::ZERO);
-        environment.afterwards = None;
+        environment.recovery = None;
         environment.settings.check_obligations = false;
         environment.settings.ambush = Some(limits);
 

@@ -568,7 +568,7 @@ impl Given {
             draft.window.end = VirtualTime::ZERO + scenario.duration;
         } else {
             let rng = &mut draft.rng(Stream::Given);
-            self.apply_plan(given.random_faults(), draft, rng);
+            self.apply_plan(given.fault_plan.clone(), draft, rng);
         }
     }
 

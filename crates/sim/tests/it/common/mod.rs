@@ -61,7 +61,7 @@ pub(crate) fn cluster(nodes: u16) -> Environment {
         operator: Vec::new(),
         duration: ms(1_000),
         step_limit: 1_000_000,
-        afterwards: None,
+        recovery: None,
         settings: SimulationSettings::default(),
     }
 }

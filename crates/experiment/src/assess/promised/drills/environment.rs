@@ -94,7 +94,7 @@ fn idle_cluster(original: &Environment, seed: u64, period: VirtualDuration) -> E
         operator: Vec::new(),
         duration: period,
         step_limit: u64::MAX,
-        afterwards: None,
+        recovery: None,
         settings: original.settings.clone(),
     }
 }
