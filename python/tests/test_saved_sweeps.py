@@ -107,7 +107,7 @@ def test_old_definitions_are_marked_and_never_mixed(root):
     [
         """stale.json --latency 40ms --set "title=it's" --vary loss=1%,2% --extra-nodes default=1""",
         "--strategy multi-leader --operations 10 --latency 50ms --vary nodes=4,5",
-        "stale.json --chaos",
+        "--strategy single-leader --chaos",
     ],
 )
 def test_merge_prints_a_complete_replay_command(arguments):

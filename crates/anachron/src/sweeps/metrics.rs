@@ -135,17 +135,7 @@ pub(super) fn union(rows: &[&Experiment], names_of: impl Fn(&Experiment) -> Vec<
     names
 }
 
-/// Computes the selected metrics for one run. The run is repeated if a metric needs its trace.
-pub fn compute_for_run(
-    experiment: &Experiment,
-    run: &RunResult,
-    selected: &[String],
-    interrupted: &AtomicBool,
-) -> Vec<Statistic> {
-    sums_of_run(experiment, run, selected, interrupted).statistics(selected)
-}
-
-/// Like [`compute_for_run`], but the result also has the run's caveats and threshold.
+/// Computes the selected metrics for one run, with its caveats and threshold. The run is repeated if a metric needs its trace.
 pub fn sums_of_run(
     experiment: &Experiment,
     run: &RunResult,
@@ -243,11 +233,6 @@ pub(super) fn format_rounded(unit: Unit, estimate: Estimate, dash: &str) -> [Str
         if text.trim_matches(['-', '0', '.']).is_empty() { "0".to_owned() } else { text }
     });
     [format!("{value}{suffix}"), format!("{value}{suffix} ({low}{dash}{high})")]
-}
-
-/// Like [`format()`], but gives the difference of two proportions in percentage points.
-pub fn format_difference(unit: Unit, estimate: Estimate, dash: &str) -> String {
-    in_points(&format(unit, estimate, dash))
 }
 
 /// Changes the unit of a formatted proportion to percentage points.

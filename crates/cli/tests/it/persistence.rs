@@ -107,7 +107,7 @@ fn artefact_with_different_wording_is_compared_by_its_data() {
         .anachron("reproduce .")
         .run()
         .assert_stdout_has("8 of 14 figures reproduced, 6 not compared")
-        .assert_stdout_has("anachron matrix abd --seeds 1: not compared\n    its results are only in text")
+        .assert_stdout_has("matrix: not compared\n    its results are only in text")
         .assert_stdout_has("its command needs `compare --rewrite-scenario`, which release 2eaee26b")
         .assert_code(3);
 }

@@ -174,11 +174,6 @@ impl PlotStyle {
 
     /// Returns a warning for each way in which the plot falls short of these results: values beyond an axis, labels
     /// that the size has made smaller, and curves that look alike. Unlike [`warnings`](Self::warnings), it needs the runs.
-    pub fn drawing_warnings(&self, results: &Results) -> Vec<String> {
-        self.drawing_notices(results).iter().map(Notice::lines).collect()
-    }
-
-    /// Returns the same as [`drawing_warnings`](Self::drawing_warnings), with their parts.
     pub fn drawing_notices(&self, results: &Results) -> Vec<Notice> {
         let image = Figure::new(results, self).image;
         let describe = |Outside { axis, min, max }: &Outside| {

@@ -6,6 +6,7 @@ use std::sync::atomic::AtomicBool;
 use anachron::sweeps::{Criterion, Options, Sweep};
 use anachron_experiment::campaign::{Generator, Runner, find};
 use anachron_experiment::check::Limits;
+use anachron_vocabulary::OperatorCommand;
 use serde_json::Value as Json;
 
 use crate::harness::{TestDir, anachron, runs_all_cases};
@@ -81,11 +82,15 @@ fn some_runs_stay_as_their_faults_and_commands_left_them() {
         let last_cue = scenario.faults.iter().rfind(|fault| fault.label.contains(" after "));
         abrupt += usize::from(last_cue.is_some_and(|fault| scenario.duration.0 - fault.at.0 < 20_000_000));
 
-        let file: serde_json::Value = serde_json::from_str(&scenario.to_json().unwrap()).unwrap();
-        let ends_with_removal =
-            file["operator"].as_array().and_then(|commands| commands.last()?.get("remove")).is_some();
-        let expects_recovery = file["checks"]["require"].to_string().contains("probes");
-        unrestored += usize::from(ends_with_removal && expects_recovery);
+        // A run that tests membership changes has no other faults.
+        let is_healed = scenario.afterwards.heal && !scenario.faults.is_empty();
+        let faults_end = scenario.checks().unwrap().faults_end();
+        let removes = scenario
+            .operator
+            .iter()
+            .any(|action| matches!(action.command, OperatorCommand::RemoveNode { .. }));
+        let restores = scenario.operator.iter().any(|action| action.at >= faults_end);
+        unrestored += usize::from(is_healed && removes && !restores);
     }
     assert!(abrupt >= 10 && unrestored >= 2, "{abrupt} end with a cue, and {unrestored} keep their members");
 }
