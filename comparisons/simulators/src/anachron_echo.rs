@@ -1,7 +1,7 @@
 //! The echo protocol as an Anachron replica.
 
 use anachron_node::{Context, Disk, Replica, Request, View};
-use anachron_sim::{SimulationSettings, Control, Distribution, Environment, Link, simulate};
+use anachron_sim::{Control, Distribution, Environment, Link, SimulationSettings, simulate};
 use anachron_trace::NoopObserver;
 use anachron_vocabulary::{Key, NodeId, Ratio, Value, VirtualDuration};
 

@@ -216,9 +216,10 @@ const RAFT: &str = r#"{
 /// and `true` if no violation was found.
 fn run_anachron(json: &str, settings: Settings, max_states: usize) -> (usize, bool) {
     let scenario = Scenario::parse(json).expect("the built-in scenario is valid");
-    let result = explore(built_in_strategies(), &scenario, &scenario.variants[0], settings, &mut |progress| {
-        progress.states < max_states
-    });
+    let result =
+        explore(built_in_strategies(), &scenario, &scenario.variants[0], settings, &mut |progress| {
+            progress.states < max_states
+        });
     let report = result.expect("the scenario can be model-checked").report;
     (report.progress.states, !matches!(report.outcome, Outcome::Wrong(..)))
 }

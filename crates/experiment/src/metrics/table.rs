@@ -18,6 +18,7 @@ use super::sides::completed_on;
 use super::versions::{siblings, version_bytes};
 use super::waits::{available, longest_outage};
 use super::{MetricValue, Unit};
+use crate::result::Finding;
 
 /// The definition of a built-in metric.
 #[derive(Clone, Copy, Debug)]
@@ -116,7 +117,7 @@ pub(super) fn is_reserved(name: &str) -> bool {
 
 const TABLE: &[MetricDoc] = &[
     run_metric("broken-invariants", "fraction of runs that violate a protocol invariant", |set| {
-        proportion(set.run.result.failures().iter().any(|finding| finding.is_violation()).into(), 1)
+        proportion(set.run.result.failures().iter().any(Finding::is_violation).into(), 1)
     }),
     with_message_sizes(run_metric(
         "bytes",

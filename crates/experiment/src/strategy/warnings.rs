@@ -9,7 +9,7 @@ use super::{Declared, Purpose, StrategyEntry, find};
 /// Returns a warning if a strategy's options probably do not have the intended effect.
 ///
 /// This detects a heartbeat interval that is not shorter than the minimum election or view change timeout.
-#[expect(clippy::disallowed_methods)] // the released signature has no table
+#[expect(clippy::disallowed_methods)] // the caller has no table
 pub fn option_warning(spec: &anachron_scenario::Strategy) -> Option<String> {
     find(&spec.name)?.option_warning(spec)
 }

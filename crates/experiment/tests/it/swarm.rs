@@ -139,7 +139,7 @@ fn seeds_keep_their_runs() {
 fn a_failure_replays_by_name_and_shrinks() {
     let runner = runner("abd", Some("abd-writer-skips-query"));
     let fails =
-        |seed| Some((seed, run_case(&runner, &runner.case(seed)))).filter(|(_, run)| cause(&run).is_some());
+        |seed| Some((seed, run_case(&runner, &runner.case(seed)))).filter(|(_, run)| cause(run).is_some());
     let (seed, run) = (0..20).find_map(fails).unwrap();
     let case = runner.case(seed);
     let named =
