@@ -27,7 +27,6 @@ pub struct Evaluator<'a> {
     pub observer: &'a (dyn Fn(Event<'_>) + Sync),
     /// The end of a command line that selects the program in `strategies`. It is empty if there is none.
     pub(crate) program_command: &'a str,
-    #[doc(hidden)]
     pub program_files: &'a [std::path::PathBuf],
 }
 
@@ -72,7 +71,6 @@ pub enum Event<'a> {
     /// A warning, for example about a skipped mode or a suspicious option.
     Warning(&'a str),
     /// The same as the preceding [`Warning`](Self::Warning), with its parts.
-    #[doc(hidden)]
     Notice(&'a Notice),
 }
 

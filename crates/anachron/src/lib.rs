@@ -137,17 +137,17 @@ pub mod studies;
 #[cfg(feature = "simulation")]
 pub mod sweeps;
 #[cfg(feature = "simulation")]
-#[doc(hidden)]
+#[doc(hidden)] // only for `anachron-cli`
 pub mod text_file;
 pub mod types;
 
 #[doc(inline)]
 pub use anachron_check::{check, record, stream};
 #[cfg(feature = "html")]
-#[doc(hidden)]
+#[doc(hidden)] // only for `anachron-cli`
 pub use anachron_page::timeline_svg;
 #[cfg(feature = "simulation")]
 pub use simulation::*;
 
-#[doc(hidden)]
+#[doc(hidden)] // only for `anachron-cli`
 pub use anachron_check::memory;

@@ -57,7 +57,6 @@ pub use consistency::ConsistencyModel;
 pub use program::Program;
 pub use progress::Progress;
 pub use run::TestRun;
-#[doc(hidden)]
 pub use search::SearchError;
 pub use server::Server;
 pub use test::{Latency, Test};

@@ -54,18 +54,15 @@ pub use crate::records::failures_json;
 use crate::scenarios::{self, Source};
 #[cfg(feature = "programs")]
 pub(crate) use account::warning_notices;
-#[doc(hidden)]
 pub use advice::{Advice, MAX_OTHER_VARIANTS};
 pub use anachron_experiment::metrics::CustomMetric;
 pub use anachron_experiment::shrink::{ShrinkError, Shrunk, Size};
 pub use anachron_experiment::watch::invariant_title;
 pub use anachron_experiment::{Coverage, CoverageWarning};
-#[doc(hidden)]
 pub use anachron_page::strategy_line;
 pub use anachron_trace::Fingerprint;
 pub use html::Html;
 pub use report::{Report, Status};
-#[doc(hidden)]
 pub use shrink::{Reduction, ShrinkOptions};
 pub use text::Layout;
 

@@ -38,26 +38,21 @@ mod text_cache;
 use anachron_scenario::{Scenario, ScenarioErrors};
 
 pub use anachron_experiment::campaign::CHAOS_VERSION;
-#[doc(hidden)]
 pub use anachron_scenario::canonical_json;
 pub use anachron_scenario::{Change, ExpectedVerdict, ScenarioError, parse_duration};
 pub(crate) use built_in::{LECTURE_THEME, built_in_sources_with};
 pub use built_in::{built_in_ids, built_in_sources};
 pub use chaos::MissingGenerator;
 pub(crate) use chaos::undrawable;
-#[doc(hidden)]
 pub use delays::Delays;
 pub use delays::delay_files;
 pub use directory::scenario_files;
-#[doc(hidden)]
 pub use directory::{check_extension, is_path};
 pub use error::{Error, Suggestion};
-#[doc(hidden)]
 pub use flag_lists::FlagList;
 pub use flags::Flags;
 pub(crate) use flags::possible_modes;
 pub use names::{closest, did_you_mean, name_after_file, related};
-#[doc(hidden)]
 pub use number::Number;
 #[cfg(feature = "programs")]
 pub(crate) use overrides::PROGRAM_ARGUMENT;

@@ -151,7 +151,6 @@ mod initial_values;
 pub use anachron_experiment::campaign::{Cause, Coverage, Generator};
 pub use anachron_experiment::strategy::description;
 pub use anachron_experiment::strategy::mode::{Clocks, Convergence, Crashes, Mode, RequiredLinks, Retries};
-#[doc(hidden)]
 pub use anachron_experiment::strategy::watchdog;
 pub use anachron_experiment::strategy::{
     BugDoc, Configure, Configured, Declared, OptionDoc, OptionError, Options, Strategy, StrategyEntry,

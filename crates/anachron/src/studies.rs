@@ -35,16 +35,13 @@ use crate::scenarios::{self, Source, did_you_mean};
 pub(crate) use anachron_report::notice::markdown;
 
 pub use crate::evaluator::{Evaluator, Event, Render, StrategyMode, is_custom};
-#[doc(hidden)]
 pub use anachron_experiment::assess::{Expectation, Severity};
 pub use anachron_experiment::campaign::{Coverage, Generator};
 pub use anachron_experiment::explore::{Clocks as ClockModel, Settings as ExploreSettings};
-#[doc(hidden)]
 pub use anachron_experiment::find_anomaly;
 pub use anachron_experiment::matrix::SEEDS as MATRIX_SEEDS;
 pub use anachron_experiment::mutants::Mutant;
 pub use campaign::{CampaignOptions, CampaignResults};
-#[doc(hidden)]
 pub use catalogue::Baseline;
 pub use catalogue::{CatalogueResults, Selection, UnmetExpectation};
 pub use explore::Exploration;

@@ -80,7 +80,7 @@ fn with_program_name(text: &str) -> String {
 }
 
 /// Returns the definitions of all commands and options.
-#[doc(hidden)]
+#[doc(hidden)] // for the tests and the generated manual
 pub fn definitions() -> clap::Command {
     args::command()
 }

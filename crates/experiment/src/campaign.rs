@@ -29,23 +29,19 @@ use anachron_scenario::{Scenario, Variant};
 
 pub use crate::Coverage;
 use crate::Experiment;
-#[doc(hidden)]
 pub use crate::coverage::NamedSubjects;
 pub use crate::requirements::incomplete_after_healing;
 use crate::strategy::mode::options;
 use crate::strategy::{Mode, StrategyEntry};
 pub use chaos::CHAOS_VERSION;
 pub use check::Cause;
-#[doc(hidden)]
 pub use digest::Digest;
 pub use generator::Generator;
 pub(crate) use id::CaseId;
 pub use id::{builtin_scenario_text, scenario_text};
-#[doc(hidden)]
 pub use migrate::with_stated_checks;
 pub use runner::{Case, Runner};
 pub use scenario::{ClusterConfig, cluster_configs, cluster_scenario_id, find, find_mode, scenarios};
-#[doc(hidden)]
 pub use trial::ProgramTrial;
 
 /// Returns a mode's strategy options for a cluster of `nodes` nodes, as they appear in a scenario.

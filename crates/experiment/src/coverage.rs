@@ -84,11 +84,9 @@ pub struct Coverage {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) fault_classes: Option<FaultClasses>,
     /// Whether the nodes of some run have not reported their final values.
-    #[doc(hidden)]
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_convergence_unknown: bool,
     /// Advice on getting a node promoted. It is present if some run has lost a leader that only an operator can replace.
-    #[doc(hidden)]
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub failover_hint: Option<String>,
 }

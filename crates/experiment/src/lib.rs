@@ -28,7 +28,6 @@
 //! | The replays that test a cause | `rerun.rs` |
 //! | What `catalogue` needs in a shrunk scenario | `shrink/declare.rs` |
 
-#[doc(hidden)]
 pub mod assess;
 pub mod campaign;
 pub mod catalogue;
@@ -54,18 +53,14 @@ pub mod swarm;
 pub mod sweep;
 mod workload;
 
-#[doc(hidden)]
 pub use anachron_check_runner::clock;
 pub use anachron_check_runner::{check, large_file, memory};
 pub use anachron_replication::leaderless::footprint;
 pub use anachron_sim::{ENGINE, Ending, LATEST_ENGINE, PANIC_INVARIANT};
 pub use anachron_watch as watch;
-#[doc(hidden)]
 pub use coverage::intern;
-#[doc(hidden)]
 pub use coverage::{CUT_SHORT, Miss, Request};
 pub use coverage::{Coverage, CoverageWarning};
 pub use result::RunResult;
-#[doc(hidden)]
 pub use run::find_anomaly;
 pub use run::{Experiment, ExperimentError};

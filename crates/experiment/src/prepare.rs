@@ -44,7 +44,6 @@ impl Experiment {
 
     /// Returns what a variant's `strategy` stands for, if it names a mode or an alias. In a script, all names of a strategy give
     /// its defaults, because the steps do what a mode's options would automate.
-    #[doc(hidden)]
     pub fn resolve_strategy(
         strategies: &[StrategyEntry],
         written: &anachron_scenario::Strategy,
@@ -176,7 +175,6 @@ impl Experiment {
     }
 
     /// Like [`prepare_for`](Self::prepare_for), for runs of which no other metric is computed.
-    #[doc(hidden)]
     pub fn prepare_only_for(&mut self, metric_names: &[String]) {
         self.measurement.keeps_events = false;
         self.measurement.collector.skips_sizes = !metric_names.iter().any(|name| name.ends_with("bytes"));

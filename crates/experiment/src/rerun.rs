@@ -97,7 +97,6 @@ type EnvironmentEdit<'e> = &'e dyn Fn(&mut Environment);
 
 impl Experiment {
     /// Returns each bug that is injected into a variant, with an experiment that lacks it.
-    #[doc(hidden)]
     pub fn without_each_bug(&self, scenario: &Scenario, variant: &Variant) -> Vec<(BugDoc, Self)> {
         let controls = variant.strategy.weakenings.iter().filter_map(|name| {
             let entry = self.entry?;
@@ -110,7 +109,6 @@ impl Experiment {
     }
 
     /// Returns the first time at which a node acts differently in `other`, unless that is too far into the run.
-    #[doc(hidden)]
     pub fn first_difference(&self, other: &Self, seed: u64) -> Option<(VirtualTime, NodeId)> {
         let environment = Environment { step_limit: MAX_STEPS / 8, ..self.environment(seed) };
         let [ours, theirs] = [self, other].map(|experiment| {
@@ -135,7 +133,6 @@ impl Experiment {
 
     /// Returns whether a seed's history is linearizable if an update may take effect once for each time that its request arrived,
     /// not counting those whose records a crash has lost.
-    #[doc(hidden)]
     pub fn is_explained_by_repeated_requests(&self, seed: u64, interrupted: &AtomicBool) -> bool {
         let mut arrivals = Arrivals::default();
         let mut history = self.strategy.simulate(&self.environment(seed), &mut arrivals, interrupted).history;
@@ -160,7 +157,6 @@ impl Experiment {
     }
 
     /// Returns the time at which to stop the replays of a long run whose violation is complete at `violation`, or `None` to repeat it all.
-    #[doc(hidden)]
     pub fn replay_end(&self, result: &RunResult, violation: VirtualDuration) -> Option<VirtualDuration> {
         let end = VirtualDuration::millis((violation.0.div_ceil(1_000_000_000) + 1) * 1000);
         (result.run.statistics.steps > MAX_STEPS / 16 && end < self.world.duration).then_some(end)
@@ -168,7 +164,6 @@ impl Experiment {
 
     /// Returns a function that repeats a run in an edited environment, and checks its history. It returns `None`
     /// once its steps are used up. The replays stop at `end`, if that is given.
-    #[doc(hidden)]
     pub fn rerunner(
         &self,
         result: &RunResult,

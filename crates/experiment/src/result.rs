@@ -61,7 +61,6 @@ impl RunResult {
     }
 
     /// Adds a failure that is reported apart from the summary lines.
-    #[doc(hidden)]
     pub fn add_failure(&mut self, finding: Finding) {
         self.failures.push(finding);
     }

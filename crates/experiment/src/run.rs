@@ -36,7 +36,6 @@ pub struct Experiment {
     /// The custom metrics.
     pub own: Vec<CustomMetric>,
     /// What the runs must satisfy, if the scenario is checked against a mode.
-    #[doc(hidden)]
     pub requirements: Option<Requirements>,
     /// The node names.
     pub(crate) nodes: Vec<String>,
@@ -144,7 +143,6 @@ pub(crate) fn with_storm_limit(environment: &Environment) -> Environment {
 
 impl Experiment {
     /// Declares that the scenario's duration is only a default, on which no metric may depend.
-    #[doc(hidden)]
     pub fn ignore_duration(&mut self) {
         self.measurement.collector.scripted_faults = Some(self.world.faults.len());
     }
@@ -204,7 +202,6 @@ impl Experiment {
     }
 
     /// Gives a saved account of this experiment's runs the scenario's current labels and `allow_idle`.
-    #[doc(hidden)]
     pub fn update_coverage(&self, coverage: &mut Coverage) {
         self.checklist.update(coverage);
     }
@@ -221,7 +218,6 @@ impl Experiment {
     }
 
     /// Runs one seed without monitoring or checking it.
-    #[doc(hidden)]
     pub fn run_unobserved(&self, seed: u64, interrupted: &AtomicBool) -> Run {
         self.strategy.simulate(&self.environment(seed), &mut NoopObserver, interrupted)
     }
@@ -254,7 +250,6 @@ impl Experiment {
     }
 
     /// Declares that this is not the strategy whose outcomes a script states, so that a difference is no failure.
-    #[doc(hidden)]
     pub fn waive_stated_outcomes(&mut self) {
         if let Some(steps) = &mut self.checklist.steps {
             steps.has_own_strategy = false;
@@ -262,7 +257,6 @@ impl Experiment {
     }
 
     /// Returns the user's faults, commands and injected bugs. A bug has no effect only if it `can_act` in no drawn scenario.
-    #[doc(hidden)]
     pub fn named_subjects(&self, names_faults: bool, can_act: &dyn Fn(&str) -> bool) -> NamedSubjects {
         NamedSubjects::new(&self.checklist, names_faults, can_act)
     }

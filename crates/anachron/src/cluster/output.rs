@@ -340,7 +340,6 @@ impl ClusterRun {
     }
 
     /// Returns the run's findings, warnings and notes.
-    #[doc(hidden)]
     pub fn notices(&self) -> Vec<Notice> {
         let assessment = self.assess();
         let mut found = notices::of_findings(&assessment, assessment.severity(), None);
@@ -451,7 +450,6 @@ impl ClusterRun {
     }
 
     /// Like [`write_html_with`](Self::write_html_with), with the account of the command that has made the run.
-    #[doc(hidden)]
     pub fn write_report(
         &self,
         command: &str,

@@ -35,7 +35,6 @@ impl Cluster {
     ///
     /// # Errors
     /// Fails as [`guided_sweep`](Self::guided_sweep) does.
-    #[doc(hidden)]
     pub fn search(
         &self,
         options: &sweeps::Options,

@@ -31,7 +31,6 @@ impl TestRun<'_> {
     }
 
     /// Returns the run's findings, warnings and notes.
-    #[doc(hidden)]
     pub fn notices(&self) -> Vec<Notice> {
         let mut found = notices::of_findings(&self.assessment, self.status().severity(), None);
         let in_text = self.warnings().into_iter().map(|text| Notice::warning("doubtful-program", text));

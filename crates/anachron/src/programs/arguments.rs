@@ -19,7 +19,6 @@ use crate::scenarios::{Change, Number};
 impl Program {
     /// Returns `typed` as a JSON string, if `path` names one of a program's `arguments` and a scenario would otherwise alter the text,
     /// as it turns `1.10` into `1.1`.
-    #[doc(hidden)]
     pub fn protected_value(arguments: &[OsString], path: &str, typed: &str) -> Option<String> {
         let name = path.split_once("strategy.options.").map_or(path, |(_, name)| name);
         named(arguments).find(|argument| argument.name == name && argument.value.is_some())?;

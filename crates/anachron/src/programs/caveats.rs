@@ -12,7 +12,6 @@ use crate::scenarios::{PROGRAM_STRATEGY, Source};
 
 impl Program {
     /// Returns a likely reason why a run of this program did not pass, other than a bug in its replication.
-    #[doc(hidden)]
     pub fn diagnose(&self, report: &Report<'_>) -> Option<Notice> {
         let scenario = &report.source().scenario;
         let variant = Some(report.variant()).filter(|variant| variant.strategy.name == PROGRAM_STRATEGY)?;
@@ -49,7 +48,6 @@ impl Program {
     }
 
     /// Returns a note for each variant whose program runs on faster clocks than the scenario.
-    #[doc(hidden)]
     pub fn clock_notes(source: &Source) -> Vec<Notice> {
         let notes = source.program_variants().filter_map(|variant| {
             let speed = variant.strategy.options.get(CLOCK_SPEED)?.as_u64().filter(|&speed| speed > 1)?;
@@ -65,7 +63,6 @@ impl Program {
     }
 
     /// Returns why a scenario for the built-in strategies cannot show whether a key-value program is correct.
-    #[doc(hidden)]
     pub fn inapplicability(scenario: &Scenario) -> Option<String> {
         if Workload::for_model(scenario.model) != Some(Workload::LinKv) {
             return Some(format!(

@@ -38,7 +38,6 @@ impl TestRun<'_> {
     }
 
     /// Like [`write_html`](Self::write_html), with the account of the command that has made the run.
-    #[doc(hidden)]
     pub fn write_report(&self, command: String, account: &Account, out: &mut impl Write) -> io::Result<()> {
         self.full_recording();
         self.write_recorded_html(command, account, out)

@@ -128,7 +128,6 @@ impl Program {
     }
 
     /// Returns this program with the values that a variant gives its arguments.
-    #[doc(hidden)]
     pub fn with_values_of(mut self, variant: &crate::Variant) -> Self {
         // The variant can omit a switch only if the command has it.
         let mut values = variant.strategy.options.clone();
@@ -161,7 +160,6 @@ impl Program {
     }
 
     /// Returns a handle that displays the progress of this program's runs.
-    #[doc(hidden)]
     pub fn progress(&self) -> Progress {
         self.progress.clone()
     }
@@ -171,7 +169,6 @@ impl Program {
     }
 
     /// Explains why the program runs in lockstep, if this platform normally has a supervisor and lockstep was not requested.
-    #[doc(hidden)]
     pub fn lockstep_notice(&self) -> Option<Notice> {
         if self.is_live || self.prefers_lockstep || !cfg!(all(target_os = "linux", target_arch = "x86_64")) {
             return None;

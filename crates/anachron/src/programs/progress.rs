@@ -76,20 +76,17 @@ impl Progress {
     }
 
     /// Describes the failure of a node that did not start in the trial, which makes a search pointless.
-    #[doc(hidden)]
     pub fn failed_start(&self, style: Style) -> Option<String> {
         let text = self.lock().failed_start.clone()?;
         Some(anachron_report::text::paragraph("", &text, style))
     }
 
     /// Describes the first loop of messages that any run has had.
-    #[doc(hidden)]
     pub fn loop_warning(&self) -> Option<String> {
         self.lock().first_loop.as_deref().map(loop_warning)
     }
 
     /// Renders the first exit of a node, with its last output, as a test does.
-    #[doc(hidden)]
     pub fn first_exit(&self, style: Style) -> Option<String> {
         let (seed, at, text) = self.lock().first_stop.clone()?;
         Some(format!("\nThe first exit, in seed {seed}:\n{}", render_protocol_error(at, &text, "  ", style)))

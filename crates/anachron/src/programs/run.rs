@@ -334,7 +334,6 @@ impl<'a> TestRun<'a> {
     }
 
     /// Returns the label by which a search groups the run, if it has failed.
-    #[doc(hidden)]
     pub fn cause(&self) -> Option<String> {
         self.assessment.cause().filter(|_| self.assessment.has_failed()).map(assess::Finding::label)
     }

@@ -25,7 +25,6 @@ impl TestRun<'_> {
     }
 
     /// Returns whether the run's main failure is one that [`Runner`] finds too, without the checks of a workload.
-    #[doc(hidden)]
     pub fn fails_as_plain_scenario(&self) -> bool {
         self.test.workload == Workload::LinKv
             && self.assessment.findings().first().is_some_and(|finding| finding.rule == LINEARIZABILITY)

@@ -75,7 +75,6 @@ impl Program {
     }
 
     /// Returns whether a scenario needs the results of a trial. A drawn or shrunk case has them already.
-    #[doc(hidden)]
     pub fn needs_trial(&self, source: &Source) -> bool {
         self.saved_trial(source).is_none()
     }
@@ -90,7 +89,6 @@ impl Program {
     }
 
     /// Returns a table in which flags can name the program. Pass their scenario to [`add_to`](Self::add_to).
-    #[doc(hidden)]
     pub fn provisional_table(&self, others: &[StrategyEntry]) -> &'static [StrategyEntry] {
         self.table(others, Measurements::default())
     }

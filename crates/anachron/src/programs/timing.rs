@@ -71,7 +71,6 @@ impl Program {
     ///
     /// # Errors
     /// Fails if the text is not such a list of results.
-    #[doc(hidden)]
     pub fn with_trial(mut self, text: &str) -> Result<Self, Error> {
         let invalid = |problem| {
             Error::Invalid(format!(
@@ -96,7 +95,6 @@ impl Program {
     ///
     /// # Errors
     /// Fails if the program does not start, if a search needs another workload than the program's, or on an interrupt.
-    #[doc(hidden)]
     pub fn run_trial(
         mut self,
         workload: Workload,

@@ -19,7 +19,6 @@ impl Report<'_> {
     /// Returns the account of the run, which decides whether it passes. If `is_strict`, a warning fails it.
     ///
     /// `shown` is the layout of the run's text, if a person reads that. The warnings then get remedies, which take further runs.
-    #[doc(hidden)]
     pub fn account(
         &self,
         expectation: Option<Expectation>,

@@ -16,7 +16,6 @@ pub(super) const MAX_STEPS: u64 = 500_000;
 const MAX_CHECK_TIME: Duration = Duration::from_secs(5);
 
 /// The maximum number of other variants that are run unasked.
-#[doc(hidden)]
 pub const MAX_OTHER_VARIANTS: usize = 20;
 
 /// The maximum number of variants to suggest.
@@ -37,7 +36,6 @@ impl<'a> Report<'a> {
     ///
     /// `seed` is the seed that the user chose, if any. Without one, following the advice uses the other variant's own
     /// seed, so a fix must pass with that seed as well as with this run's.
-    #[doc(hidden)]
     pub fn advice(&self, seed: Option<u64>) -> Option<Advice<'a>> {
         let verdict = self.run.verdict();
         let (candidates, purpose) = match verdict {
@@ -68,7 +66,6 @@ impl<'a> Report<'a> {
     }
 
     /// Suggests a strategy that has been seen to prevent a script's violation.
-    #[doc(hidden)]
     pub fn strategy_to_try(&self) -> Option<&'static str> {
         ScenarioRun::SUGGESTED_STRATEGIES.into_iter().find(|name| {
             let variant = Variant::new(name, Strategy::named(name));
@@ -81,7 +78,6 @@ impl<'a> Report<'a> {
 
     /// Runs another variant of this scenario, with the same overrides. Returns `None` if it cannot run, if this run
     /// was too long to repeat unasked, or if it would start a node program.
-    #[doc(hidden)]
     pub fn run_variant(&self, variant: &'a Variant, seed: u64) -> Option<Self> {
         if self.run.trial.run.statistics.steps > MAX_STEPS || self.source().program.is_some() {
             return None;

@@ -43,7 +43,6 @@ impl Example {
 
 impl Report<'_> {
     /// Describes a shrunk version of a long run that has failed. Empty for any other run.
-    #[doc(hidden)]
     pub fn small_example(&self, style: Style) -> String {
         let Example { description, command } = self.labelled_example(&self.runner.variant.name, style);
         description + &command

@@ -77,7 +77,6 @@ impl Html<'_> {
     }
 
     /// Replaces the default text of the selected run with what a command has printed about it, and its account with the command's.
-    #[doc(hidden)]
     pub fn printed(self, printed: (String, Account)) -> Self {
         Self { printed: Some(printed), ..self }
     }
@@ -99,7 +98,6 @@ impl Html<'_> {
     }
 
     /// Draws a slide for the start of a script, for each step and for the verdict. Empty for a timed scenario.
-    #[doc(hidden)]
     pub fn slides(&self) -> Vec<String> {
         #[allow(clippy::redundant_closure_for_method_calls)] // The method's path has a fixed lifetime.
         self.with_page(true, |page, coverage| page.slides(coverage))

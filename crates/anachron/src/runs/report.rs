@@ -177,7 +177,6 @@ impl<'a> Report<'a> {
     }
 
     /// Returns the titles of the unexpectedly violated rules that `anachron explain` describes.
-    #[doc(hidden)]
     pub fn explained_rules(&self) -> Vec<&'static str> {
         let guarantee = self.run.trial.assessment.find(Kind::Consistency).map(|finding| finding.rule);
         let failures = self.run.trial.failures().iter().map(|finding| finding.rule);

@@ -78,7 +78,6 @@ impl Report<'_> {
     }
 
     /// Renders every message of an interval, and each node's log at its end. Without an interval, gives an overview of a script.
-    #[doc(hidden)]
     pub fn messages_text(
         &self,
         interval: Option<&RangeInclusive<VirtualTime>>,

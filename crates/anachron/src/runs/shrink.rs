@@ -57,7 +57,6 @@ impl Runner<'_> {
     ///
     /// # Errors
     /// See [`shrink`](Self::shrink).
-    #[doc(hidden)]
     pub fn shrink_with(
         &self,
         options: ShrinkOptions,
@@ -108,7 +107,6 @@ impl Runner<'_> {
     }
 
     /// Describes the run's failure if it only has one that shrinking cannot keep.
-    #[doc(hidden)]
     pub fn obstacle_to_shrinking(&self, interrupt: &AtomicBool) -> Option<String> {
         let Scenario { variants, .. } = &self.source.scenario;
         if variants.len() == 1 && self.variant.expect.available.is_empty() {

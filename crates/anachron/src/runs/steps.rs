@@ -55,7 +55,6 @@ impl Report<'_> {
     }
 
     /// Describes each step, and marks what the script states about it.
-    #[doc(hidden)]
     pub fn step_accounts(&self, script: &Script, style: Style) -> Vec<StepAccount> {
         let mut accounts = self.scenario_run().step_accounts(self.experiment(), script, style);
         let (findings, false_statements) = (self.coverage.step_findings(), self.coverage.false_statements());

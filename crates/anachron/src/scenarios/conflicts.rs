@@ -26,7 +26,6 @@ const MAX_TOTAL_BYTES: usize = 20 << 20;
 impl Source {
     /// Returns a note for each of `flags` that `changes` override. A change may have any name that `--vary` accepts. For a list of
     /// presets, `null` stands for all of them.
-    #[doc(hidden)]
     pub fn overridden_flags(&self, flags: &Flags, changes: &[Change]) -> Vec<Notice> {
         let list = |names: &[String]| (!names.is_empty()).then(|| names.join(","));
         let lists = [

@@ -19,7 +19,6 @@ use super::Error;
 use super::overrides::dotted;
 
 /// The contents of some delay files, by the name with which an override refers to each.
-#[doc(hidden)]
 pub type Delays = BTreeMap<String, Vec<String>>;
 
 /// The source of the delays that overrides name.

@@ -77,7 +77,6 @@ pub fn scenario_files(path: &Path, mut notify: impl FnMut(Notice)) -> Result<Vec
 ///
 /// # Errors
 /// Fails with a message for the case that the file is a scenario all the same.
-#[doc(hidden)]
 pub fn check_extension(file: &Path) -> Result<(), Error> {
     let extension = file.extension().unwrap_or_default().to_ascii_lowercase();
     if EXTENSIONS.iter().any(|known| extension == *known) {

@@ -17,7 +17,6 @@ const MAX_COMBINATIONS: usize = 1_000;
 
 /// A flag with several values.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
-#[doc(hidden)]
 pub struct FlagList {
     /// The name of the flag, without its dashes.
     pub flag: String,
@@ -41,7 +40,6 @@ impl Source {
     ///
     /// # Errors
     /// Fails if `build` does, if a value is invalid, or if there are too many combinations.
-    #[doc(hidden)]
     pub fn of_flag_lists<E: From<Error>>(
         flags: &Flags,
         lists: &[FlagList],
@@ -102,7 +100,6 @@ impl Source {
     }
 
     /// Returns whether one of `changes` replaces the field of a flag that has a list.
-    #[doc(hidden)]
     pub fn is_overridden(&self, list: &FlagList, changes: &[Change]) -> bool {
         let path = Flags::path_of(&list.flag, &[]);
         path.is_some_and(|path| self.erases(&[&path], changes, None))
@@ -110,7 +107,6 @@ impl Source {
 
     /// Returns the flag whose field `--vary NAME=VALUE` changes, and the paths at which the scenario of that flag differs from the
     /// varied one. Returns `None` if there is no difference. `flags` are those with which this scenario was built.
-    #[doc(hidden)]
     pub fn side_effects_of_flag(
         &self,
         flags: &Flags,

@@ -78,7 +78,6 @@ pub struct Flags {
     /// Whether the workload is one for measuring, instead of one for finding bugs.
     pub benchmark: bool,
     /// The copies of the delay files, if these flags come from a sweep file.
-    #[doc(hidden)]
     pub saved_delays: Option<Delays>,
 }
 
@@ -233,7 +232,6 @@ impl Flags {
     ///
     /// # Errors
     /// Fails if there is no such flag, or if it takes a number and `value` is not one.
-    #[doc(hidden)]
     pub fn set(&mut self, name: &str, value: &str) -> Result<(), Error> {
         let invalid = |_| Error::Flag(format!("invalid value `{}` for `--{name}`", value.escape_debug()));
         let text = Some(value.to_owned());
@@ -256,7 +254,6 @@ impl Flags {
     }
 
     /// Returns the path of the field that a short name such as `nodes` or `read-repair` probably means.
-    #[doc(hidden)]
     pub fn path_of(name: &str, table: &[StrategyEntry]) -> Option<String> {
         let name = name.replace('-', "_");
         let others = [
@@ -279,13 +276,11 @@ impl Flags {
     }
 
     /// Returns whether `--strategy` accepts a name.
-    #[doc(hidden)]
     pub fn is_strategy(name: &str, table: &'static [StrategyEntry]) -> bool {
         strategies::choose(table, &[name.to_owned()]).is_ok()
     }
 
     /// Returns whether `--faults` accepts a name.
-    #[doc(hidden)]
     pub fn is_fault(name: &str) -> bool {
         faults::names(&[name.to_owned()]).is_ok()
     }
@@ -320,7 +315,6 @@ impl Source {
     }
 
     /// Makes overrides use the [copies](Flags::saved_delays) of delay files, if `flags` have any.
-    #[doc(hidden)]
     pub fn use_saved_delays(&mut self, flags: &Flags) {
         if let Some(saved) = &flags.saved_delays {
             self.delay_files = Arc::new(DelayFiles::Saved(saved.clone()));
@@ -396,7 +390,6 @@ impl Source {
     }
 
     /// Returns the text as a formatted file, without comments.
-    #[doc(hidden)]
     pub fn formatted_text(&self) -> String {
         format_file(&self.fields().into())
     }

@@ -94,7 +94,6 @@ impl Source {
     }
 
     /// Returns whether the name of a varied parameter stands for an argument of the node program.
-    #[doc(hidden)]
     pub fn varies_program_argument(&self, name: &str) -> bool {
         self.varied_change(name, &Json::Null).is_ok_and(|change| self.is_program_argument(&change.path))
     }

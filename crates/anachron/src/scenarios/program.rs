@@ -21,19 +21,16 @@ pub(crate) struct ProgramInfo {
 
 impl Source {
     /// Returns the variants whose nodes are a program.
-    #[doc(hidden)]
     pub fn program_variants(&self) -> impl Iterator<Item = &Variant> {
         self.scenario.variants.iter().filter(|variant| variant.strategy.name == PROGRAM_STRATEGY)
     }
 
     /// Returns the end of each command that runs this scenario. It is empty without a program.
-    #[doc(hidden)]
     pub fn program_command(&self) -> &str {
         self.program.as_ref().map_or("", |program| &program.command)
     }
 
     /// Returns the files that no output may overwrite.
-    #[doc(hidden)]
     pub fn input_files(&self) -> Vec<&Path> {
         let programs = self.program.iter().flat_map(|program| &program.files).map(PathBuf::as_path);
         programs.chain([self.path.as_deref().unwrap_or(self.file.as_ref())]).collect()

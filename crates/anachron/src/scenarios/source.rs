@@ -348,7 +348,6 @@ impl Source {
     ///
     /// # Errors
     /// Fails if the scenario has steps.
-    #[doc(hidden)]
     pub fn refuse_steps(&self, command: &str, reason: &str) -> Result<(), Error> {
         if !self.scenario.has_steps() {
             return Ok(());

@@ -107,7 +107,6 @@ impl Evaluator<'_> {
     ///
     /// # Errors
     /// Fails as [`campaign`](Self::campaign) does, or if the file is unusable or belongs to another campaign.
-    #[doc(hidden)]
     pub fn plan_campaign(
         &self,
         modes: &[StrategyMode],
@@ -124,7 +123,6 @@ impl Evaluator<'_> {
     ///
     /// # Errors
     /// Fails as [`campaign`](Self::campaign) does, or if the file is unusable or belongs to another campaign.
-    #[doc(hidden)]
     pub fn run_campaign(
         &self,
         sweep: &mut Sweep,
@@ -265,7 +263,6 @@ impl Evaluator<'_> {
     }
 
     /// Shrinks the first run of each kind of failure in a row of any sweep, and returns the results by seed.
-    #[doc(hidden)]
     pub fn shrink_failures(&self, sweep: &Sweep, row: Row<'_>) -> BTreeMap<u64, SmallCase> {
         let on_smaller = &|size: Size| self.emit(Event::Message(&size.to_string()));
         let mut cases = BTreeMap::new();
@@ -328,7 +325,6 @@ impl CampaignResults {
     }
 
     /// Returns the results of the sweep, unless there was nothing to run.
-    #[doc(hidden)]
     pub fn totals(&self) -> Option<&Results> {
         self.totals.as_ref()
     }

@@ -136,7 +136,6 @@ impl Selection {
     }
 
     /// Declares that every scenario at this path is selected, so that a baseline reports any other as missing.
-    #[doc(hidden)]
     pub fn push_path(&mut self, path: &Path) {
         self.scope.paths.push(path.to_owned());
     }

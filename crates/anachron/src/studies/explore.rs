@@ -131,7 +131,6 @@ impl Exploration<'_> {
     }
 
     /// Returns the account of the search, all of which its text shows.
-    #[doc(hidden)]
     pub fn account(&self) -> Account {
         let summary = self.summary();
         let failure = self.status().severity().and_then(notices::failure);

@@ -17,7 +17,6 @@ use crate::{Coverage, Experiment, RunResult, determinism};
 
 /// What to observe during a simulation. This affects neither the run nor its findings.
 #[derive(Clone, Copy)]
-#[doc(hidden)]
 pub enum Recording {
     /// Which faults, commands and operations acted, and what metrics need.
     Account,
@@ -31,7 +30,6 @@ pub enum Recording {
 
 /// A variant and the scenario that has its alternatives.
 #[derive(Clone, Copy)]
-#[doc(hidden)]
 pub struct Variants<'a> {
     /// The scenario.
     pub scenario: &'a Scenario,
@@ -46,7 +44,6 @@ pub type Explain<'a> = &'a dyn Fn(&Experiment, &RunResult) -> Option<Explanation
 
 /// The settings for running and checking a seed.
 #[derive(Clone, Copy)]
-#[doc(hidden)]
 pub struct Assessor<'a> {
     /// The further checks of a campaign's scenario.
     pub requirements: Option<Requirements>,
@@ -65,7 +62,6 @@ pub struct Assessor<'a> {
 }
 
 /// The result of a run, with what its [`Assessor`] has also explained and observed.
-#[doc(hidden)]
 pub struct AssessedRun {
     /// The result.
     pub result: RunResult,
@@ -85,7 +81,6 @@ pub struct AssessedRun {
 
 /// The observations of a run. Those that were not asked for are empty.
 #[derive(Default)]
-#[doc(hidden)]
 pub struct Observed {
     /// The faults, commands and operations that acted.
     pub account: Coverage,

@@ -33,7 +33,6 @@ pub enum Cause {
 
 impl Cause {
     /// Returns the cause of a run, unless it has passed.
-    #[doc(hidden)]
     pub fn of(assessment: &Assessment) -> Option<Self> {
         let finding = assessment.cause()?;
         Some(match finding.kind {

@@ -57,7 +57,6 @@ impl Generator {
     }
 
     /// Returns the generator that has this [`name`](Self::name).
-    #[doc(hidden)]
     pub fn from_name(name: &str) -> Option<Self> {
         [Self::Full, Self::Swarm, Self::Classic, Self::Chaos]
             .into_iter()
@@ -65,7 +64,6 @@ impl Generator {
     }
 
     /// Returns the option that selects the generator on the command line.
-    #[doc(hidden)]
     pub fn option(self) -> String {
         Self::option_for(self.name())
     }
@@ -79,13 +77,11 @@ impl Generator {
     }
 
     /// Returns whether this is the chaos generator.
-    #[doc(hidden)]
     pub fn is_chaos(self) -> bool {
         self == Self::Chaos
     }
 
     /// Returns the engine version of the generator's scenarios.
-    #[doc(hidden)]
     pub fn engine(self) -> u32 {
         if self.is_chaos() { anachron_scenario::LATEST_ENGINE } else { crate::ENGINE }
     }

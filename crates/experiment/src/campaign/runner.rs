@@ -131,7 +131,6 @@ impl<'a> Runner<'a> {
     ///
     /// # Errors
     /// Fails if the strategy rejects the campaign's clusters.
-    #[doc(hidden)]
     pub fn around(
         entry: &StrategyEntry,
         scenario: &Scenario,
@@ -165,7 +164,6 @@ impl<'a> Runner<'a> {
     ///
     /// # Errors
     /// Fails if the strategy rejects the generated scenario.
-    #[doc(hidden)]
     pub fn generated_case(&self, seed: u64) -> Result<Case<'_>, ExperimentError> {
         let first = &self.templates[0];
         let prepare_without_bugs = &|| (self.prepare)(&first.scenario, &without_bug(first.variant())).ok();
@@ -295,7 +293,6 @@ impl<'a> Runner<'a> {
     ///
     /// # Errors
     /// See [`Assessor::try_run`].
-    #[doc(hidden)]
     pub fn assess(
         &self,
         case: &Case<'_>,
@@ -308,20 +305,17 @@ impl<'a> Runner<'a> {
     }
 
     /// Returns what the campaign requires of a case.
-    #[doc(hidden)]
     pub fn requirements(&self, case: &Case<'_>) -> Requirements {
         case.experiment.requirements.unwrap_or_else(|| Requirements::of_mode(&self.mode))
     }
 
     /// Returns whether a case is a classic scenario only because the strategy rejected the generated one.
-    #[doc(hidden)]
     pub fn is_fallback(&self, case: &Case<'_>) -> bool {
         self.generator != Generator::Classic && matches!(case.prepared, Prepared::Shared(_))
     }
 
     /// Returns the models that the cases so far have left out, although the strategy accepts their operations, because its
     /// trial of them was not linearizable.
-    #[doc(hidden)]
     pub fn untested_models(&self) -> Vec<Model> {
         self.cache.support.get().map(|support| support.untested.clone()).unwrap_or_default()
     }

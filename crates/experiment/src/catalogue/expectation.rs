@@ -106,7 +106,6 @@ fn is_placeholder(expect: &Expectation, experiment: &Experiment, requirements: &
 }
 
 /// Returns the expectations that a run does not meet, except for its certificate and consistency levels.
-#[doc(hidden)]
 pub fn check_expectations(variant: &Variant, experiment: &Experiment, result: &RunResult) -> Vec<Mismatch> {
     compare_with_expectation(variant, experiment, result, &[])
 }

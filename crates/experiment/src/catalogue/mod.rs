@@ -37,7 +37,6 @@ use crate::strategy::StrategyEntry;
 use crate::{Coverage, Experiment, RunResult};
 
 pub use declare::{Declarations, declare_failure, declare_idle_parts, declare_outcomes};
-#[doc(hidden)]
 pub use expectation::check_expectations;
 pub use idle::idle_parts;
 pub use outcome::{Outcome, outcome};
@@ -104,7 +103,6 @@ pub struct Verification {
     /// What the runs have exercised.
     pub coverage: Coverage,
     /// The number of those runs that had each anomaly or broke each rule, whether or not that was expected.
-    #[doc(hidden)]
     pub failures: SortedMap<&'static str, u64>,
     /// The titles of the invariants that those runs have violated, but that the variant does not list.
     pub unlisted_invariants: SortedSet<&'static str>,

@@ -144,7 +144,6 @@ fn names_with(statuses: &BTreeMap<String, Status>, wanted: Status) -> Vec<&str> 
 impl Coverage {
     /// Returns whether the [notes](Self::notes) name the states that no run reached. That is so if the strategy is described,
     /// because a search can then tell a state that it missed by chance from one that is unreachable.
-    #[doc(hidden)]
     pub fn notes_unreached_states(&self) -> bool {
         self.agenda.is_some()
     }

@@ -339,7 +339,6 @@ impl Counts {
 impl Coverage {
     /// Records whether each injected bug of a single run has changed it, and likewise each option if `includes_options` is set.
     /// `differs` runs the same seed with a variant that lacks one of them, and compares the runs.
-    #[doc(hidden)]
     pub fn run_controls(
         &mut self,
         variant: &Variant,

@@ -45,7 +45,6 @@ const DESCRIPTIONS: [Description; 4] = [
 
 impl Coverage {
     /// Adds the limitations of a single run, except those that the scenario's `allow_idle` accepts.
-    #[doc(hidden)]
     pub fn record_limitations(&mut self, limitations: &[Limitation], allowed: &BTreeMap<String, String>) {
         for Description { limitation, name, .. } in DESCRIPTIONS {
             if limitations.contains(&limitation) && !allowed.contains_key(name) {

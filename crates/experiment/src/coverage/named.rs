@@ -4,7 +4,6 @@ use super::checklist::{Checklist, Kind, Subject};
 use super::{Counts, Coverage};
 
 /// The user's faults, commands and injected bugs.
-#[doc(hidden)]
 pub struct NamedSubjects(std::sync::Arc<[Subject]>);
 
 impl NamedSubjects {

@@ -6,7 +6,6 @@ use super::agenda::{CHECKS_OFF, SITUATIONS_OFF};
 use super::{Coverage, CoverageWarning, Doubt, FaultClasses};
 
 /// The name of the failure that a run was cut short, which no scenario can accept.
-#[doc(hidden)]
 pub const CUT_SHORT: &str = "cut-short";
 
 /// The name of the note that nothing checks whether each option works.
@@ -102,7 +101,6 @@ impl SearchNote {
 impl Coverage {
     /// Returns what a search has not tested, and what it saw of guarantees that the strategy does not claim. Unlike
     /// [`warnings`](Self::warnings), these do not make a pass doubtful. The most important come first.
-    #[doc(hidden)]
     pub fn notes(&self) -> Vec<CoverageWarning> {
         let describe = |note: SearchNote| note.describe(self.runs);
         let absent = self.fault_classes.and_then(FaultClasses::note).into_iter().chain(self.unreached_note());
@@ -135,7 +133,6 @@ impl Coverage {
     }
 
     /// Returns whether one of the [`notes`](Self::notes) reports a failure that no guarantee forbids.
-    #[doc(hidden)]
     pub fn is_observation(&self, note: &CoverageWarning) -> bool {
         self.notes.iter().any(|own| own.name == note.name && own.is_observation())
     }
@@ -156,27 +153,23 @@ impl Coverage {
     }
 
     /// Returns the first seed whose run has shown a failure that no guarantee forbids.
-    #[doc(hidden)]
     pub fn observed_seed(&self) -> Option<u64> {
         let observations = self.notes.iter().filter(|note| note.is_observation());
         observations.filter_map(|note| note.runs).map(|runs| runs.first_seed).min()
     }
 
     /// Returns whether a run has stopped at its step limit.
-    #[doc(hidden)]
     pub fn is_cut_short(&self) -> bool {
         self.notes.iter().any(|note| note.name == CUT_SHORT)
     }
 
     /// Returns the number of runs that had more faults than their strategy tolerates.
-    #[doc(hidden)]
     pub fn runs_outside_fault_model(&self) -> u64 {
         let note = self.notes.iter().find(|note| note.name == "fault-model");
         note.and_then(|note| note.runs).map_or(0, |runs| runs.count)
     }
 
     /// Adds a warning about a whole search, unless there is one with that name.
-    #[doc(hidden)]
     pub fn warn_about_search(&mut self, name: &str, text: &str, hint: &str) {
         self.add_note(&SearchNote::new(name, text, hint).into_warning());
     }

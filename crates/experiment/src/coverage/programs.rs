@@ -14,7 +14,6 @@ use super::{Counts, Coverage, CoverageWarning, add_pair, intern};
 const MAX_WARNINGS: usize = 20;
 
 /// The reason why a fault had no effect on programs. A later variant came closer to acting.
-#[doc(hidden)]
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub enum Miss {
     NotGenerated,
@@ -85,7 +84,6 @@ pub(super) fn explain(reason: &str) -> Option<(&'static str, &'static str)> {
 }
 
 /// A fault or a type of fault that a test asks for, and its instances in one run. All runs of a test have the same requests.
-#[doc(hidden)]
 #[derive(Default)]
 pub struct Request {
     pub name: String,
@@ -115,7 +113,6 @@ impl RunWarnings {
 
 impl Coverage {
     /// Returns the account of one run of programs. `operations` has the name of each operation, and whether it succeeded.
-    #[doc(hidden)]
     pub fn of_programs(requests: Vec<Request>, operations: &mut dyn Iterator<Item = (&str, bool)>) -> Self {
         let mut coverage = Self { programs: Some(RunWarnings::default()), ..Self::of_one_run() };
         let mut sums: SortedMap<&str, [u64; 2]> = SortedMap::new();
@@ -141,14 +138,12 @@ impl Coverage {
     }
 
     /// Adds a warning to the account of one run of programs. A sweep shows one warning for each `name`.
-    #[doc(hidden)]
     pub fn warn(&mut self, name: &str, text: &str, hint: &str) {
         let RunWarnings(warnings) = self.programs.get_or_insert_default();
         warnings.entry(name.to_owned()).or_insert((1, text.to_owned(), hint.to_owned()));
     }
 
     /// Returns whether a test of programs lists faults, and none of them has started in any run.
-    #[doc(hidden)]
     pub fn has_reached_no_fault(&self) -> bool {
         let unreached = [
             Miss::NotGenerated,

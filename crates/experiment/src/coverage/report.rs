@@ -61,7 +61,6 @@ impl Coverage {
     }
 
     /// Returns the start times of the scenario's scheduled faults that were idle for `reason` in some run.
-    #[doc(hidden)]
     pub fn times_of_idle_faults(&self, reason: Idle) -> Vec<VirtualTime> {
         let idle = self.entries().filter(|(subject, counts)| {
             subject.kind == Kind::Fault && counts.idle.contains_key(reason_name(reason))
@@ -111,7 +110,6 @@ impl Coverage {
     }
 
     /// Maps the name of each operation to its numbers of calls and of successes.
-    #[doc(hidden)]
     pub fn operations_json(&self) -> Json {
         let counts = |(name, called, succeeded)| (name, json!({ "called": called, "succeeded": succeeded }));
         self.operations().map(counts).collect()

@@ -11,7 +11,6 @@ use super::{Coverage, CoverageWarning, Doubt};
 
 /// A warning about one line of a script.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
-#[doc(hidden)]
 pub struct StepWarning {
     /// The index among the lines of the script.
     pub line: usize,
@@ -162,20 +161,17 @@ impl StepChecklist {
 
 impl Coverage {
     /// Returns what a single run has shown about the steps of its script.
-    #[doc(hidden)]
     pub fn step_findings(&self) -> &BTreeSet<StepFinding> {
         &self.steps.findings
     }
 
     /// Returns the [warnings](Self::warnings) that are about the lines of a script.
-    #[doc(hidden)]
     pub fn step_warnings(&self) -> impl Iterator<Item = &StepWarning> {
         self.steps.warnings.iter()
     }
 
     /// Returns the indices of the lines whose statements are false. A difference that the script accepts, or that another strategy
     /// makes, is not among them.
-    #[doc(hidden)]
     pub fn false_statements(&self) -> BTreeSet<usize> {
         self.step_warnings()
             .filter(|warning| warning.difference.is_some())
@@ -184,7 +180,6 @@ impl Coverage {
     }
 
     /// Returns the numbers of the steps that qualify a pass, in order.
-    #[doc(hidden)]
     pub fn warned_steps(&self) -> Vec<usize> {
         let mut steps = self.steps.doubtful_steps.clone();
         steps.extend(self.step_warnings().map(|warning| warning.step));

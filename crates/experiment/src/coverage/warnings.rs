@@ -59,13 +59,11 @@ impl CoverageWarning {
     }
 
     /// Returns whether a fault or command had no effect in the run.
-    #[doc(hidden)]
     pub fn is_about_idle_fault(&self) -> bool {
         matches!(self.idle, Some(Kind::Fault | Kind::RandomFault | Kind::Command))
     }
 
     /// Returns whether operations did not succeed, or tested nothing.
-    #[doc(hidden)]
     pub fn is_about_operations(&self) -> bool {
         matches!(self.idle, Some(Kind::Operation | Kind::Lock | Kind::FinalReads))
     }
@@ -238,7 +236,6 @@ impl Coverage {
     }
 
     /// Returns the types of message that nodes sent while a fault was waiting for another type.
-    #[doc(hidden)]
     pub fn message_types(&self) -> impl Iterator<Item = &str> {
         self.message_types.iter().map(String::as_str)
     }

@@ -63,7 +63,6 @@ pub struct Settings {
 }
 
 /// The state from which a search starts.
-#[doc(hidden)]
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub enum Start {
@@ -133,7 +132,6 @@ pub struct Exploration {
 }
 
 /// What a search did and did not cover.
-#[doc(hidden)]
 #[derive(Clone, Debug)]
 #[non_exhaustive]
 pub struct Scope {
@@ -199,7 +197,6 @@ pub fn explore(
 ///
 /// # Errors
 /// Fails if the variant cannot be run or its workload is unsupported.
-#[doc(hidden)]
 pub fn explore_with_scope(
     strategies: &'static [StrategyEntry],
     scenario: &Scenario,

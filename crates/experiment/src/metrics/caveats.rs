@@ -103,14 +103,12 @@ impl Sums {
     }
 
     /// Returns the length from which a wait has counted against `available`, if the runs recorded it.
-    #[doc(hidden)]
     pub fn max_wait(&self) -> Option<VirtualDuration> {
         let (_, total, runs) = self.context().find(|(name, ..)| *name == "max-wait")?;
         Some(VirtualDuration(total.checked_div(runs)?.try_into().ok()?))
     }
 
     /// Returns a sentence if `available` covers another length of time than in the row that it is compared with.
-    #[doc(hidden)]
     pub fn comparison_caveat(&self, baseline: &Self, wanted: &[String]) -> Option<String> {
         self.max_wait()?;
         wanted.iter().filter(|name| split_prefix(name).1 == "available").find_map(|name| {
@@ -133,7 +131,6 @@ impl Sums {
     }
 
     /// Returns a stable name and a sentence for each reason why the statistics that `wanted` selects may mislead.
-    #[doc(hidden)]
     pub fn named_caveats(&self, wanted: &[String]) -> Vec<(&str, String)> {
         let wants = |metric| wanted.iter().any(|name| is_related(metric, split_prefix(name).1));
         let describe = |(name, hits, total): (&str, u128, u128)| {
@@ -202,7 +199,6 @@ impl Sums {
     }
 
     /// Returns a sentence if there are too few runs for the interval of a percentile that `wanted` selects.
-    #[doc(hidden)]
     pub fn interval_caveat(&self, wanted: &[String]) -> Option<String> {
         let names = self.doubtful_percentiles(wanted);
         let listed = match names.len() {
@@ -216,7 +212,6 @@ impl Sums {
     }
 
     /// Returns the start and end of each measured window, in nanoseconds, and the fraction of it in which a fault was active.
-    #[doc(hidden)]
     #[allow(clippy::cast_precision_loss)] // only for plots
     pub fn faulty_windows(&self) -> impl Iterator<Item = (std::ops::Range<u64>, f64)> {
         self.context()
@@ -226,7 +221,6 @@ impl Sums {
 
 impl Experiment {
     /// Returns the reason why these metrics cannot be measured, if there is one other than an unknown name.
-    #[doc(hidden)]
     pub fn measurement_error(&self, wanted: &[String]) -> Option<String> {
         let duration = self.world.duration;
         let warm_up = VirtualDuration(self.measurement.collector.start.0);
@@ -246,7 +240,6 @@ impl Experiment {
     }
 
     /// Returns a remark and its hint if these metrics include a latency that omits the processing time of the request itself.
-    #[doc(hidden)]
     pub fn measurement_warning(&self, wanted: &[String]) -> Option<(&'static str, &'static str)> {
         let mut faults = self.world.faults.iter().flat_map(|scheduled| scheduled.fault.parts());
         let is_misleading = !self.world.settings.service_time

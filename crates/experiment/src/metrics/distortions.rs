@@ -307,7 +307,6 @@ impl Sums {
     /// Returns the ways in which the workload accounts for a real share of the statistics that `wanted` selects.
     ///
     /// `reference` has the runs that these are compared with, if their clients should have the same pace.
-    #[doc(hidden)]
     pub fn distortions(&self, wanted: &[String], reference: Option<&Self>) -> Vec<Distortion> {
         let hint = match self.figure(HAS_REMEDY) {
             Some(_) => "for a workload that is meant for measuring, add `--benchmark`",

@@ -40,7 +40,6 @@ use anachron_sorted::SortedSet;
 pub use anachron_watch::metrics::TraceMetrics;
 pub use distortions::Distortion;
 pub use scope::{expand_groups, split_window};
-#[doc(hidden)]
 pub use selection::Selection;
 pub use sums::{Pairs, Statistic, Sums, Unit};
 pub use table::{MetricDoc, built_in_metrics};
@@ -136,7 +135,6 @@ pub fn statistic_names(experiment: &Experiment, wanted: &[String]) -> Vec<String
 }
 
 /// Returns whether a statistic is about the operations of one node, such as `n2:completed`.
-#[doc(hidden)]
 pub fn is_about_requests_to_node(experiment: &Experiment, statistic: &str) -> bool {
     let (prefix, metric) = split_prefix(statistic);
     let is_node = Scope::find(experiment, prefix).is_some_and(|scope| matches!(scope.group, Group::Node(_)));
@@ -144,7 +142,6 @@ pub fn is_about_requests_to_node(experiment: &Experiment, statistic: &str) -> bo
 }
 
 /// Returns the statistics that `wanted` names among those that a sweep has collected. A distribution has all its percentiles.
-#[doc(hidden)]
 pub fn collected_statistics(collected: &[String], wanted: &str) -> Vec<String> {
     let (pattern, wanted) = split_prefix(wanted);
     let mut names = Vec::new();
@@ -172,11 +169,9 @@ pub fn distribution_name(name: &str) -> Option<&str> {
 }
 
 /// The suffix with which `completed` selects only itself, and not the sides of a partition too.
-#[doc(hidden)]
 pub const OVERALL: &str = ".overall";
 
 /// Returns the only metric that a name such as `completed.overall` selects.
-#[doc(hidden)]
 pub fn exact_name(wanted: &str) -> Option<&str> {
     wanted.strip_suffix(OVERALL).filter(|name| split_prefix(name).1 == "completed")
 }

@@ -93,7 +93,6 @@ pub(super) fn split_prefix(name: &str) -> (&str, &str) {
 }
 
 /// Splits a name such as `1s..2s:throughput` into its window, in nanoseconds, and the rest.
-#[doc(hidden)]
 pub fn split_window(name: &str) -> Option<(Range<u64>, &str)> {
     let (window, rest) = name.split_once(':')?;
     let (start, end) = window.split_once("..")?;

@@ -174,7 +174,6 @@ impl Sums {
     }
 
     /// Returns whether a share is the same in every run. A share of runs is excluded, because its interval bounds the rate of rare runs.
-    #[doc(hidden)]
     pub fn is_constant_share(&self, name: &str) -> bool {
         matches!(self.0.get(name), Some(Sum::Share(ratio)) if ratio.is_constant() && ratio.of > u128::from(ratio.runs))
     }
@@ -196,7 +195,6 @@ impl Sums {
     }
 
     /// Returns the percentiles whose intervals have both bounds, but rest on too few runs.
-    #[doc(hidden)]
     pub fn doubtful_percentiles(&self, wanted: &[String]) -> Vec<String> {
         let mut names = Vec::new();
         for (metric, sum) in &self.0 {
@@ -216,7 +214,6 @@ impl Sums {
     }
 
     /// Estimates a statistic minus the same statistic of `other`, without pairing the runs by seed.
-    #[doc(hidden)]
     pub fn unpaired_difference(&self, statistic: &str, other: &Self) -> Option<Estimate> {
         if let Some(name) = distribution_name(statistic) {
             let estimate = |sums: &Self| sums.0.get(name)?.estimate(statistic);

@@ -11,7 +11,6 @@ use crate::watch::InvariantViolation;
 
 /// The observation behind a [`Finding`], for code that must tell such findings apart or show their details.
 #[derive(Clone, PartialEq, Eq, Debug)]
-#[doc(hidden)]
 pub enum Evidence {
     /// An invariant was violated, or a replica panicked.
     Violation(InvariantViolation),

@@ -14,7 +14,6 @@ use crate::strategy::StrategyEntry;
 pub const KEPT_BY_SHRINKING: &str = "Shrinking kept it.";
 
 /// Adds the `known_failures` and `allow_idle` that a shrunk scenario needs. Neither keeps `run` from failing.
-#[doc(hidden)]
 pub fn declare_results(strategies: &[StrategyEntry], scenario: &mut Scenario, limits: Limits) {
     let prepare =
         &|scenario: &Scenario, variant: &Variant| Experiment::with_strategies(strategies, scenario, variant);

@@ -237,7 +237,6 @@ pub(super) fn fixed_variant(failing: &Variant) -> Variant {
 }
 
 /// Makes the first variant of a shrunk scenario expect its failure, so that `anachron catalogue` confirms that it still occurs.
-#[doc(hidden)]
 pub fn expect_observed(prepare: Prepare<'_>, scenario: &mut Scenario, limits: Limits) {
     if let Some((experiment, result)) =
         run_variant(prepare, scenario, &expecting_success(&scenario.variants[0]), limits)

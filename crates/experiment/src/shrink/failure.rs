@@ -25,7 +25,6 @@ pub struct Failure {
 impl Failure {
     /// Describes the failure of the scenario that was generated for it, whose title may name the anomaly more precisely than its
     /// kind does.
-    #[doc(hidden)]
     pub fn describe_for(self, generated: &anachron_scenario::Scenario) -> String {
         match (self.anomaly, generated.title.split_once(':')) {
             (Some(kind), Some((title, _))) if crate::find_anomaly(title) == Some(kind) => {

@@ -55,11 +55,9 @@ pub(crate) const REDUCED_SUFFIX: &str = "-reduced";
 pub(crate) const SMALLEST_SUFFIX: &str = "-smallest";
 
 /// A function that runs and assesses a candidate with a seed. It returns `None` for one that cannot or must not be used.
-#[doc(hidden)]
 pub type Assess<'a> = &'a (dyn Fn(&Scenario, u64) -> Option<Assessment> + Sync);
 
 /// What the shrinker may change.
-#[doc(hidden)]
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Scope {
     /// Anything, including times and settings.
@@ -223,7 +221,6 @@ impl<'a> Shrinker<'a> {
     ///
     /// # Errors
     /// Fails if the run has not failed, or if its failure cannot be reproduced.
-    #[doc(hidden)]
     pub fn shrink_assessed(
         self,
         scenario: &Scenario,
@@ -292,7 +289,6 @@ impl<'a> Shrinker<'a> {
 
 impl ShrinkError {
     /// Returns the error for a failure that a saved scenario would not show.
-    #[doc(hidden)]
     pub fn not_reproduced() -> Self {
         let message = "cannot shrink the run: its failure does not recur in a saved scenario";
         Self::Experiment(ExperimentError::World(message.to_owned()))
@@ -301,7 +297,6 @@ impl ShrinkError {
 
 impl Shrunk {
     /// Describes the size after shrinking, including any operator actions.
-    #[doc(hidden)]
     pub fn size_text(&self) -> String {
         match self.scenario.operator.len() {
             0 => self.after.to_string(),

@@ -10,7 +10,6 @@ use crate::assess::Assessment;
 
 /// Shrinks only the faults and the duration of a scenario while it keeps the failure in `original`, and returns the result with
 /// the number of runs. `assess` runs each candidate itself, so the scenario's strategy and clients are ignored.
-#[doc(hidden)]
 pub fn shrink_schedule(
     scenario: &Scenario,
     original: &Assessment,

@@ -38,7 +38,6 @@ const STEPS_PER_ELEMENT: u64 = 1;
 type HasSameCause<'a> = &'a (dyn Fn(&Scenario, u64) -> bool + Sync);
 
 /// Further limits on a search.
-#[doc(hidden)]
 #[derive(Clone, Copy, Default)]
 pub struct Constraints<'a> {
     /// The test of a candidate's cause. It does not apply if an injected bug or a broken guarantee defines the failure.
@@ -165,7 +164,6 @@ impl Shrinker<'_> {
     ///
     /// # Errors
     /// See [`shrink`](Self::shrink).
-    #[doc(hidden)]
     pub fn shrink_case(
         self,
         scenario: &Scenario,
@@ -180,7 +178,6 @@ impl Shrinker<'_> {
     ///
     /// # Errors
     /// See [`shrink`](Self::shrink).
-    #[doc(hidden)]
     pub fn shrink_within(
         self,
         scenario: &Scenario,

@@ -44,7 +44,6 @@ pub struct Declared {
 
 /// The nodes between which an operator moves the leadership.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-#[doc(hidden)]
 pub struct ManualFailover {
     /// The first leader.
     pub leader: NodeId,
@@ -54,7 +53,6 @@ pub struct ManualFailover {
 
 impl Declared {
     /// The declaration of a node program.
-    #[doc(hidden)]
     pub const PROGRAM: Self = Self { is_program: true, ..Self::new() };
 
     /// Creates a declaration that claims nothing.
@@ -162,7 +160,6 @@ impl Declared {
 }
 
 /// The facts about a described protocol that other crates use.
-#[doc(hidden)]
 impl Declared {
     /// Returns the name under which the protocol is built in, and under which the catalogue has examples of it.
     pub fn built_in_name(self) -> Option<&'static str> {
@@ -200,7 +197,6 @@ impl Declared {
     }
 
     /// Returns the first leader of a variant and its successor, if only an operator can replace a leader.
-    #[doc(hidden)]
     pub fn manual_failover(self, scenario: &Scenario, variant: &Variant) -> Option<ManualFailover> {
         if !self.rules(scenario, variant)?.has_manual_failover {
             return None;

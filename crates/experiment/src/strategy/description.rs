@@ -27,7 +27,6 @@ use std::fmt;
 
 use anachron_scenario::{Change, Model};
 pub use anachron_sim::Duties;
-#[doc(hidden)]
 pub use anachron_sim::{CausalContext, DeliveryOrder, Precision, Repair, Supersession, VersionRules};
 use anachron_vocabulary::{Key, NodeId};
 
@@ -35,10 +34,8 @@ pub use super::draw::Range;
 pub use super::drill::Drill;
 pub use super::feature::FeatureDraw;
 pub use super::operations::DataType;
-#[doc(hidden)]
 pub use super::option_row::ValuesHelp;
 pub use super::option_row::{OptionRow, Purpose, ValueType};
-#[doc(hidden)]
 pub use super::option_values::OptionValue;
 pub use super::prerequisites::{Need, Remedy, Rule, Subject, needs};
 pub use super::promises::{Promises, Survives};

@@ -12,7 +12,6 @@ pub(crate) mod drill;
 pub(crate) mod feature;
 pub(crate) mod lists;
 pub mod mode;
-#[doc(hidden)]
 pub mod names;
 pub(crate) mod obligations;
 pub(crate) mod operations;
@@ -27,7 +26,6 @@ mod signature;
 mod situation;
 mod variant_mode;
 mod warnings;
-#[doc(hidden)]
 pub mod watchdog;
 
 use std::sync::atomic::AtomicBool;
@@ -47,7 +45,6 @@ use built_in::ENTRIES;
 
 pub use declared::{Declared, ManualFailover, starting_from_null};
 pub use description::Description;
-#[doc(hidden)]
 pub use description::Rules;
 pub(crate) use description::{Purpose, Roles};
 pub(crate) use draw::Preserve;
@@ -56,7 +53,6 @@ pub(crate) use operations::DataType;
 pub(crate) use options::did_you_mean;
 pub use options::{OptionDoc, OptionError, Options};
 pub(crate) use promises::{Promises, Survives};
-#[doc(hidden)]
 pub use signature::OptionType;
 pub use warnings::option_warning;
 
@@ -116,7 +112,6 @@ pub trait Strategy: Send + Sync {
 pub struct Configured<R: Replica>(pub R::Config);
 
 /// A built-in replica type and its configuration. Unlike [`Configured`], it uses the precompiled simulator.
-#[doc(hidden)]
 pub struct BuiltIn<R: Replica>(pub R::Config);
 
 impl<R> Strategy for Configured<R>
@@ -290,7 +285,6 @@ pub fn built_in_strategies() -> &'static [StrategyEntry] {
 }
 
 /// Returns whether a built-in strategy has this name, so that every executable and every report can run it.
-#[doc(hidden)]
 pub fn is_built_in(name: &str) -> bool {
     built_in_strategies().iter().any(|entry| entry.name == name)
 }

@@ -287,7 +287,6 @@ impl Mode {
     ///
     /// A causal store whose replicas converge provides causal convergence. With several keys, that does not
     /// imply causal memory (Bouajjani et al. 2017).
-    #[doc(hidden)]
     pub fn checker_level(&self, keys: usize) -> Option<levels::Level> {
         match (self.promise.checker_level(), self.at_rest) {
             (Some(levels::Level::CausalMemory), Convergence::AllAgree) if keys > 1 => {

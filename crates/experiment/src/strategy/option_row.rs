@@ -161,7 +161,6 @@ impl OptionRow {
 
 /// Derives the `options` of a [`StrategyEntry`](crate::strategy::StrategyEntry) from a constant slice of
 /// [`OptionRow`]s.
-#[doc(hidden)]
 #[macro_export]
 macro_rules! option_docs {
     ($rows:expr) => {{
@@ -172,7 +171,6 @@ macro_rules! option_docs {
 }
 
 /// The description of an option's values, which is built at compile time because an entry is a constant.
-#[doc(hidden)]
 #[derive(Clone, Copy)]
 pub struct ValuesHelp {
     bytes: [u8; Self::CAPACITY],

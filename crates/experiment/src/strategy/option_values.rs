@@ -6,7 +6,6 @@ use super::option_row::{OptionRow, ValueType};
 use super::{OptionError, Options};
 
 /// A type that [`Options::value`] can return.
-#[doc(hidden)]
 pub trait OptionValue: Sized {
     /// Returns `None` if the option has another type, or lacks a value that this type needs.
     fn read(options: &Options<'_>, row: &OptionRow) -> Result<Option<Self>, OptionError>;

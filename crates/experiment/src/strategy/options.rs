@@ -80,7 +80,6 @@ impl<'s> Options<'s> {
     ///
     /// # Errors
     /// Fails if `spec` names an option or bug that the strategy does not have.
-    #[doc(hidden)]
     pub fn new(
         entry: &'s StrategyEntry,
         scenario: &'s Scenario,
@@ -151,7 +150,6 @@ impl<'s> Options<'s> {
     }
 
     /// Returns the options as the variant gives them.
-    #[doc(hidden)]
     pub fn values(&self) -> &'s serde_json::Map<String, Json> {
         &self.spec.options
     }

@@ -19,7 +19,6 @@ use super::{Declared, Mode, Options, Promises, StrategyEntry, conventions};
 const CLUSTER_SIZES: [u16; 5] = [5, 3, 4, 2, 1];
 
 /// The type of an option's values.
-#[doc(hidden)]
 #[derive(Clone, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub enum OptionType {
@@ -110,7 +109,6 @@ fn smallest_scenario(mode: &Mode, size: u16) -> Option<Scenario> {
     Scenario::parse(&file.to_string()).ok()
 }
 
-#[doc(hidden)]
 impl StrategyEntry {
     /// Returns what the strategy declares. If a run is at hand, ask its configured strategy instead.
     pub fn declared(&self) -> Declared {

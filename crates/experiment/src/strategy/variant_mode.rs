@@ -17,7 +17,6 @@ const ANY_SIZE: u16 = 3;
 
 impl StrategyEntry {
     /// Returns the modes that a variant may be running: those that make no other choice between named alternatives.
-    #[doc(hidden)]
     pub fn possible_modes(&self, strategy: &Strategy) -> Vec<&'static Mode> {
         let is_possible = |mode: &&Mode| {
             self.choices(mode).into_iter().all(|(name, value)| self.value(strategy, name) == Some(value))

@@ -29,7 +29,6 @@ impl StrategyEntry {
     }
 
     /// Like [`option_warning`], for a strategy in any table.
-    #[doc(hidden)]
     pub fn option_warning(&self, spec: &anachron_scenario::Strategy) -> Option<String> {
         // A strategy without options need not be configured to find its description.
         if self.options.is_empty() {

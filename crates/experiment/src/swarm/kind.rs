@@ -116,7 +116,6 @@ impl Kind {
     }
 
     /// Returns the names in the table of faults of what this kind injects. An operator action has none.
-    #[doc(hidden)]
     pub fn faults(self) -> &'static [&'static str] {
         match self {
             Self::Partition => &["partition", "isolate", "bridge"],
@@ -150,7 +149,6 @@ impl Kind {
     }
 
     /// Returns whether a fault has an effect of this kind.
-    #[doc(hidden)]
     pub fn matches(self, fault: &Fault) -> bool {
         fault.any_part(&|part| part.name().is_some_and(|name| self.faults().contains(&name)))
     }

@@ -200,7 +200,6 @@ impl<'s> Grades<'s> {
     }
 
     /// Returns the account of the suite, with a subject for each case.
-    #[doc(hidden)]
     pub fn account(&self) -> Account {
         let file = self.suite.path.display().to_string();
         let subject = |grade: &Grade<'_>| {

@@ -142,7 +142,6 @@ pub(crate) fn possible_modes(table: &[StrategyEntry], strategy: &Strategy) -> Ve
 
 impl Source {
     /// Returns a note for each name in `--strategy` that replaces the scenario's own options for the same strategy.
-    #[doc(hidden)]
     pub fn replaced_options(&self, typed: &[String]) -> Vec<Notice> {
         if typed.is_empty() || self.scenario.has_steps() {
             return Vec::new();

@@ -62,7 +62,6 @@ impl CampaignResults {
     }
 
     /// Describes the anomalies of each mode beside its guarantee, and any remedy for retries.
-    #[doc(hidden)]
     pub fn details(&self, style: Style) -> String {
         let mut lines = Vec::new();
         let empty = Summary::default();

@@ -202,7 +202,6 @@ impl Evaluator<'_> {
     ///
     /// # Errors
     /// Fails if the baseline of an update cannot be locked, or can no longer be read.
-    #[doc(hidden)]
     pub fn compare_with_baseline(
         &self,
         results: &mut CatalogueResults<'_>,

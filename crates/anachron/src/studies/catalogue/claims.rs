@@ -91,7 +91,6 @@ impl Source {
     ///
     /// # Errors
     /// Fails with the location of each unknown name.
-    #[doc(hidden)]
     pub fn validate_names(&self) -> Result<(), scenarios::Error> {
         let errors = Claims::find_unknown_names(&self.text, &self.scenario);
         if !errors.is_empty() {

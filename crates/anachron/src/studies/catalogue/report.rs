@@ -19,7 +19,6 @@ use crate::studies::Status;
 impl CatalogueResults<'_> {
     /// Returns the report for the `account` of the whole command. This simulates each built-in strategy's own seed again,
     /// for its fingerprint.
-    #[doc(hidden)]
     pub fn grid(&self, account: &Account) -> Grid {
         let totals = self.totals();
         let deck: Vec<&str> =

@@ -83,7 +83,7 @@ fn some_runs_stay_as_their_faults_and_commands_left_them() {
         abrupt += usize::from(last_cue.is_some_and(|fault| scenario.duration.0 - fault.at.0 < 20_000_000));
 
         // A run that tests membership changes has no other faults.
-        let is_healed = scenario.afterwards.heal && !scenario.faults.is_empty();
+        let is_healed = scenario.recovery.heal && !scenario.faults.is_empty();
         let faults_end = scenario.checks().unwrap().faults_end();
         let removes = scenario
             .operator

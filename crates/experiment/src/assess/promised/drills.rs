@@ -22,7 +22,6 @@ use crate::run::with_storm_limit;
 use crate::strategy::drill::DrillStep;
 
 /// The rule of a finding about a drill. Its time is zero, unless the run that has it is the drill's own.
-#[doc(hidden)]
 pub const DRILL: &str = "drill";
 
 /// The factor by which the period grows before a failure counts, so that a series of split votes is no false alarm.

@@ -75,7 +75,6 @@ pub(in crate::campaign) enum Restart {
 }
 
 /// The results of a node program's trial.
-#[doc(hidden)]
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct ProgramTrial {
     /// The longer of the times until a new cluster serves a write, and until it does so without its leader.

@@ -33,7 +33,6 @@ fn values<'e>(field: &str, experiment: &'e Experiment) -> Option<Vec<&'e str>> {
 
 impl CustomMetric {
     /// Returns an error if the definition compares a field with a string that it has in none of the experiments.
-    #[doc(hidden)]
     pub fn literal_error(&self, experiments: &[&Experiment]) -> Option<String> {
         let problem =
             self.condition.iter().chain([&self.value]).find_map(|part| self.problem(part, experiments))?;
