@@ -27,6 +27,7 @@ pub struct Evaluator<'a> {
     pub observer: &'a (dyn Fn(Event<'_>) + Sync),
     /// The end of a command line that selects the program in `strategies`. It is empty if there is none.
     pub(crate) program_command: &'a str,
+    /// The files of that program.
     pub program_files: &'a [std::path::PathBuf],
 }
 

@@ -220,7 +220,7 @@ impl<'a> Runner<'a> {
 }
 
 /// Returns whether `name` is one of the built-in rules, which `anachron explain` describes.
-pub fn is_documented_invariant(name: &str) -> bool {
+pub(crate) fn is_documented_invariant(name: &str) -> bool {
     rules::rules().any(|rule| rule.name == name)
 }
 

@@ -59,7 +59,8 @@ pub(crate) use overrides::PROGRAM_ARGUMENT;
 pub(crate) use program::{PROGRAM_STRATEGY, ProgramInfo};
 pub use shell::{quote, quote_path};
 pub(crate) use shell::{split_quoted, split_words};
-pub use source::{Source, ensure_memory, strategy_warning};
+pub(crate) use source::strategy_warning;
+pub use source::{Source, ensure_memory};
 
 /// The JSON Schema of scenario files.
 pub const SCHEMA: &str = embedded!("scenarios/schema.json");

@@ -79,9 +79,10 @@ pub(crate) use modes::{ANSWERED, FALLBACKS, ModeSettings};
 pub use options::{Options, Parameter, Shard, StopAt, Storage};
 pub use plot::{ImageFile, PlotFiles, PlotStyle};
 pub(crate) use provenance::FileHashes;
+use provenance::HOST_SIMULATION;
+pub use provenance::RunIdentity;
 #[cfg(any(feature = "programs", feature = "clusters"))]
 pub(crate) use provenance::is_script;
-pub use provenance::{HOST_SIMULATION, RunIdentity};
 pub use records::RunRecord;
 pub use replay::Recorded;
 pub use results::{Results, Row};

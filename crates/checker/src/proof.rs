@@ -231,7 +231,7 @@ impl<'h> Verifier<'h> {
     ///
     /// # Errors
     /// Returns the first flaw found.
-    pub fn verify_counterexamples(
+    pub(crate) fn verify_counterexamples(
         &self,
         options: &CheckOptions,
         key: Key,

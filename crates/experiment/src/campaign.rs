@@ -41,7 +41,7 @@ pub(crate) use id::CaseId;
 pub use id::{builtin_scenario_text, scenario_text};
 pub use migrate::with_stated_checks;
 pub use runner::{Case, Runner};
-pub use scenario::{ClusterConfig, cluster_configs, cluster_scenario_id, find, find_mode, scenarios};
+pub use scenario::{ClusterConfig, cluster_configs, find, find_mode, scenarios};
 pub use trial::ProgramTrial;
 
 /// Returns a mode's strategy options for a cluster of `nodes` nodes, as they appear in a scenario.
@@ -63,7 +63,7 @@ pub fn builtin_scenario_id(mode: &Mode, seed: u64) -> String {
 /// Returns the ID of the scenario in which the classic generator runs `seed`.
 pub fn scenario_id(entry: &StrategyEntry, mode: &Mode, seed: u64) -> String {
     let clusters = cluster_configs(entry);
-    cluster_scenario_id(mode, clusters[scenario_index(seed, clusters.len())])
+    scenario::cluster_scenario_id(mode, clusters[scenario_index(seed, clusters.len())])
 }
 
 /// Returns the arguments of `anachron run` that replay a seed of a built-in mode with the classic generator.

@@ -49,7 +49,7 @@ impl fmt::Display for Nondeterminism {
 /// Returns whether to run a passing seed twice, given its index in the range of seeds.
 ///
 /// This selects the first few seeds and every sixteenth, which adds about 6% to a long campaign.
-pub fn is_sampled(index: u64) -> bool {
+pub(crate) fn is_sampled(index: u64) -> bool {
     index < 6 || index.is_multiple_of(16)
 }
 

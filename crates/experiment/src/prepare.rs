@@ -166,7 +166,7 @@ impl Experiment {
     }
 
     /// Enables message counting and sizing if any of these metrics needs it.
-    pub fn prepare_for<'m>(&mut self, metric_names: impl IntoIterator<Item = &'m str>) {
+    pub(crate) fn prepare_for<'m>(&mut self, metric_names: impl IntoIterator<Item = &'m str>) {
         let needs_sizes = |name: &str| {
             let name = name.rsplit(':').next().unwrap_or(name);
             metrics::built_in_metrics().iter().any(|metric| metric.needs_message_sizes && metric.name == name)

@@ -249,7 +249,7 @@ impl<'a> ScenarioRun<'a> {
     }
 
     /// Returns the sentences that say what a passing run has exercised, and the warnings of any run.
-    pub fn coverage_note(&self, account: &anachron_experiment::Coverage) -> String {
+    pub(crate) fn coverage_note(&self, account: &anachron_experiment::Coverage) -> String {
         self.note_with_warnings(account, &account.warnings())
     }
 

@@ -85,7 +85,6 @@ pub use integers::{Substitutes, integer_keys};
 pub use journal::{JournalEntry, MessageCounts, NetStats, first_difference, with_service_messages};
 pub use live::Recording;
 pub use node::{IDLE_INVARIANT, Message, NO_VIRTUAL_TIME_HINT, Program, START_INVARIANT, Timer};
-pub use propagation::trace_propagation;
 pub use scenario::{final_reads_start, from_file_form, to_file_form};
 pub use shared_state::{ProgramConfig, SharedState};
 pub use simulation::{RunOptions, simulate, simulate_with};

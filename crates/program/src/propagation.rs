@@ -12,7 +12,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use anachron_sorted::{SortedMap, SortedSet};
-use anachron_trace::{Endpoint, Event, EventKind, Loss};
+use anachron_trace::Loss;
 use anachron_vocabulary::{Value, VirtualTime};
 use serde_json::Value as Json;
 
@@ -166,53 +166,6 @@ fn find_carriers(
         }
     }
     selected.into_iter().collect()
-}
-
-/// Describes each message of a trace that carried `value` to a node that did not have it yet, in the order sent.
-///
-/// A trace lacks the bodies of client requests, so [`causal_messages`](crate::causal_messages) is more precise.
-pub fn trace_propagation(events: &[Event], value: &Value, name: &dyn Fn(Endpoint) -> String) -> Vec<String> {
-    let mut names: SortedMap<Endpoint, String> = SortedMap::new();
-    for event in events {
-        if let EventKind::Sent { from, to, .. } = event.what {
-            for endpoint in [from, to] {
-                names.entry(endpoint).or_insert_with(|| name(endpoint));
-            }
-        }
-    }
-    let (mut hops, mut indices) = (Vec::new(), BTreeMap::new());
-    for Event { time, what, .. } in events {
-        let hop =
-            |from, to, kind, body| Hop { from, to, kind, body, sent: *time, received: None, loss: None };
-        match what {
-            EventKind::Sent {
-                message,
-                from: from @ Endpoint::Node(_),
-                to: to @ Endpoint::Node(_),
-                label,
-                summary,
-                ..
-            } => {
-                indices.insert(message, hops.len());
-                hops.push(hop(names[from].as_str(), names[to].as_str(), &*summary.kind, label.as_str()));
-            }
-            // A node loses the value in a crash, which `find_carriers` recognizes by the `init` that follows.
-            EventKind::Crashed { node, .. } => {
-                hops.extend(names.get(&Endpoint::Node(*node)).map(|node| hop("", node.as_str(), "init", "")));
-            }
-            EventKind::Delivered { message } if indices.contains_key(message) => {
-                hops[indices[message]].received = Some(*time);
-            }
-            EventKind::Lost { message, why } if indices.contains_key(message) => {
-                hops[indices[message]].loss = Some(*why);
-            }
-            _ => {}
-        }
-    }
-    find_carriers(&hops, value, &BTreeSet::new(), &|_| false)
-        .into_iter()
-        .map(|index| hops[index].describe())
-        .collect()
 }
 
 #[cfg(test)]

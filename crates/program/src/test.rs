@@ -144,7 +144,7 @@ impl Test {
 
     /// Returns the time at which the final reads start in a scenario of this test, whose clients may start
     /// later than usual.
-    pub fn final_reads_start_in(&self, scenario: &Scenario) -> VirtualTime {
+    pub(crate) fn final_reads_start_in(&self, scenario: &Scenario) -> VirtualTime {
         self.final_reads_start() + self.start_delay(scenario)
     }
 

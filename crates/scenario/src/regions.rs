@@ -28,11 +28,6 @@ pub struct Regions {
 }
 
 impl Regions {
-    /// Returns the region of a node or client.
-    pub fn region_of(&self, endpoint: Endpoint) -> Option<&str> {
-        self.members.iter().find(|(_, members)| members.contains(&endpoint)).map(|(name, _)| &**name)
-    }
-
     /// Maps each member through `mapping`. Removes the members that map to `None`, any regions left empty, and
     /// the round-trip times of those regions. If no round-trip times remain, clears `published` and `jitter`.
     pub fn map_members(&mut self, mapping: &dyn Fn(Endpoint) -> Option<Endpoint>) {

@@ -66,7 +66,7 @@ pub struct CollectorOptions {
 }
 
 /// A placeholder for a missing node. No cluster is large enough to use this ID.
-pub const NO_NODE: NodeId = NodeId(u16::MAX);
+pub(crate) const NO_NODE: NodeId = NodeId(u16::MAX);
 
 /// A side of a partition.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

@@ -244,7 +244,7 @@ impl ClusterRun {
     ///
     /// # Errors
     /// Fails as [`Cluster::run`] does.
-    pub fn differing_rerun(&self, interrupted: &AtomicBool) -> Result<Option<Self>, Error> {
+    pub(crate) fn differing_rerun(&self, interrupted: &AtomicBool) -> Result<Option<Self>, Error> {
         let options = RunOptions {
             until: self.until.map(|until| Duration::from_nanos(until.0)),
             ..RunOptions::default()

@@ -20,17 +20,6 @@ pub struct GuidedRuns {
 }
 
 impl Cluster {
-    /// Plans a [sweep](Self::sweep) in which some runs repeat an earlier one up to a rare event, and continue with new faults.
-    ///
-    /// The first seed determines the whole search, for any number of threads. An unfinished sweep that is loaded from a file runs its
-    /// earlier seeds again, because the file does not hold what the search has learned.
-    ///
-    /// # Errors
-    /// Fails as [`sweep`](Self::sweep) does, and if the file has no random faults.
-    pub fn guided_sweep(&self, options: &sweeps::Options) -> Result<(Sweep, GuidedRuns), sweeps::Error> {
-        self.search(options, true, None)
-    }
-
     /// Plans a sweep of either kind. It saves the first run with each cause of failure in `directory` as soon as it has found it.
     ///
     /// # Errors

@@ -132,7 +132,7 @@ impl<'a> Report<'a> {
     }
 
     /// Returns the variants that the scenario lists as fixing its anomaly, or `None` if it has no `claims` field.
-    pub fn claimed_fixes(&self) -> Option<Vec<&'a Variant>> {
+    pub(crate) fn claimed_fixes(&self) -> Option<Vec<&'a Variant>> {
         let Source { scenario, text, .. } = self.source();
         let fixes = Claims::parse(text)?.fixes;
         Some(scenario.variants.iter().filter(|variant| fixes.contains(&variant.name)).collect())
@@ -168,7 +168,7 @@ impl<'a> Report<'a> {
     }
 
     /// Returns the names of the violated invariants, excluding violations that the scenario expects.
-    pub fn violated_invariants(&self) -> impl Iterator<Item = &'static str> {
+    pub(crate) fn violated_invariants(&self) -> impl Iterator<Item = &'static str> {
         let result = &self.run.trial;
         result
             .invariant_violations()

@@ -240,7 +240,7 @@ impl Source {
     }
 
     /// Lists what every seed has in common although the user has not named it. Returns `None` unless the workload is random.
-    pub fn held_fixed(&self) -> Option<String> {
+    pub(crate) fn held_fixed(&self) -> Option<String> {
         let scenario = &self.scenario;
         let is_random =
             scenario.clients.iter().any(|client| matches!(client.workload, Workload::Generated(_)));
@@ -265,7 +265,7 @@ impl Source {
     }
 
     /// Lists the named settings that can take a strategy outside its assumptions.
-    pub fn named_assumptions(&self) -> Vec<&'static str> {
+    pub(crate) fn named_assumptions(&self) -> Vec<&'static str> {
         let named: Vec<String> =
             self.scenario.variants.iter().flat_map(|variant| self.named_paths(variant)).collect();
         let parts = [
@@ -285,7 +285,7 @@ impl Source {
     }
 
     /// Returns the shell command that sweeps this scenario with `--chaos`.
-    pub fn chaos_command(&self) -> String {
+    pub(crate) fn chaos_command(&self) -> String {
         format!("{} sweep {}{} --chaos", self.executable, self.name, self.options)
     }
 

@@ -26,7 +26,7 @@ impl Source {
     }
 
     /// Returns the end of each command that runs this scenario. It is empty without a program.
-    pub fn program_command(&self) -> &str {
+    pub(crate) fn program_command(&self) -> &str {
         self.program.as_ref().map_or("", |program| &program.command)
     }
 

@@ -438,7 +438,7 @@ impl Source {
     }
 
     /// Returns whether any caption has a placeholder that is filled in from the run.
-    pub fn has_placeholders(&self) -> bool {
+    pub(crate) fn has_placeholders(&self) -> bool {
         let scenario = &self.scenario;
         let notices = scenario.variants.iter().filter_map(|variant| variant.result.as_ref());
         let mut captions = notices.chain([&scenario.setup, &scenario.result]);
@@ -488,7 +488,7 @@ impl fmt::Debug for Source {
 }
 
 /// Returns a warning if a variant's strategy options are valid but probably a mistake.
-pub fn strategy_warning(variant: &Variant) -> Option<String> {
+pub(crate) fn strategy_warning(variant: &Variant) -> Option<String> {
     option_warning(&variant.strategy)
 }
 

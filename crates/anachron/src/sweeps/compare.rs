@@ -46,7 +46,7 @@ pub struct Comparison {
 
 impl Comparison {
     /// The statistics that are compared.
-    pub const METRICS: [&str; 6] = [
+    pub(crate) const METRICS: [&str; 6] = [
         "latency.read.ok.p50",
         "latency.write.ok.p50",
         "messages",

@@ -29,7 +29,7 @@ use crate::sha256::sha256;
 
 /// The version of the simulation in which node programs and clusters run. It increases whenever a seed may give another run or
 /// another result for an unchanged program.
-pub const HOST_SIMULATION: u32 = 10;
+pub(crate) const HOST_SIMULATION: u32 = 10;
 
 /// The number of hexadecimal digits that are kept of a hash.
 const HASH_DIGITS: usize = 12;

@@ -368,7 +368,7 @@ impl<'a> Row<'a> {
 
     /// Returns the first seed whose run did not have the expected verdict, including undecided runs. Returns `None`
     /// if no expected verdict was specified.
-    pub fn first_unexpected_seed(self) -> Option<u64> {
+    pub(crate) fn first_unexpected_seed(self) -> Option<u64> {
         let [unexpected, ..] = self.tally().examples;
         unexpected.map(|(seed, _)| seed)
     }

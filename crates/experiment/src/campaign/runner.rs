@@ -281,7 +281,7 @@ impl<'a> Runner<'a> {
     }
 
     /// Returns the same case without its injected bug, or `None` if the strategy rejects the resulting scenario.
-    pub fn without_bug(&self, case: &Case<'_>) -> Option<Case<'_>> {
+    pub(crate) fn without_bug(&self, case: &Case<'_>) -> Option<Case<'_>> {
         let scenario = Scenario { variants: vec![without_bug(case.variant())], ..case.scenario.clone() };
         self.prepare_case(scenario, case.seed).ok()
     }

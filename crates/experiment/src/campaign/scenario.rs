@@ -126,7 +126,7 @@ pub fn find_mode<'t>(table: &'t [StrategyEntry], name: &str) -> Option<(&'t Stra
 }
 
 /// Returns the ID of a mode's campaign scenario for one cluster.
-pub fn cluster_scenario_id(mode: &Mode, cluster: ClusterConfig) -> String {
+pub(crate) fn cluster_scenario_id(mode: &Mode, cluster: ClusterConfig) -> String {
     format!("{PREFIX}{}{}", mode.name, cluster.suffix)
 }
 

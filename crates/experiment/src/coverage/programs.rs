@@ -16,11 +16,17 @@ const MAX_WARNINGS: usize = 20;
 /// The reason why a fault had no effect on programs. A later variant came closer to acting.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub enum Miss {
+    /// No seed generated the fault.
     NotGenerated,
+    /// The test ended before its start.
     AfterEnd,
+    /// The host did not make the system call that the fault waited for.
     NoSuchCall,
+    /// The fault targets the leader, which was not known.
     UnknownLeader,
+    /// There was no data to damage.
     NoData,
+    /// The action's command failed.
     ActionFailed,
     /// A reason that scenarios have too.
     Idle(Idle),
@@ -86,6 +92,7 @@ pub(super) fn explain(reason: &str) -> Option<(&'static str, &'static str)> {
 /// A fault or a type of fault that a test asks for, and its instances in one run. All runs of a test have the same requests.
 #[derive(Default)]
 pub struct Request {
+    /// The name by which the test asks for it.
     pub name: String,
     /// The time for which it is scheduled, or `None` if the seed decides that.
     pub at_ns: Option<u64>,

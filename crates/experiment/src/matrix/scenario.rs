@@ -41,7 +41,7 @@ pub struct Nodes(u8);
 
 impl Nodes {
     /// Returns every set of `size` nodes, in ascending order of their bit masks.
-    pub fn sets_of(size: u32) -> impl Iterator<Item = Self> {
+    pub(crate) fn sets_of(size: u32) -> impl Iterator<Item = Self> {
         (1..1u8 << NODES).map(Self).filter(move |set| set.0.count_ones() == size)
     }
 

@@ -94,7 +94,7 @@ impl Failure {
 
     /// Returns whether the failure is an anomaly or an invariant violation, which can be detected without
     /// healing.
-    pub fn is_safety_violation(self) -> bool {
+    pub(crate) fn is_safety_violation(self) -> bool {
         self.trouble.is_none()
     }
 }

@@ -181,6 +181,7 @@ impl ValuesHelp {
     const CAPACITY: usize = 256;
     const EMPTY: Self = Self { bytes: [0; Self::CAPACITY], length: 0 };
 
+    /// Describes the values of each row.
     pub const fn of_rows<const N: usize>(rows: &[OptionRow]) -> [Self; N] {
         let mut texts = [Self::EMPTY; N];
         let mut index = 0;
@@ -194,6 +195,7 @@ impl ValuesHelp {
         texts
     }
 
+    /// Returns the documentation of each row, given the descriptions of its values.
     pub const fn into_docs<const N: usize>(texts: &'static [Self; N], rows: &[OptionRow]) -> [OptionDoc; N] {
         let mut docs = [OptionDoc { name: "", values: "", default: "", meaning: "" }; N];
         let mut index = 0;

@@ -67,7 +67,12 @@ pub fn elements<V: Versions>(versions: &V, initial: &Value) -> SortedSet<Value> 
 
 /// Returns the union of `versions` with `element` added (if `present`) or removed. This is the value that a
 /// client would write back after reading all the siblings.
-pub fn changed_set<V: Versions>(versions: &V, initial: &Value, element: &Value, present: bool) -> Content {
+pub(crate) fn changed_set<V: Versions>(
+    versions: &V,
+    initial: &Value,
+    element: &Value,
+    present: bool,
+) -> Content {
     let mut set = elements(versions, initial);
     if present {
         set.insert(element.clone());

@@ -14,7 +14,7 @@ use anachron_vocabulary::Key;
 use crate::common::{Versions, digest};
 
 /// The number of leaves in a tree. A power of two.
-pub const LEAVES: u32 = 64;
+pub(crate) const LEAVES: u32 = 64;
 
 /// The index of a tree node. The root is 1, the children of `p` are `2p` and `2p + 1`, and the leaves start
 /// at `LEAVES`.

@@ -14,7 +14,7 @@ pub fn header(cells: &[&str]) -> String {
 }
 
 /// Escapes untrusted text for a table cell, so that it has no markup and no line breaks.
-pub fn escape_cell(text: &str) -> String {
+pub(crate) fn escape_cell(text: &str) -> String {
     let mut out = String::with_capacity(text.len());
     for c in text.chars() {
         match c {

@@ -143,11 +143,6 @@ impl<'s> Grades<'s> {
         self.grades.iter().map(Grade::score).sum()
     }
 
-    /// Returns whether every case passed, including those that are worth no points.
-    pub fn all_passed(&self) -> bool {
-        self.grades.iter().all(Grade::passed)
-    }
-
     fn passed_count(&self) -> usize {
         self.grades.iter().filter(|grade| grade.passed()).count()
     }

@@ -63,7 +63,7 @@ impl Collection {
     ///
     /// # Panics
     /// Panics if an operation returned before its call.
-    pub fn from_events(events: &[Event]) -> Result<Self, BuildError> {
+    pub(crate) fn from_events(events: &[Event]) -> Result<Self, BuildError> {
         let mut by_value: Vec<ValueOperations> = Vec::new();
         let mut collection = Self::default();
         for event in events {

@@ -192,6 +192,6 @@ pub fn stack(collection: &Collection) -> Option<CollectionVerdict> {
 ///
 /// Returns `None` for the same timestamps as [`queue()`](self::queue()), and for some histories with pending
 /// removes.
-pub fn priority_queue(collection: &Collection) -> Option<CollectionVerdict> {
+pub(crate) fn priority_queue(collection: &Collection) -> Option<CollectionVerdict> {
     minimize::check_and_minimize(collection, priority_queue::decide)
 }

@@ -84,7 +84,7 @@ fn some_runs_stay_as_their_faults_and_commands_left_them() {
 
         // A run that tests membership changes has no other faults.
         let is_healed = scenario.recovery.heal && !scenario.faults.is_empty();
-        let faults_end = scenario.checks().unwrap().faults_end();
+        let faults_end = scenario.checks.as_ref().unwrap().faults_end();
         let removes = scenario
             .operator
             .iter()
