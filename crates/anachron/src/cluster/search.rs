@@ -14,16 +14,20 @@ use crate::output::{display_path, write_numbered};
 use crate::sha256::sha256;
 use crate::sweeps::{self, Repeat, Results, SavedCase, Sweep};
 
-/// The notable runs of a [guided sweep](Cluster::guided_sweep). Their seeds only number them, so a replay needs their files.
+/// The notable runs of a [guided sweep](Cluster::search). Their seeds only number them, so a replay needs their files.
 pub struct GuidedRuns {
     cluster: Cluster,
 }
 
 impl Cluster {
-    /// Plans a sweep of either kind. It saves the first run with each cause of failure in `directory` as soon as it has found it.
+    /// Plans a [sweep](Self::sweep) that saves the first run with each cause of failure in `directory` as soon as it has found it.
+    ///
+    /// In a guided sweep, some runs repeat an earlier one up to a rare event, and continue with new faults. The first seed determines
+    /// the whole search, for any number of threads. An unfinished one that is loaded from a file runs its earlier seeds again, because
+    /// the file does not hold what the search has learned.
     ///
     /// # Errors
-    /// Fails as [`guided_sweep`](Self::guided_sweep) does.
+    /// Fails as [`sweep`](Self::sweep) does, and if a guided sweep has no random faults.
     pub fn search(
         &self,
         options: &sweeps::Options,
