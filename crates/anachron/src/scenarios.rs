@@ -65,6 +65,9 @@ pub use source::{Source, ensure_memory};
 /// The JSON Schema of scenario files.
 pub const SCHEMA: &str = embedded!("scenarios/schema.json");
 
+/// The list of the published figures that the built-in scenarios reproduce.
+pub(crate) const FIGURES: &str = embedded!("scenarios/published/figures.json");
+
 /// The top-level fields, in canonical form, that cannot affect a run or its verdict. All other fields are
 /// assumed to affect them.
 pub(crate) const DESCRIPTION_FIELDS: [&str; 15] = [

@@ -143,7 +143,7 @@
 //! The command uses clusters of three, four and five nodes. If `configure` rejects any of those sizes, it tries 5, 3, 4, 2 and 1
 //! nodes, in that order, and uses only the first size that is accepted.
 
-pub(crate) mod assertion;
+mod assertion;
 mod campaign;
 mod findings;
 mod initial_values;

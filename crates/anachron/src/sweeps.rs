@@ -40,6 +40,7 @@ mod file;
 mod fixed;
 mod header;
 mod identity;
+pub(crate) mod in_tests;
 mod merge;
 pub mod metrics;
 mod migrate;

@@ -74,7 +74,7 @@ pub fn check_large_file<T: Read + Send>(
         clients: reader.clients().len(),
         objects: reader.keys().len(),
     };
-    let note = reader.successes().note();
+    let note = reader.successes().never_succeeded().map(Note::NeverSucceeded);
     let verdict = match bulk.finish() {
         BulkVerdict::Linearizable => Some(LargeFileVerdict::Linearizable(size)),
         BulkVerdict::Clash { object, values } => {

@@ -30,7 +30,6 @@
 mod environment;
 mod kind;
 mod pattern;
-mod rng;
 mod schedule;
 
 use std::ops::Range;
@@ -40,12 +39,10 @@ use anachron_vocabulary::{VirtualDuration, VirtualTime};
 
 pub use kind::Kind;
 use pattern::Pattern;
-pub(crate) use rng::{Rng, Stream};
+use crate::strategy::rng::{NOMINAL_TIMEOUT, Rng, Stream};
 use schedule::Schedule;
 
-/// The protocol timeout for which the durations in the generator's code are written. These *nominal* durations
-/// are multiplied by the ratio of [`Swarm::timeout`] to this value.
-const NOMINAL_TIMEOUT: VirtualDuration = VirtualDuration::millis(200);
+
 
 /// A way to schedule the patterns of a run.
 #[derive(Clone, Copy)]

@@ -12,14 +12,14 @@
 //! ```
 //!
 //! A line is supported only if it is a read, write, enqueue or dequeue with the native field names of
-//! [`format`](mod@crate::format), and its values are integers, strings or `null`. This reader interprets such
+//! `anachron-formats`, and its values are integers, strings or `null`. This reader interprets such
 //! a line exactly as [`parse`](crate::parse()) does, and shares its JSON tokenizer. All other lines, and all
 //! error messages, are left to `parse`.
 
 use anachron_vocabulary::Value;
 
 use crate::Names;
-use crate::format::Successes;
+use crate::Successes;
 
 /// The supported operations, and whether each observes the state.
 const KINDS: [(&str, bool); 4] = [("write", false), ("read", true), ("enqueue", false), ("dequeue", true)];

@@ -46,3 +46,23 @@ impl History {
         self.records.iter().filter(|record| kinds.insert(record)).collect()
     }
 }
+
+/// Returns whether the operation returns one element of a collection, or reports that it is empty.
+pub fn returns_element(operation: &Operation) -> bool {
+    matches!(
+        operation,
+        Operation::Dequeue
+            | Operation::Pop
+            | Operation::ExtractMin
+            | Operation::Peek
+            | Operation::PopAt(_)
+            | Operation::PeekAt(_)
+    )
+}
+
+/// Returns whether an operation's standard result already shows what it found.
+pub fn is_observer(operation: &Operation) -> bool {
+    operation.is_read() || returns_element(operation)
+}
+
+

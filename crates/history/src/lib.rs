@@ -36,6 +36,8 @@ mod responses;
 mod servers;
 pub mod shell;
 pub mod staleness;
+pub mod stores;
+mod successes;
 
 pub use compact::{CompactEffect, CompactOperation, CompactReader};
 pub use format::{
@@ -43,8 +45,9 @@ pub use format::{
     ParsedLine, ReadOptions, Reading, fault_bands, parse, parse_with, read, write_json_lines,
     write_operations,
 };
-pub use kinds::Kinds;
+pub use kinds::{Kinds, is_observer, returns_element};
 pub use names::Names;
 pub use record::{History, Malformed, Record, TimeUnit, Timestamp};
 pub use responses::{ResponseStats, describe_unanswered, unanswered_clients};
 pub use servers::Servers;
+pub use successes::Successes;

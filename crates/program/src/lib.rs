@@ -90,6 +90,6 @@ pub use shared_state::{ProgramConfig, SharedState};
 pub use simulation::{RunOptions, simulate, simulate_with};
 pub use stderr::{Diagnostic, DiagnosticKind, LogLine};
 pub use storm::loop_warning;
-pub use test::{NOTICE, Nemesis, Test, variant};
+pub use test::{Nemesis, Test, variant};
 pub use topology::Topology;
 pub use workload::Workload;

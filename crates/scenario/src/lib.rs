@@ -79,3 +79,6 @@ pub use anachron_world::{
     AfterTimeout, ClientPlan, ClockSettings, DiskSettings, FaultPlan, LATEST_ENGINE, Link, NodeChoice,
     OperationKind, OperatorAction, Retry, ScheduledFault, ScriptedOperation, SimulationSettings,
 };
+
+/// The `result` text of a scenario that was generated for a node program, whose result is not known in advance.
+pub const DEPENDS_ON_PROGRAM: &str = "The result depends on the program under test.";

@@ -52,7 +52,7 @@ pub enum Error {
 /// Returns the figures on partial quorums (Bailis et al. 2012), Raft elections (Ongaro 2014), leader saturation (Ailijiang et
 /// al. 2019), metastable failures (Bronson et al. 2021) and the availability of quorums.
 pub fn built_in() -> Vec<Figure> {
-    parse(embedded!("scenarios/published/figures.json")).expect("the built-in figures are valid")
+    parse(crate::scenarios::FIGURES).expect("the built-in figures are valid")
 }
 
 /// Keeps the figures whose scenario or description contains one of `words`, ignoring case, or all figures if

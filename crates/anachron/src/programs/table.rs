@@ -5,7 +5,7 @@ use anachron_experiment::strategy::mode::{Convergence, Retries};
 use anachron_experiment::strategy::{
     Configure, Mode, OptionDoc, OptionError, Options, Strategy, StrategyEntry,
 };
-use anachron_program::{NOTICE, Recording};
+use anachron_program::Recording;
 use anachron_report::Style;
 use anachron_scenario::{Model, Scenario, Variant, canonical_json};
 use anachron_vocabulary::Operation;
@@ -16,7 +16,7 @@ use super::strategy::{OPTIONS, ProgramStrategy};
 use super::timing::Measurements;
 use super::{Error, Program, Topology, Workload, arguments};
 use crate::scenarios::{PROGRAM_STRATEGY, ProgramInfo, Source};
-use crate::studies::Evaluator;
+use crate::evaluator::Evaluator;
 
 impl Program {
     /// Configures a scenario to run this program on its nodes, for use with [`Runner`](crate::runs::Runner).
@@ -60,7 +60,7 @@ impl Program {
         let file: Json = serde_json::from_str(&canonical_json(&source.text)).unwrap_or_default();
         let mut variants = file["variants"].as_array().cloned().unwrap_or_default();
         let mut variant = json!({
-            "name": PROGRAM_STRATEGY, "title": self.title(), "result": NOTICE, "seed": source.scenario.variants[0].seed,
+            "name": PROGRAM_STRATEGY, "title": self.title(), "result": anachron_scenario::DEPENDS_ON_PROGRAM, "seed": source.scenario.variants[0].seed,
             "strategy": {"name": PROGRAM_STRATEGY, "options": startup.scenario_options(&source.scenario)},
         });
         if let Some(routing) = file["variants"][0].get("client_nodes") {

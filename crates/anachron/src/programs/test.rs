@@ -20,7 +20,7 @@ use crate::check::analysis::Wording;
 use crate::check::{IsolationLevel, Limits};
 use crate::runs::Status;
 use crate::scenarios::PROGRAM_STRATEGY;
-use crate::strategy::assertion::{replay_command, replayed_generator, replayed_seed};
+use crate::sweeps::in_tests::{replay_command, replayed_generator, replayed_seed};
 
 /// The message latency within a single machine. With zero latency, requests would never overlap.
 const LOCAL_LATENCY: Distribution =

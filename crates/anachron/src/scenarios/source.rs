@@ -471,10 +471,7 @@ impl Source {
     /// Returns whether a variant was generated for a node program, so that its expected verdict is only a default.
     #[cfg_attr(not(feature = "programs"), allow(unused_variables))]
     pub(crate) fn has_default_expectation(variant: &Variant) -> bool {
-        #[cfg(feature = "programs")]
-        return variant.result.as_deref() == Some(anachron_program::NOTICE);
-        #[cfg(not(feature = "programs"))]
-        false
+        variant.result.as_deref() == Some(anachron_scenario::DEPENDS_ON_PROGRAM)
     }
 }
 

@@ -1,10 +1,8 @@
 //! Turns a campaign's first failure into a test failure, with a shrunk counterexample and a replay command.
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
-use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::mpsc::{self, RecvTimeoutError};
-use std::time::{Duration, Instant};
-use std::{env, thread};
+use std::sync::atomic::AtomicBool;
+use std::time::Duration;
 
 use anachron_check::assertion::{report_path, save_report};
 use anachron_experiment::assess::{AssessedRun, Assessment, Assessor, Recording, Requirements};
@@ -20,18 +18,11 @@ use anachron_trace::{MAX_EVENTS, TraceLimits};
 use super::campaign::Plan;
 use super::{Campaign, Failure, FailureKind, Findings, Generator, Scenario};
 use crate::output::write_numbered;
-
-/// The environment variable that selects a single seed.
-const SEED_VARIABLE: &str = "ANACHRON_SEED";
-/// The environment variable that names the generator of that seed.
-const GENERATOR_VARIABLE: &str = "ANACHRON_GENERATOR";
+use crate::sweeps::in_tests::{replay_command, replayed_generator, replayed_seed, with_watchdog};
 
 // The limits on shrinking. Tests are usually unoptimized, and a timely result matters more than a minimal one.
 const MAX_SHRINK_RUNS: u64 = 8_000;
 const MAX_SHRINK_TIME: Duration = Duration::from_secs(30);
-
-/// The interval at which the watchdog checks for an interrupt and for its timeout.
-const POLL_INTERVAL: Duration = Duration::from_millis(20);
 
 impl Campaign {
     /// Runs the seeds in order, using all cores, and fails the test at the first run that does not pass.
@@ -233,60 +224,6 @@ impl Campaign {
         let shrunk = with_watchdog(timed_out, &AtomicBool::new(false), MAX_SHRINK_TIME, work).ok()?;
         Some((self.prepare(&shrunk.scenario, &shrunk.scenario.variants[0]).ok()?, shrunk))
     }
-}
-
-/// Returns the generator that `ANACHRON_GENERATOR` names, or `None` if it is unset or empty. Fails if there is no such generator.
-pub(crate) fn replayed_generator() -> Result<Option<Generator>, String> {
-    let Some(text) = env::var_os(GENERATOR_VARIABLE).filter(|text| !text.is_empty()) else { return Ok(None) };
-    if let Some(missing) = text.to_str().and_then(crate::scenarios::MissingGenerator::of_case) {
-        return Err(missing.to_string());
-    }
-    text.to_str().and_then(Generator::from_name).map(Some).ok_or_else(|| {
-        let names = Generator::NAMED.map(|(name, _)| name).join(", ");
-        format!("{GENERATOR_VARIABLE} must be one of {names}, but is `{}`", text.display())
-    })
-}
-
-/// Returns the seed in `ANACHRON_SEED`, or `None` if it is unset or empty. Fails if it is not a valid seed.
-pub(crate) fn replayed_seed() -> Result<Option<u64>, String> {
-    let Some(text) = env::var_os(SEED_VARIABLE).filter(|text| !text.is_empty()) else { return Ok(None) };
-    let seed = text.to_str().and_then(|text| text.parse().ok()).filter(|&seed| seed < u64::MAX);
-    seed.map(Some)
-        .ok_or_else(|| format!("{SEED_VARIABLE} must be a seed such as 161, but is `{}`", text.display()))
-}
-
-/// Returns the command that reruns the current test with one seed.
-pub(crate) fn replay_command(generator: Generator, seed: u64) -> String {
-    // The test harness names each thread after its test.
-    let thread = thread::current();
-    let filter =
-        thread.name().filter(|&name| name != "main").map_or(String::new(), |name| format!(" {name}"));
-    format!("{GENERATOR_VARIABLE}={} {SEED_VARIABLE}={seed} cargo test{filter}", generator.name())
-}
-
-/// Calls `work`, and sets `stop` if `interrupt` is set or `timeout` expires before it returns.
-pub(crate) fn with_watchdog<T>(
-    stop: &AtomicBool,
-    interrupt: &AtomicBool,
-    timeout: Duration,
-    work: impl FnOnce() -> T,
-) -> T {
-    let start = Instant::now();
-    thread::scope(|scope| {
-        // Dropping the sender ends the thread, even if `work` panics.
-        let (_running, finished) = mpsc::channel::<()>();
-        scope.spawn(move || {
-            loop {
-                if interrupt.load(Ordering::Relaxed) || start.elapsed() >= timeout {
-                    return stop.store(true, Ordering::Relaxed);
-                }
-                if finished.recv_timeout(POLL_INTERVAL) != Err(RecvTimeoutError::Timeout) {
-                    return;
-                }
-            }
-        });
-        work()
-    })
 }
 
 /// Returns the run's counterexample and its other failures as text.

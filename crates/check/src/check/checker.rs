@@ -452,7 +452,7 @@ impl Checker {
         }
         let examples = parsed.history.examples();
         let successes = Successes::of_examples(&examples);
-        let mut assumptions = reader_notices(successes.note().as_slice(), Verdict::Pass);
+        let mut assumptions = reader_notices(successes.never_succeeded().map(Note::NeverSucceeded).as_slice(), Verdict::Pass);
         let unchecked =
             parsed.notes.iter().find(|note| matches!(note, Note::Unchecked(_))).map(ToString::to_string);
         if self.is_raw(&parsed.history) {

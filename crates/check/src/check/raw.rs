@@ -12,10 +12,10 @@ use anachron_checker::{
     Algorithm, Budget, Counterexample, CounterexampleOperation, OperationForm, Specification,
     SubhistoryVerdict, Verdict, combine,
 };
-use anachron_history::format::etcd::{EtcdHistory, Request};
+use anachron_history::stores::etcd::{EtcdHistory, Request};
 use anachron_history::format::raw::{InvalidRaw, RawModel, raw_model};
-use anachron_history::format::strict_hint;
-use anachron_history::format::watch::WatchHistory;
+use anachron_history::format::{etcd, strict_hint, watch};
+use anachron_history::stores::watch::WatchHistory;
 use anachron_history::{Note, Parsed};
 use anachron_report::notice::Notice;
 use anachron_sorted::SortedMap;
@@ -142,7 +142,7 @@ impl Report {
 
 fn check_etcd(history: &History, budget: &mut Budget<'_>) -> Result<Checked, Error> {
     const HINT: &str = "hint: pass the report's directory, which has the requests of all clients";
-    let decoded = EtcdHistory::decode(history).map_err(|error| invalid(&error))?;
+    let decoded = etcd::decode(history).map_err(|error| invalid(&error))?;
     let etcd = Etcd::new(history, &decoded);
     let has_requests = decoded.operations.iter().any(|(request, _)| *request != Request::Watch);
     if !(has_requests && etcd.starts_empty()) && etcd.contradiction().is_none() {
@@ -163,7 +163,7 @@ fn check_etcd(history: &History, budget: &mut Budget<'_>) -> Result<Checked, Err
 /// Checks the store as one object or, if no watch spans several keys, each key separately.
 fn check_watches(history: &History, initial: &Value, budget: &mut Budget<'_>) -> Result<Vec<Checked>, Error> {
     let WatchHistory { accesses, mut watches } =
-        WatchHistory::decode(history).map_err(|error| invalid(&error))?;
+        watch::decode(history).map_err(|error| invalid(&error))?;
     let store = history.keys.find("").filter(|_| watches.iter().any(|watch| watch.is_prefix)).map(Key);
     watches.retain(|watch| !watch.batches.is_empty());
     let mut objects = BTreeMap::<Key, WatchHistory>::new();

@@ -15,7 +15,7 @@ use std::cell::Cell;
 use std::fmt;
 
 use anachron_history::History;
-use anachron_history::format::etcd::{
+use anachron_history::stores::etcd::{
     Body, Entry, EtcdHistory, Rejection, Request, Response, Rows, Step, WatchEvent,
 };
 use anachron_vocabulary::{OperationId, Value};

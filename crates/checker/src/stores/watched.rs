@@ -13,7 +13,7 @@ use std::fmt;
 use std::ops::RangeInclusive;
 
 use anachron_history::History;
-use anachron_history::format::watch::{Access, Change, Watch, WatchHistory};
+use anachron_history::stores::watch::{Access, Change, Watch, WatchHistory};
 use anachron_sorted::{SortedMap, SortedSet};
 use anachron_vocabulary::{OperationId, Value};
 

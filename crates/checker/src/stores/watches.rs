@@ -7,7 +7,7 @@
 use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
 
-use anachron_history::format::watch::{Batch, Change, Watch};
+use anachron_history::stores::watch::{Batch, Change, Watch};
 use anachron_sorted::SortedSet;
 use anachron_vocabulary::OperationId;
 

@@ -3,8 +3,6 @@
 //! An option's row gives its [`Range`]. Options are drawn one at a time, and a value is kept only if the
 //! configuration is still valid and still makes the [`Promises`] that the run checks.
 
-#[cfg(test)]
-mod tests;
 
 use anachron_scenario::{Change, Scenario, Variant};
 use serde_json::Value as Json;

@@ -20,6 +20,7 @@ mod option_values;
 mod options;
 pub(crate) mod prerequisites;
 pub(crate) mod promises;
+pub(crate) mod rng;
 mod rules;
 pub(crate) mod separate_tests;
 mod signature;
@@ -66,7 +67,7 @@ pub trait Strategy: Send + Sync {
         interrupted: &AtomicBool,
     ) -> Run;
 
-    /// Returns nodes that the [model checker](crate::explore) can step individually, or `None` if the
+    /// Returns nodes that the model checker can step individually, or `None` if the
     /// strategy supports only complete runs.
     fn nodes(&self, setup: Setup) -> Option<Box<dyn Nodes>> {
         let _ = setup;

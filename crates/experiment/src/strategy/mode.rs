@@ -1,8 +1,8 @@
 //! Named configurations of a strategy, with their guarantees, fault models and published costs.
 //!
 //! A strategy's guarantee depends on its options. A [`Mode`] records the options and the guarantee as data.
-//! Each mode determines the harshest environment in which the guarantee must hold ([`crate::campaign`]), a row
-//! of the overview ([`crate::strategy_overview`]), and the test that demonstrates what is *not* guaranteed.
+//! Each mode determines the harshest environment in which the guarantee must hold (its campaign), a row
+//! of the overview, and the test that demonstrates what is *not* guaranteed.
 //!
 //! All modes assume an asynchronous network: messages may be dropped, duplicated, delayed or reordered, and
 //! any set of directed links may fail. They also assume that synced data is durable. [`Crashes`] and

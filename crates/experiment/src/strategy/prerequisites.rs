@@ -4,8 +4,6 @@
 //! leaves the history unchanged. A bug that skips a sync therefore does not need a crash, because it also changes the timing.
 
 pub mod needs;
-#[cfg(test)]
-mod tests;
 
 use anachron_scenario::{Scenario, Variant, parse_duration};
 use anachron_vocabulary::{NodeId, VirtualDuration};

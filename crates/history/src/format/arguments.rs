@@ -18,6 +18,7 @@ use std::sync::Arc;
 use anachron_sorted::SortedMap;
 use anachron_vocabulary::{Operation, Outcome, Reply, Step, Value};
 
+use crate::format::literals::parse_steps;
 use super::aliases::parse_outcome_word;
 use super::edn::set_elements;
 use super::error::{ParseResult, RawError};
@@ -171,7 +172,7 @@ fn parse_transaction(value: &Value, at: usize, registers: &mut Registers) -> Par
 }
 
 fn parse_steps(value: &Value, at: usize) -> ParseResult<Vec<RawStep<&Value>>> {
-    steps::parse(value).ok_or_else(|| {
+    parse_steps(value).ok_or_else(|| {
         RawError::expected(
             at,
             "transaction steps such as `[:r KEY nil]`, `[:w KEY VALUE]` or `[:append KEY VALUE]`",

@@ -9,7 +9,7 @@ use std::io::{BufReader, Read};
 use super::encoding::Decoder;
 use super::error::{ParseResult, RawError};
 use super::source::{Rest, Source, Syntax};
-use super::template::{Matches, SharedTrie};
+use super::template::{Lookahead, Matches, SharedTrie};
 use super::{
     Detected, Note, ReadOptions, Reading, conclude, detect, encoding, etcd, events, ignored, jepsen_log,
     read_syntaxes,
@@ -70,13 +70,6 @@ impl<R: Read> Blocks<R> {
         let text = encoding::remove_inner_marks(String::from_utf8(bytes).ok()?.into()).into_owned();
         Some(Block { text, matches })
     }
-}
-
-/// What a reader shares with the thread that [scans](Block::scan) its blocks.
-pub(super) struct Lookahead<'a> {
-    pub(super) trie: &'a SharedTrie,
-    /// The result for the current block.
-    pub(super) matches: RefCell<Matches>,
 }
 
 /// Returns whether the first block of a file has the layout of line records, and shows whether they are events.

@@ -29,13 +29,13 @@ use super::keys::key_name;
 use super::naming::{Naming, advise};
 use super::verb::Verb;
 pub(super) use marks::TimeoutMark;
-pub(super) use resemblance::is_observer;
 pub(super) use role::{
     Flag, ROLES, Role, Side, is_error_detail, is_failure_word, is_typical_of_metadata, is_unfamiliar,
     names_index, names_origin, words,
 };
 pub(super) use screen::apply_status;
 use survey::Unfamiliar;
+pub(super) use super::literals::{boolean, is_zero_value};
 pub(super) use survey::{MAX_NAMES, MAX_WRITTEN, Survey};
 
 /// The status with which gRPC reports a missing key.
@@ -217,9 +217,6 @@ pub(super) fn word(value: &Value) -> Option<&str> {
     Some(text.trim_start_matches(':'))
 }
 
-pub(super) fn boolean(flag: bool) -> Value {
-    Value::Literal(if flag { "true" } else { "false" }.into())
-}
 
 /// Parses a boolean, which a table or a count may spell as a string or as 1 and 0.
 pub(super) fn as_bool(value: &Value) -> Option<bool> {
@@ -230,13 +227,3 @@ pub(super) fn as_bool(value: &Value) -> Option<bool> {
     }
 }
 
-/// Returns whether Go would write this value for a field that was not set.
-pub(super) fn is_zero_value(value: &Value) -> bool {
-    match value {
-        Value::Null => true,
-        Value::Integer(number) => *number == 0,
-        Value::Text(text) => text.is_empty(),
-        Value::List(elements) => elements.is_empty(),
-        Value::Literal(text) => matches!(&**text, "false" | "{}"),
-    }
-}

@@ -12,6 +12,7 @@
 use anachron_sorted::SortedSet;
 use anachron_vocabulary::{Operation, Outcome, Reply, Value};
 
+use crate::returns_element;
 use super::Note;
 use super::aliases::normalize_name;
 use super::error::{ParseResult, RawError};
@@ -41,19 +42,6 @@ pub(super) fn is_release(operation: &Operation) -> bool {
             | Operation::ReleaseToken(_)
             | Operation::ReleaseAs(_)
             | Operation::ReleasePermits(_)
-    )
-}
-
-/// Returns whether the operation returns one element of a collection, or reports that it is empty.
-pub(super) fn returns_element(operation: &Operation) -> bool {
-    matches!(
-        operation,
-        Operation::Dequeue
-            | Operation::Pop
-            | Operation::ExtractMin
-            | Operation::Peek
-            | Operation::PopAt(_)
-            | Operation::PeekAt(_)
     )
 }
 

@@ -16,7 +16,7 @@ use std::io::Read;
 
 use super::error::{ParseResult, RawError, binary_format_error, not_utf8};
 use super::gzip::Decompressor;
-use crate::ParseError;
+use super::error::ParseError;
 
 /// The number of input bytes to decode at a time.
 const CHUNK_SIZE: usize = 1 << 15;

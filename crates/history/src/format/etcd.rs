@@ -1,7 +1,7 @@
 //! Reads the reports of etcd's robustness tests: `client-*/operations.json` and `client-*/watch.json`.
 //!
 //! Each request becomes a [raw operation](super::raw) on a single object, the store. So does each response to a
-//! watch, at the instant at which it arrived. [`EtcdHistory::decode`] gives them their types. A field that those
+//! watch, at the instant at which it arrived. [`decode()`] gives them their types. A field that those
 //! types do not represent is an error.
 //!
 //! # What is checked
@@ -43,7 +43,6 @@
 //! - If many writes time out and no watch shows which took effect, a violation after them may be left undecided. So may a correct
 //!   history, if those writes change several keys each or leases are revoked.
 
-mod api;
 mod decode;
 
 use std::sync::Arc;
@@ -51,15 +50,14 @@ use std::sync::Arc;
 use anachron_sorted::SortedMap;
 use anachron_vocabulary::{ClientId, Key, Operation, OperationId, Outcome, Value};
 
-pub use api::{Body, Condition, Entry, Range, Rejection, Request, Response, Rows, Step, WatchEvent};
-
 use super::error::ParseResult;
 use super::json_lines::reassign_clients;
 use super::node::{Node, Row};
 use super::raw::object::Object;
 use super::raw::{InvalidRaw, RawModel, RawOperation, raw_operation, succeeded};
 use super::source::Source;
-use super::watch::{Batch, Watch};
+use crate::stores::etcd::{Body, EtcdHistory, Request, Response};
+use crate::stores::watch::Batch;
 use super::{Naming, ReadOptions, Reading};
 use crate::{History, Record, Servers, TimeUnit, Timestamp};
 
@@ -182,46 +180,36 @@ impl Reader<'_> {
     }
 }
 
-/// The typed contents of an etcd history.
-#[derive(Debug, Default)]
-#[allow(missing_docs)] // the names document the fields
-pub struct EtcdHistory {
-    /// The request of each record, and its response if there was one.
-    pub operations: Vec<(Request, Option<Response>)>,
-    pub watches: Vec<Watch>,
-}
 
-impl EtcdHistory {
-    /// Decodes the raw operations of a history.
-    ///
-    /// # Errors
-    /// Fails if an operation did not come from the reader.
-    pub fn decode(history: &History) -> Result<Self, InvalidRaw> {
-        let (mut operations, mut watches) = (Vec::new(), SortedMap::new());
-        for (id, record) in history.iter() {
-            let raw = raw_operation(history, id, RawModel::Etcd)?;
-            let [arg, ret] = [&raw.arg, &raw.ret].map(Node::view);
-            let invalid = |_| InvalidRaw { id, message: "not an etcd request".to_owned() };
-            let is_ok = matches!(record.outcome, Outcome::Ok(_));
-            if &*raw.f != WATCH {
-                let request = Object::read(arg, None, decode::request).map_err(invalid)?;
-                let response =
-                    is_ok.then(|| Object::read(ret, None, decode::response)).transpose().map_err(invalid)?;
-                operations.push((request, response.and_then(|(response, _)| response)));
-                continue;
-            }
-            let watch = Object::read(arg, None, decode::watch).map_err(invalid)?;
+/// Decodes the raw operations of a history.
+///
+/// # Errors
+/// Fails if an operation did not come from the reader.
+pub fn decode(history: &History) -> Result<EtcdHistory, InvalidRaw> {
+    let (mut operations, mut watches) = (Vec::new(), SortedMap::new());
+    for (id, record) in history.iter() {
+        let raw = raw_operation(history, id, RawModel::Etcd)?;
+        let [arg, ret] = [&raw.arg, &raw.ret].map(Node::view);
+        let invalid = |_| InvalidRaw { id, message: "not an etcd request".to_owned() };
+        let is_ok = matches!(record.outcome, Outcome::Ok(_));
+        if &*raw.f != WATCH {
+            let request = Object::read(arg, None, decode::request).map_err(invalid)?;
             let response =
-                Object::read(ret, None, decode::watch_response).map_err(invalid)?.0.filter(|_| is_ok);
-            if let Some(Response { body: Body::Events { events, is_progress }, revision }) = &response {
-                let changes = events.iter().map(|event| event.change.clone()).collect();
-                let batch = Batch { id, changes, progress: is_progress.then(|| revision.unwrap_or(0)) };
-                watches.entry(record.client).or_insert(watch).batches.push(batch);
-            }
-            operations.push((Request::Watch, response));
+                is_ok.then(|| Object::read(ret, None, decode::response)).transpose().map_err(invalid)?;
+            operations.push((request, response.and_then(|(response, _)| response)));
+            continue;
         }
-        Ok(Self { operations, watches: watches.into_values().collect() })
+        let watch = Object::read(arg, None, decode::watch).map_err(invalid)?;
+        let response =
+            Object::read(ret, None, decode::watch_response).map_err(invalid)?.0.filter(|_| is_ok);
+        if let Some(Response { body: Body::Events { events, is_progress }, revision }) = &response {
+            let changes = events.iter().map(|event| event.change.clone()).collect();
+            let batch = Batch { id, changes, progress: is_progress.then(|| revision.unwrap_or(0)) };
+            watches.entry(record.client).or_insert(watch).batches.push(batch);
+        }
+        operations.push((Request::Watch, response));
     }
+    Ok(EtcdHistory { operations, watches: watches.into_values().collect() })
 }
 
 /// Returns an operation whose client and key are recorded elsewhere.

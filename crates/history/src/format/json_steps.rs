@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use anachron_vocabulary::{Step, Value};
 
+use crate::format::literals::parse_steps;
 use super::error::{ParseResult, RawError};
 use super::json::Json;
 use super::node::{Data, Node};
@@ -29,7 +30,7 @@ impl StepReader {
             _ if !node.source.is_empty() => node.parse(|json| self.steps(json)),
             _ => {
                 let value = node.value()?;
-                let raw = steps::parse(&value).ok_or_else(|| RawError::expected(node.at, STEPS))?;
+                let raw = parse_steps(&value).ok_or_else(|| RawError::expected(node.at, STEPS))?;
                 Ok(steps::convert(&raw, None, &mut self.registers))
             }
         }
@@ -68,7 +69,7 @@ impl StepReader {
             if let Some(step) = node.children().iter().find(|step| step.children().len() == 2) {
                 return Err(missing(step.at));
             }
-            return Ok(Value::List(steps::results(&steps::parse(&node.value()?).unwrap_or_default()).values));
+            return Ok(Value::List(steps::results(&parse_steps(&node.value()?).unwrap_or_default()).values));
         }
         self.values.clear();
         node.parse(|json| {

@@ -2,14 +2,13 @@
 
 pub(super) mod object;
 pub(super) mod reader;
-mod translate;
 
 use anachron_vocabulary::{OperationId, Outcome, Reply, Value};
 pub use anachron_vocabulary::{RawModel, RawOperation};
 
 pub use object::{declaration_hint, is_metadata, null_means_absent};
-pub use translate::to_json;
-pub(super) use translate::{name_of, object_json};
+pub use super::to_json::to_json;
+pub(super) use super::to_json::{name_of, object_json};
 
 use crate::History;
 
@@ -42,7 +41,7 @@ pub fn raw_operation(
 
 /// Returns the other fields of an operation as a JSON object.
 pub fn fields_json(raw: &RawOperation) -> String {
-    translate::object_json(raw.named_fields())
+    object_json(raw.named_fields())
 }
 
 /// Returns the outcome of a successful raw operation whose result is displayed as `label`.

@@ -13,7 +13,7 @@ use std::collections::BTreeSet;
 
 use anachron_vocabulary::{Key, Operation, Outcome, Reply, Value};
 
-use super::disambiguate::returns_element;
+use crate::returns_element;
 use super::error::ParseResult;
 use super::error_texts::ErrorTexts;
 use super::guesses::is_zero;

@@ -1,6 +1,6 @@
 //! Yields the records of one or more files in any syntax, after applying the mapping.
 
-use super::blocks::Lookahead;
+use super::template::Lookahead;
 use super::error::{ParseResult, RawError};
 use super::json_objects::JsonFile;
 use super::naming::Naming;

@@ -6,6 +6,7 @@ use std::sync::Arc;
 use anachron_vocabulary::{Step, Value};
 
 use super::keys;
+pub(super) use super::literals::{RawStep, StepKind};
 use super::registers::Registers;
 
 /// Returns whether `steps` is a non-empty list of transaction steps, such as `[[:r 1 nil] [:append 2 3]]`.
@@ -13,74 +14,35 @@ pub(super) fn is_transaction(steps: &[Value]) -> bool {
     !steps.is_empty() && steps.iter().all(|step| RawStep::parse(step).is_some())
 }
 
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(super) enum StepKind {
-    Read,
-    Write,
-    Append,
-}
-
-/// A transaction step as a file states it, such as `[:append 2 3]`. `V` is [`Value`] or a reference to one.
-#[derive(PartialEq, Eq, Debug)]
-pub(super) struct RawStep<V = Value> {
-    pub(super) kind: StepKind,
-    pub(super) register: V,
-    /// The value that was written or read.
-    pub(super) value: V,
-}
-
-impl<'a> RawStep<&'a Value> {
-    fn parse(step: &'a Value) -> Option<Self> {
-        let Value::List(parts) = step else { return None };
-        let [Value::Literal(name) | Value::Text(name), register, rest @ ..] = &**parts else { return None };
-        let (kind, value) = match (name.strip_prefix(':').unwrap_or(name), rest) {
-            ("r" | "read", []) => (StepKind::Read, &Value::Null),
-            ("r" | "read", [value]) => (StepKind::Read, value),
-            ("w" | "write", [value]) => (StepKind::Write, value),
-            ("append", [value]) => (StepKind::Append, value),
-            _ => return None,
-        };
-        Some(Self { kind, register, value })
+fn register_of<'r, V: Borrow<Value>>(raw: &RawStep<V>, registers: &'r mut Registers) -> &'r Arc<str> {
+    match raw.register.borrow() {
+        Value::Integer(number) => registers.integer_name(*number),
+        other => registers.name(&keys::key_name(other)),
     }
 }
 
-impl<V: Borrow<Value>> RawStep<V> {
-    fn register<'r>(&self, registers: &'r mut Registers) -> &'r Arc<str> {
-        match self.register.borrow() {
-            Value::Integer(number) => registers.integer_name(*number),
-            other => registers.name(&keys::key_name(other)),
+fn to_step<V: Borrow<Value>>(raw: &RawStep<V>, registers: &mut Registers) -> Step {
+    let register = Arc::clone(register_of(raw, registers));
+    match raw.kind {
+        StepKind::Read => Step::Read(register),
+        StepKind::Write => Step::Write(register, raw.value.borrow().clone()),
+        StepKind::Append => Step::Append(register, raw.value.borrow().clone()),
+    }
+}
+
+/// Returns whether [`to_step`] would return `step`, which must use the same `registers`.
+fn repeats<V: Borrow<Value>>(raw: &RawStep<V>, step: &Step, registers: &mut Registers) -> bool {
+    let register = match (raw.kind, step) {
+        (StepKind::Read, Step::Read(register)) => register,
+        (StepKind::Write, Step::Write(register, value))
+        | (StepKind::Append, Step::Append(register, value))
+            if value == raw.value.borrow() =>
+        {
+            register
         }
-    }
-
-    fn to_step(&self, registers: &mut Registers) -> Step {
-        let register = Arc::clone(self.register(registers));
-        match self.kind {
-            StepKind::Read => Step::Read(register),
-            StepKind::Write => Step::Write(register, self.value.borrow().clone()),
-            StepKind::Append => Step::Append(register, self.value.borrow().clone()),
-        }
-    }
-
-    /// Returns whether [`Self::to_step`] would return `step`, which must use the same `registers`.
-    fn repeats(&self, step: &Step, registers: &mut Registers) -> bool {
-        let register = match (self.kind, step) {
-            (StepKind::Read, Step::Read(register)) => register,
-            (StepKind::Write, Step::Write(register, value))
-            | (StepKind::Append, Step::Append(register, value))
-                if value == self.value.borrow() =>
-            {
-                register
-            }
-            _ => return false,
-        };
-        Arc::ptr_eq(register, self.register(registers))
-    }
-}
-
-/// Parses a possibly empty list of steps.
-pub(super) fn parse(value: &Value) -> Option<Vec<RawStep<&Value>>> {
-    let Value::List(list) = value else { return None };
-    list.iter().map(RawStep::parse).collect()
+        _ => return false,
+    };
+    Arc::ptr_eq(register, register_of(raw, registers))
 }
 
 /// Converts steps to those of an operation. If they equal `invoked`, the result shares its allocation.
@@ -91,9 +53,9 @@ pub(super) fn convert<V: Borrow<Value>>(
 ) -> Arc<[Step]> {
     let is_repeated = |invoked: &Arc<[Step]>| {
         invoked.len() == steps.len()
-            && steps.iter().zip(invoked.iter()).all(|(step, invoked)| step.repeats(invoked, registers))
+            && steps.iter().zip(invoked.iter()).all(|(step, invoked)| repeats(step, invoked, registers))
     };
-    invoked.filter(is_repeated).unwrap_or_else(|| steps.iter().map(|step| step.to_step(registers)).collect())
+    invoked.filter(is_repeated).unwrap_or_else(|| steps.iter().map(|step| to_step(step, registers)).collect())
 }
 
 /// The results of a transaction's completion.

@@ -118,7 +118,7 @@ impl LineReader {
             ambiguities.iter().filter(|field| field.effect != Effect::Weaker).map(Ambiguity::stream_note),
         );
         notes.extend(self.dialect.inferred.note());
-        notes.extend(self.successes.note());
+        notes.extend(self.successes.never_succeeded().map(Note::NeverSucceeded));
         self.translator.iter().for_each(|translator| translator.add_notes(&mut notes));
         ignored::consolidate(&mut notes, self.dialect.naming());
         notes.extend((!self.declared.is_empty()).then(|| Note::DeclaredIgnored(self.declared.clone())));

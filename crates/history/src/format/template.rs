@@ -15,12 +15,12 @@
 mod class;
 mod trie;
 
+use std::cell::RefCell;
 use std::sync::Arc;
 
 use anachron_vocabulary::Value;
 
-use super::blocks::Lookahead;
-use super::details::is_zero_value;
+use super::literals::is_zero_value;
 use super::node::{Data, Node, Notation, Row};
 use crate::Names;
 use class::{Class, DATE_BYTES};
@@ -436,3 +436,12 @@ impl<'a, P> Templates<'a, P> {
         Ok(())
     }
 }
+
+/// What a reader shares with the thread that scans its blocks.
+pub(super) struct Lookahead<'a> {
+    pub(super) trie: &'a SharedTrie,
+    /// The result for the current block.
+    pub(super) matches: RefCell<Matches>,
+}
+
+

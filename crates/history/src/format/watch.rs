@@ -22,7 +22,6 @@
 //! - `rev`, `mod_revision`, `offset` and `lsn` are synonyms of `revision`. For other names and layouts, use a mapping.
 
 use std::collections::BTreeMap;
-use std::fmt;
 
 use anachron_vocabulary::{ClientId, OperationId, Outcome, Value};
 
@@ -33,88 +32,16 @@ use super::raw::object::Object;
 use super::raw::{InvalidRaw, RawModel, RawOperation, raw_operation, to_json};
 use super::verb::Verb;
 use crate::History;
+use crate::stores::watch::{Access, Batch, Change, Watch, WatchHistory};
 
-/// A change to one key.
-#[derive(Clone, PartialEq, Eq, Debug)]
-#[allow(missing_docs)] // the names document the fields
-pub struct Change {
-    pub key: String,
-    /// The new value, or `null` if the key was deleted.
-    pub value: Value,
-    /// The change's position in the store's order of changes, if it was recorded.
-    pub revision: Option<i64>,
-}
 
-impl fmt::Display for Change {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match (&*self.key, &self.value) {
-            ("", value) => write!(f, "{value}")?,
-            (key, Value::Null) => write!(f, "the deletion of {key}")?,
-            (key, value) => write!(f, "{key}={value}")?,
-        }
-        self.revision.map_or(Ok(()), |revision| write!(f, " at revision {revision}"))
-    }
-}
-
-/// The events of one response to a watch.
-#[derive(Clone, Debug)]
-#[allow(missing_docs)] // the names document the fields
-pub struct Batch {
-    /// The operation that returned the events.
-    pub id: OperationId,
-    pub changes: Vec<Change>,
-    /// A revision up to which the watch has received every change, including those of this batch.
-    pub progress: Option<i64>,
-}
-
-/// A subscription to changes, and what it delivered.
-#[derive(Clone, Debug)]
-#[allow(missing_docs)] // the names document the fields
-pub struct Watch {
-    pub key: String,
-    pub is_prefix: bool,
-    /// The first revision that the client asked for.
-    pub from: Option<i64>,
-    pub batches: Vec<Batch>,
-}
-
-impl Watch {
-    /// Returns whether the watch subscribes to a key.
-    pub fn covers(&self, key: &str) -> bool {
-        if self.is_prefix { key.starts_with(&self.key) } else { key == self.key }
-    }
-}
-
-/// An operation on one key.
-#[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
-#[allow(missing_docs)] // the names document the fields
-pub struct Access {
-    /// A value, and whether the key had it (`true`) or had any other (`false`).
-    pub observed: Option<(Value, bool)>,
-    pub written: Option<Value>,
-    /// Whether the operation changes nothing if the key is absent.
-    pub is_delete: bool,
-    /// The revision that the store reported.
-    pub revision: Option<i64>,
-}
-
-/// The operations of a key-value history with watches, except those that certainly had no effect.
-#[derive(Debug, Default)]
-#[allow(missing_docs)] // the names document the fields
-pub struct WatchHistory {
-    pub accesses: Vec<(OperationId, Access)>,
-    pub watches: Vec<Watch>,
-}
-
-impl WatchHistory {
-    /// Decodes the raw operations of a history.
-    ///
-    /// # Errors
-    /// Fails if an operation did not come from the reader.
-    pub fn decode(history: &History) -> Result<Self, InvalidRaw> {
-        decode(history, None)
-            .map_err(|(id, _)| InvalidRaw { id, message: "invalid in a history with watches".to_owned() })
-    }
+/// Decodes the raw operations of a history.
+///
+/// # Errors
+/// Fails if an operation did not come from the reader.
+pub fn decode(history: &History) -> Result<WatchHistory, InvalidRaw> {
+    decode_with(history, None)
+        .map_err(|(id, _)| InvalidRaw { id, message: "invalid in a history with watches".to_owned() })
 }
 
 /// Returns the name under which the decoder knows an operation, given any of its aliases.
@@ -130,10 +57,10 @@ pub(super) fn standard_name(name: &str) -> &str {
 
 /// Rejects any operation or field that the check would not account for.
 pub(super) fn validate(history: &History, names: &Naming) -> Result<(), (OperationId, RawError)> {
-    decode(history, Some(names)).map(drop)
+    decode_with(history, Some(names)).map(drop)
 }
 
-fn decode(history: &History, names: Option<&Naming>) -> Result<WatchHistory, (OperationId, RawError)> {
+fn decode_with(history: &History, names: Option<&Naming>) -> Result<WatchHistory, (OperationId, RawError)> {
     let mut ids: Vec<OperationId> = history.iter().map(|(id, _)| id).collect();
     anachron_sorted::by_cached_key(&mut ids, |&id| history.record(id).call);
     let mut decoder =

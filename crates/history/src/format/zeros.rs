@@ -10,7 +10,7 @@
 use anachron_vocabulary::command::Returns;
 use anachron_vocabulary::{Operation, Outcome, Reply, Value};
 
-use super::disambiguate::returns_element;
+use crate::returns_element;
 use super::guesses::is_zero;
 use super::updates::replace_with_null;
 use super::{Note, Parsed};

@@ -27,7 +27,7 @@ use crate::output::display_path;
 use crate::programs::run::Verdict;
 use crate::programs::{Error, Program, TestRun};
 use crate::runs::Status;
-use crate::strategy::assertion::with_watchdog;
+use crate::sweeps::in_tests::with_watchdog;
 
 /// The settings for grading programs with a [`Suite`].
 #[derive(Clone)]

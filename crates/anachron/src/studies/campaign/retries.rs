@@ -2,7 +2,7 @@
 
 use super::{CampaignOptions, Evaluator, ModeResult, Runner, StrategyMode, is_custom};
 use crate::check::VerdictKind;
-use crate::strategy::{Mode, Retries};
+use anachron_experiment::strategy::mode::{Mode, Retries};
 
 /// The number of seeds that must be linearizable without retries.
 const TRIAL_SEEDS: u64 = 50;

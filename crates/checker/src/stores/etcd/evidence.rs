@@ -4,10 +4,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;
 
 use anachron_history::History;
-use anachron_history::format::etcd::{
+use anachron_history::stores::etcd::{
     Body, Entry, EtcdHistory, Range, Rejection, Request, Response, Rows, Step, WatchEvent,
 };
-use anachron_history::format::watch::Change;
+use anachron_history::stores::watch::Change;
 use anachron_sorted::SortedMap;
 use anachron_vocabulary::{OperationId, Value};
 

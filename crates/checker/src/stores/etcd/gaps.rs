@@ -14,7 +14,7 @@
 use std::collections::BTreeMap;
 
 use anachron_history::Timestamp;
-use anachron_history::format::etcd::{Body, Condition, Entry, Range, Request, Rows, Step};
+use anachron_history::stores::etcd::{Body, Condition, Entry, Range, Request, Rows, Step};
 use anachron_sorted::SortedMap;
 use anachron_vocabulary::Value;
 

@@ -2,10 +2,10 @@
 
 use std::collections::BTreeSet;
 
-use anachron_history::format::etcd::{
+use anachron_history::stores::etcd::{
     Body, Condition, Entry, Range, Rejection, Request, Rows, Step, WatchEvent,
 };
-use anachron_history::format::watch::Change;
+use anachron_history::stores::watch::Change;
 use anachron_vocabulary::Value;
 
 use crate::stores::shared_map::SharedMap;

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use anachron_history::format::watch::Watch;
+use anachron_history::stores::watch::Watch;
 
 use super::{Feed, WatchedStore, opening, update_of};
 use crate::stores::Anomaly;

@@ -12,8 +12,9 @@
 use anachron_sorted::SortedMap;
 use anachron_vocabulary::{Outcome, Reply, Value};
 
+use crate::is_observer;
 use super::is_zero_value;
-use super::resemblance::{Occurrence, is_observer};
+use super::resemblance::{Occurrence};
 use super::role::{is_failure_word, names_code};
 use crate::format::aliases::parse_outcome_word;
 use crate::format::ambiguity::{Ambiguity, Effect, Interpretation};

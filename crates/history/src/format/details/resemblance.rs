@@ -24,7 +24,7 @@ use super::role::{
 };
 use super::{is_zero_value, word};
 use crate::format::aliases::parse_outcome_word;
-use crate::format::disambiguate::{is_acquire, returns_element};
+use crate::format::disambiguate::{is_acquire};
 use crate::format::json_fields::ReportedOutcome;
 use crate::format::naming::{advise, names_option, quote_path};
 use crate::format::verb::Verb;
@@ -183,11 +183,6 @@ impl Occurrence<'_> {
 /// Returns whether an update commonly reports whether it changed anything.
 fn may_have_no_effect(verb: Verb) -> bool {
     matches!(verb, Verb::Delete | Verb::CompareAndSet | Verb::PutIfAbsent | Verb::Add | Verb::Remove)
-}
-
-/// Returns whether an operation's standard result already shows what it found.
-pub(in crate::format) fn is_observer(operation: &Operation) -> bool {
-    operation.is_read() || returns_element(operation)
 }
 
 /// Returns how to have the field checked. `flags_beside_values` is whether it has been `false` and `true` next to a

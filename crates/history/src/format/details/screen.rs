@@ -2,10 +2,10 @@
 
 use anachron_vocabulary::{Operation, Outcome, Reply, Value};
 
+use crate::returns_element;
 use super::{Detail, Details, Flag, Role, Side, as_bool, boolean, is_map, is_zero_value, word};
 use crate::format::aliases::{OutcomeHint, http_outcome, means_not_found, parse_outcome_word};
 use crate::format::conditions::Condition;
-use crate::format::disambiguate::returns_element;
 use crate::format::error::{ParseResult, RawError, quoted};
 use crate::format::ignored::Usage;
 use crate::format::json_fields::ReportedOutcome;

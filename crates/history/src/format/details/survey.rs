@@ -18,8 +18,9 @@ use std::ops::{Div, Sub};
 use anachron_sorted::SortedMap;
 use anachron_vocabulary::{Operation, Outcome, Reply, Value};
 
+use crate::is_observer;
 use super::marks::{Marks, TimeoutMark};
-use super::resemblance::{Occurrence, Resemblance, Suggestion, advice, is_observer};
+use super::resemblance::{Occurrence, Resemblance, Suggestion, advice};
 use super::role::is_failure_word;
 use super::{Details, is_zero_value, word};
 use crate::format::aliases::{means_not_found, parse_outcome_word};

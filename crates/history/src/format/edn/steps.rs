@@ -3,7 +3,7 @@
 use anachron_vocabulary::Value;
 
 use super::{Edn, Pool};
-use crate::format::steps::{RawStep, StepKind};
+use crate::format::literals::{RawStep, StepKind};
 
 impl<'a> Edn<'a> {
     /// Reads a vector of steps as Clojure prints them, such as `[[:r 1 nil] [:append 2 3]]`, and appends them to `steps`.
@@ -48,7 +48,7 @@ mod tests {
     use proptest::prelude::*;
 
     use super::*;
-    use crate::format::steps;
+    use crate::format::literals::parse_steps;
 
     /// Generates steps whose lists often repeat or extend each other, with occasional mistakes.
     fn transaction() -> impl Strategy<Value = String> {
@@ -96,7 +96,7 @@ mod tests {
                 if direct.steps(&mut pool, &mut read).is_some() {
                     let value = general.value().expect("the text is valid");
                     let read = read.iter().map(|RawStep { kind, register, value }| RawStep { kind: *kind, register, value });
-                    prop_assert_eq!(Some(read.collect()), steps::parse(&value), "{}", text);
+                    prop_assert_eq!(Some(read.collect()), parse_steps(&value), "{}", text);
                     prop_assert_eq!(direct.at, general.at);
                 }
             }

@@ -2,10 +2,10 @@
 
 use anachron_vocabulary::Value;
 
-use super::api::{Body, Condition, Entry, Range, Rejection, Request, Response, Rows, Step, WatchEvent};
+use crate::stores::etcd::{Body, Condition, Entry, Range, Rejection, Request, Response, Rows, Step, WatchEvent};
 use crate::format::error::{ParseResult, quoted};
 use crate::format::raw::object::Object;
-use crate::format::watch::{Change, Watch};
+use crate::stores::watch::{Change, Watch};
 
 /// etcd's tests record a value of at least this many bytes as its hash.
 const HASHED_LENGTH: usize = 20;

@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use anachron_vocabulary::{ClientId, Key, Operation, OperationId, Outcome, Value};
 
 use super::object::is_metadata;
-use super::translate::name_of;
+use super::name_of;
 use super::{RawModel, RawOperation, succeeded};
 use crate::format::aliases::{
     OutcomeHint, declared_outcome_name, normalize_name, parse_outcome_hint, parse_outcome_word, ranks,

@@ -6,11 +6,11 @@ use anachron_sorted::{SortedMap, SortedSet};
 use anachron_vocabulary::command::Returns;
 use anachron_vocabulary::{Key, Operation, Outcome, Reply, Value};
 
+use crate::returns_element;
 use super::{Entry, is_ok};
 use crate::format::Note;
 use crate::format::aliases::{http_outcome, parse_outcome_word};
 use crate::format::details::{Role, apply_status, as_bool, boolean, is_zero_value, word};
-use crate::format::disambiguate::returns_element;
 use crate::format::error::{ParseResult, RawError};
 use crate::format::json_fields::ReportedOutcome;
 use crate::format::verb::Verb;

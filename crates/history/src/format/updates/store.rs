@@ -6,9 +6,10 @@ use anachron_sorted::SortedSet;
 use anachron_vocabulary::command::{Command, Guard, Returns};
 use anachron_vocabulary::{Key, Operation, Outcome, Reply, Value};
 
+use crate::returns_element;
 use super::{Entry, as_command, is_ok};
 use crate::format::details::{Flag, Role, as_bool};
-use crate::format::disambiguate::{inserted_element, returns_element};
+use crate::format::disambiguate::{inserted_element};
 use crate::format::error::{ParseResult, RawError, quoted};
 use crate::{History, Record};
 

@@ -3,7 +3,9 @@
 use anachron_node::Random;
 use anachron_vocabulary::{NodeId, VirtualDuration, VirtualTime};
 
-use super::NOMINAL_TIMEOUT;
+/// The protocol timeout for which the durations in the generator's code are written. These *nominal* durations
+/// are multiplied by the ratio of the strategy's own timeout to this value.
+pub(crate) const NOMINAL_TIMEOUT: VirtualDuration = VirtualDuration::millis(200);
 
 /// The independent random streams of one seed.
 #[derive(Clone, Copy)]

@@ -3,9 +3,11 @@
 use anachron_scenario::Change;
 use serde_json::json;
 
-use super::*;
-use crate::Experiment;
-use crate::strategy::{OptionType, StrategyEntry, built_in_strategies};
+use anachron_scenario::{Scenario, Variant};
+use serde_json::Value as Json;
+use anachron_experiment::strategy::prerequisites::Inactive;
+use anachron_experiment::Experiment;
+use anachron_experiment::strategy::{OptionType, StrategyEntry, built_in_strategies};
 
 /// Returns a scenario with failovers and lost messages. Its second variant rejects the first one's options.
 fn base(strategy: &str) -> Json {

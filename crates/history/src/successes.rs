@@ -2,9 +2,10 @@
 
 use anachron_vocabulary::{Operation, Outcome};
 
-use super::Note;
-use super::details::is_observer;
-use crate::{History, Record};
+use crate::{History, Record, is_observer};
+
+/// The number of kinds that are kept.
+const MAX_KINDS: usize = 1_024;
 
 /// For each kind of operation: its name, whether it observes the state, and whether one has succeeded.
 #[derive(Clone, Default, Debug)]
@@ -25,7 +26,8 @@ impl Successes {
         successes
     }
 
-    pub(super) fn add(&mut self, operation: &Operation, outcome: &Outcome) {
+    /// Adds one operation.
+    pub fn add(&mut self, operation: &Operation, outcome: &Outcome) {
         let name = operation.as_raw().map_or_else(|| operation.name(), |raw| &*raw.f);
         self.add_kind(name, || is_observer(operation), matches!(outcome, Outcome::Ok(_)));
     }
@@ -38,7 +40,7 @@ impl Successes {
     pub(crate) fn add_kind(&mut self, name: &str, observes: impl FnOnce() -> bool, is_ok: bool) {
         if let Some(kind) = self.0.iter_mut().find(|kind| kind.0 == name) {
             kind.2 |= is_ok;
-        } else if self.0.len() < super::details::MAX_NAMES {
+        } else if self.0.len() < MAX_KINDS {
             self.0.push((name.to_owned(), observes(), is_ok));
         }
     }
@@ -48,15 +50,15 @@ impl Successes {
         self.0.iter().any(|(kind, _, is_ok)| kind == name && *is_ok)
     }
 
-    /// Returns a note if some kinds of operation succeeded and others never did.
-    pub fn note(&self) -> Option<Note> {
+    /// Returns the kinds of operation that never succeeded, if there are any and another kind did succeed.
+    pub fn never_succeeded(&self) -> Option<Vec<String>> {
         let kinds: Vec<String> =
             self.0.iter().filter(|(.., is_ok)| !is_ok).map(|(name, ..)| name.clone()).collect();
-        (1..self.0.len()).contains(&kinds.len()).then_some(Note::NeverSucceeded(kinds))
+        (1..self.0.len()).contains(&kinds.len()).then_some(kinds)
     }
 
     /// Returns a kind of operation that observes the state and never succeeded.
-    pub(super) fn failed_observer(&self) -> Option<&str> {
+    pub fn failed_observer(&self) -> Option<&str> {
         self.0.iter().find(|(_, observes, is_ok)| *observes && !is_ok).map(|(name, ..)| &**name)
     }
 }

@@ -6,7 +6,17 @@ use std::fmt;
 
 use anachron_vocabulary::Value;
 
-use crate::format::watch::Change;
+use super::watch::{Change, Watch};
+
+/// The typed contents of an etcd history.
+#[derive(Debug, Default)]
+#[allow(missing_docs)] // the names document the fields
+pub struct EtcdHistory {
+    /// The request of each record, and its response if there was one.
+    pub operations: Vec<(Request, Option<Response>)>,
+    pub watches: Vec<Watch>,
+}
+
 
 /// A read of one key or of a range of keys.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
@@ -124,7 +134,8 @@ pub struct Response {
 }
 
 impl Request {
-    pub(super) fn name(&self) -> &'static str {
+    /// Returns the name of the request's operation in a history.
+    pub fn name(&self) -> &'static str {
         match self {
             Self::Range(..) => "range",
             Self::Txn { .. } => "txn",

@@ -41,6 +41,7 @@ pub(in crate::format) fn name_of(value: &Value) -> String {
     }
 }
 
+/// Returns the JSON text of an object with these members.
 pub(in crate::format) fn object_json<'a>(members: impl Iterator<Item = (&'a str, &'a Value)>) -> String {
     let members = members.map(|(name, value)| format!("{}:{}", to_json(&name.into()), to_json(value)));
     format!("{{{}}}", members.collect::<Vec<_>>().join(","))

@@ -5,12 +5,14 @@ use std::sync::OnceLock;
 
 use serde_json::json;
 
-use super::*;
-use crate::campaign::{CHAOS_VERSION, Generator, Runner};
-use crate::strategy::description::{Purpose, ValueType, option_docs};
-use crate::strategy::mode::{Convergence, Retries};
-use crate::strategy::{Configure, Mode, StrategyEntry, built_in_strategies, modes};
-use crate::swarm::Stream;
+use anachron_scenario::{Scenario, Variant};
+use anachron_experiment::strategy::description::{Description, OptionRow, Promises, Range, Subject};
+use anachron_experiment::strategy::draw::{Preserve, draw_options, draw_order};
+use anachron_experiment::campaign::{CHAOS_VERSION, Generator, Runner};
+use anachron_experiment::strategy::description::{Purpose, ValueType, option_docs};
+use anachron_experiment::strategy::mode::{Convergence, Retries};
+use anachron_experiment::strategy::{Configure, Mode, StrategyEntry, built_in_strategies, modes};
+use anachron_experiment::strategy::rng::{Rng, Stream};
 
 /// The drawn options on which some promise depends.
 const AFFECT_PROMISES: [&str; 14] = [
@@ -38,7 +40,7 @@ fn scenario(entry: &StrategyEntry, mode: &Mode, has_crash: bool) -> Scenario {
     let file = json!({
         "model": "key-value",
         "cluster": {"nodes": mode.cluster.names(5)},
-        "strategy": {"name": entry.name, "options": crate::strategy::mode::options(mode, 5)},
+        "strategy": {"name": entry.name, "options": anachron_experiment::strategy::mode::options(mode, 5)},
         "clients": [{"name": "c", "workload": {"operations": 9, "mix": {"read": 1, "write": 1, "delete": 1}}}],
         "faults": faults,
         "operator": promotions,
@@ -118,7 +120,7 @@ fn drawn_options_are_valid_and_keep_the_guarantees_of_the_mode() {
         for seed in 0..20 {
             let variant = drawn(entry, &base, &[], Preserve::Liveness, seed);
             let label = format!("{} with {:?}", mode.name, variant.strategy.options);
-            assert!(crate::Experiment::new(&base, &variant).is_ok(), "{label}");
+            assert!(anachron_experiment::Experiment::new(&base, &variant).is_ok(), "{label}");
             let promised = promises(entry, &base, &variant);
             assert_eq!(promised.linearizable, mode.is_linearizable(), "{label}");
             assert_eq!(promised.catches_up, mode.convergence() == Convergence::AllAgree, "{label}");
@@ -154,14 +156,14 @@ fn raft_with_option<const SINCE: u32>() -> StrategyEntry {
     const ROWS: &[OptionRow] = &[OptionRow::new("added", ValueType::Flag, "an option that changes nothing")];
     static DESCRIPTIONS: [OnceLock<Description>; 5] = [const { OnceLock::new() }; 5];
 
-    let (raft, _) = crate::campaign::find("raft-log").unwrap();
+    let (raft, _) = anachron_experiment::campaign::find("raft-log").unwrap();
     let added = ROWS[0].drawn_since(SINCE, Range::OneOf(&["true", "false"]));
     let docs: &[_] = option_docs!(ROWS);
     let entry = StrategyEntry {
         options: [docs, raft.options].concat().leak(),
         configure: Configure::Function(|options| {
             DESCRIPTIONS[SINCE as usize].get().unwrap().configure(options, |options| {
-                let (raft, _) = crate::campaign::find("raft-log").unwrap();
+                let (raft, _) = anachron_experiment::campaign::find("raft-log").unwrap();
                 raft.configure.call(options)
             })
         }),
@@ -180,7 +182,7 @@ fn scenarios(entry: &StrategyEntry) -> Vec<Scenario> {
 
 #[test]
 fn a_new_option_changes_only_the_versions_that_draw_it() {
-    let (raft, _) = crate::campaign::find("raft-log").unwrap();
+    let (raft, _) = anachron_experiment::campaign::find("raft-log").unwrap();
     let current = scenarios(raft);
     assert!(scenarios(&raft_with_option::<4>()) == current);
     assert!(scenarios(&raft_with_option::<3>()) != current);
@@ -188,8 +190,6 @@ fn a_new_option_changes_only_the_versions_that_draw_it() {
 
 #[test]
 fn only_a_range_of_election_timeouts_can_vary_too_little() {
-    use crate::strategy::description::{Description, OptionRow, Promises, Subject};
-
     const fn options(timeout: ValueType) -> [OptionRow; 2] {
         [
             OptionRow::new("timeout", timeout, "").default("150ms").purpose(Purpose::ElectionTimeout),

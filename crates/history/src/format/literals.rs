@@ -1,0 +1,59 @@
+//! The values and the steps that every syntax can spell.
+
+use anachron_vocabulary::Value;
+
+/// Returns `true` or `false` as a value.
+pub(super) fn boolean(flag: bool) -> Value {
+    Value::Literal(if flag { "true" } else { "false" }.into())
+}
+
+/// Returns whether Go would write this value for a field that was not set.
+pub(super) fn is_zero_value(value: &Value) -> bool {
+    match value {
+        Value::Null => true,
+        Value::Integer(number) => *number == 0,
+        Value::Text(text) => text.is_empty(),
+        Value::List(elements) => elements.is_empty(),
+        Value::Literal(text) => matches!(&**text, "false" | "{}"),
+    }
+}
+
+/// What a step of a transaction does.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(super) enum StepKind {
+    Read,
+    Write,
+    Append,
+}
+
+/// A transaction step as a file states it, such as `[:append 2 3]`. `V` is [`Value`] or a reference to one.
+#[derive(PartialEq, Eq, Debug)]
+pub(super) struct RawStep<V = Value> {
+    pub(super) kind: StepKind,
+    pub(super) register: V,
+    /// The value that was written or read.
+    pub(super) value: V,
+}
+
+impl<'a> RawStep<&'a Value> {
+    /// Interprets a value as one step.
+    pub(super) fn parse(step: &'a Value) -> Option<Self> {
+        let Value::List(parts) = step else { return None };
+        let [Value::Literal(name) | Value::Text(name), register, rest @ ..] = &**parts else { return None };
+        let (kind, value) = match (name.strip_prefix(':').unwrap_or(name), rest) {
+            ("r" | "read", []) => (StepKind::Read, &Value::Null),
+            ("r" | "read", [value]) => (StepKind::Read, value),
+            ("w" | "write", [value]) => (StepKind::Write, value),
+            ("append", [value]) => (StepKind::Append, value),
+            _ => return None,
+        };
+        Some(Self { kind, register, value })
+    }
+}
+
+/// Parses a possibly empty list of steps.
+pub(super) fn parse_steps(value: &Value) -> Option<Vec<RawStep<&Value>>> {
+    let Value::List(list) = value else { return None };
+    list.iter().map(RawStep::parse).collect()
+}
+
