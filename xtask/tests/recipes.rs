@@ -4,6 +4,9 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
+/// The number of source files that may name one fault. Other code asks the fault's row for its properties.
+const MAX_FILES_PER_FAULT: usize = 8;
+
 fn root() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).parent().expect("xtask is inside the workspace").to_owned()
 }
@@ -54,10 +57,10 @@ fn checklists_name_every_file_that_handles_an_example() {
     let contributing = read("CONTRIBUTING.md");
     let mut files = Vec::new();
     collect_sources(&root().join("crates"), &mut files);
-    files.retain(|path| path.contains("/src/"));
+    files.retain(|path| path.contains("/src/") && !path.ends_with("/tests.rs"));
     for (heading, example) in [
         ("Add a setting", "retry_reads"),
-        ("Add a kind of fault", "UnnoticedRot"),
+        ("Add a kind of fault", "ClockFreeze"),
         ("Add a verb to scripts", "StepAction::Timeout"),
         ("Add a model", "RawModel::Watch"),
         ("Add an operation", "Returns::Previous"),
@@ -66,6 +69,7 @@ fn checklists_name_every_file_that_handles_an_example() {
         let checklist = checklist.unwrap_or_else(|| panic!("CONTRIBUTING.md has no section {heading}"));
         let matching: Vec<&String> = files.iter().filter(|path| read(path).contains(example)).collect();
         assert!(matching.len() >= 3, "{example}: {matching:?}");
+        assert!(example != "ClockFreeze" || matching.len() <= MAX_FILES_PER_FAULT, "{example}: {matching:?}");
         for path in matching {
             let is_listed = code_spans(checklist).any(|listed| path.starts_with(listed));
             assert!(

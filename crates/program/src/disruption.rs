@@ -7,25 +7,16 @@ use std::collections::BTreeSet;
 use anachron_sim::{Environment, Fault};
 use anachron_trace::EventKind;
 use anachron_vocabulary::NodeId;
+use anachron_world::FaultEffect;
 
-/// Returns whether `fault` may keep a node from making progress. This includes every fault except clock steps,
-/// clock drift and duplicated messages.
+/// Returns whether `fault` may keep a node from making progress.
 pub(crate) fn is_disruptive(fault: &Fault) -> bool {
-    !matches!(
-        fault,
-        Fault::ClockStep { .. }
-            | Fault::ClockDrift { .. }
-            | Fault::Duplicating { .. }
-            | Fault::DelayedDuplicates { .. }
-    )
+    fault.row().is_none_or(|row| row.is_disruptive)
 }
 
 /// Returns the node that `fault` kills or pauses.
 pub(crate) fn stopped_node(fault: &Fault) -> Option<NodeId> {
-    match fault {
-        Fault::Pause { node } => Some(*node),
-        _ => fault.downed_node(),
-    }
+    fault.node_with(FaultEffect::Pause).or(fault.downed_node())
 }
 
 /// The disruptive faults of a run.

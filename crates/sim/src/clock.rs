@@ -4,8 +4,9 @@ use std::cell::Cell;
 
 use anachron_node::Random;
 use anachron_vocabulary::{VirtualDuration, VirtualTime};
+use anachron_world::Magnitude;
 
-use crate::{Environment, Fault};
+use crate::Environment;
 
 const MILLION: u32 = 1_000_000;
 
@@ -136,7 +137,7 @@ pub(crate) fn on_fastest_clock(duration: VirtualDuration, env: &Environment) -> 
     for scheduled in &env.faults {
         // No part matches, so this visits them all, including those that depend on the leader.
         scheduled.fault.any_part(&|part| {
-            if let &Fault::ClockDrift { ppm, .. } = part {
+            if let Some(Magnitude::Drift(ppm)) = part.magnitude() {
                 fastest.set(fastest.get().max(ppm));
             }
             false

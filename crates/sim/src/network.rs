@@ -388,31 +388,8 @@ impl Network {
                     condition.link.reorder = max_ratio(condition.link.reorder, *reorder);
                 });
             }
-            // `simulation/faults.rs` injects the other faults. They are listed explicitly so that adding a
-            // kind causes a compile error here.
-            Fault::SlowMessages { .. }
-            | Fault::Narrow { .. }
-            | Fault::Crash { .. }
-            | Fault::CrashWriting { .. }
-            | Fault::CrashSyncing { .. }
-            | Fault::Kill { .. }
-            | Fault::Pause { .. }
-            | Fault::PauseClient { .. }
-            | Fault::Busy { .. }
-            | Fault::ClientCrash { .. }
-            | Fault::SessionExpiry { .. }
-            | Fault::ClockStep { .. }
-            | Fault::ClockDrift { .. }
-            | Fault::ClockFreeze { .. }
-            | Fault::SlowDisk { .. }
-            | Fault::LyingSync { .. }
-            | Fault::DiskFull { .. }
-            | Fault::FailingWrite { .. }
-            | Fault::Rot { .. }
-            | Fault::Together(_)
-            | Fault::AtLeader(_)
-            | Fault::Acknowledged { .. }
-            | Fault::AtRandom { .. } => {}
+            // The exhaustive match in `simulation/faults.rs` injects the other faults.
+            _ => {}
         }
     }
 

@@ -1,6 +1,7 @@
-//! Fault plans, which generate a random fault schedule from the seed. See [`FaultPlan`].
+//! Fault plans, which generate a random fault schedule from the seed, and the properties of faults. See [`FaultPlan`] and
+//! [`FaultType`].
 
 pub use anachron_world::{
-    FAULTS, FaultKind, FaultPlan, FaultType, Interval, MAX_FAULTS, RandomEntry, RandomSchedule,
-    RecurringFault, Scope, Shortfall, Topology,
+    Assumption, FAULTS, FaultEffect, FaultKind, FaultPlan, FaultType, Interval, MAX_FAULTS, Magnitude,
+    RandomEntry, RandomSchedule, RecurringFault, Scope, Shortfall, TimeMut, Tolerated, Topology,
 };

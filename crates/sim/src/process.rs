@@ -5,11 +5,10 @@ use std::collections::VecDeque;
 use anachron_node::{Position, Random};
 use anachron_vocabulary::{NodeId, VirtualDuration, VirtualTime};
 
-use crate::UnsyncedTail;
 use crate::clock::Clock;
 use crate::journal::Journal;
 use crate::replicas::{MessageHandle, Response};
-use crate::simulation::{BusyState, SimEvent};
+use crate::simulation::{BusyState, NodeFaults, SimEvent};
 use crate::timers::Timers;
 
 /// The strategy-independent state of one node.
@@ -18,27 +17,15 @@ pub(crate) struct Process {
     pub(crate) is_up: bool,
     /// The incarnation number, incremented at each boot. Events for an earlier incarnation are ignored.
     pub(crate) incarnation: u32,
-    /// The number of active faults that keep the node down.
-    pub(crate) crash_faults: u32,
     /// The number of active pause faults, plus one while the node is busy with an input.
     pub(crate) pause_count: u32,
-    /// Crashes that the next write triggers, each with its effect on the unsynced tail.
-    pub(crate) crash_on_write: Vec<UnsyncedTail>,
-    /// Crashes that trigger when the next sync is about to complete.
-    pub(crate) crash_on_sync: Vec<UnsyncedTail>,
-    /// The number of active crash-on-write and crash-on-sync faults that have triggered. Together they count
-    /// once in `crash_faults`.
-    pub(crate) triggered_crashes: usize,
-    /// The number of active failing-write faults whose error the replica has handled.
-    pub(crate) handled_disk_errors: usize,
     /// The number of this incarnation's syncs whose completion is scheduled.
     pub(crate) pending_syncs: usize,
     /// The number of those syncs, oldest first, that a disk error has cancelled.
     pub(crate) cancelled_syncs: usize,
     /// The end of the journal when the process was last killed, unless the node has crashed since.
     pub(crate) killed_at: Option<Position>,
-    /// The number of active faults that freeze the clock.
-    pub(crate) freeze_faults: u32,
+    pub(crate) faults: NodeFaults,
     pub(crate) clock: Clock,
     pub(crate) journal: Journal,
     pub(crate) timers: Timers,
@@ -52,10 +39,6 @@ pub(crate) struct Process {
     pub(crate) last_sync: VirtualTime,
     /// The last position reported to the replica as durable.
     pub(crate) synced: Position,
-    /// The number of active faults that make syncs succeed without persisting anything.
-    pub(crate) lying_sync_faults: u32,
-    /// The schedule indices of the active faults that slow the disk.
-    pub(crate) slow_disk_faults: Vec<usize>,
     /// Events that arrived while the node was paused, with their arrival times.
     pub(crate) deferred: VecDeque<(VirtualTime, SimEvent)>,
     /// Processing-time state, present once a busy fault has affected the node.

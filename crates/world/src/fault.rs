@@ -1,4 +1,4 @@
-//! Faults, with their names and fields in scenario files and their labels in timelines.
+//! Faults, with their targets, their parameters and their labels in timelines.
 //!
 //! ```
 //! use anachron_vocabulary::NodeId;
@@ -8,6 +8,7 @@
 //! assert_eq!(pauses.nodes(), [NodeId(0), NodeId(1)]);
 //! ```
 //!
+//! This module has the properties that depend on a fault's parameters. The others are in its [row](Fault::row) of the table.
 //! CONTRIBUTING.md explains how to add a kind of fault.
 
 use std::borrow::Cow;
@@ -15,7 +16,7 @@ use std::borrow::Cow;
 use anachron_vocabulary::{ClientId, Endpoint, NodeId, Ratio, VirtualDuration};
 
 use crate::targets::{Targets, TargetsMut};
-use crate::{Distribution, Field, UnsyncedTail};
+use crate::{Assumption, Distribution, FaultEffect, FaultType, Field, UnsyncedTail, table};
 
 /// A fault and its targets.
 ///
@@ -317,7 +318,165 @@ pub struct FaultDetails<'a> {
     pub shown: Cow<'static, str>,
 }
 
+/// The parameter that says how severe a fault is.
+#[derive(Clone, Copy, PartialEq, Debug)]
+pub enum Magnitude<'a> {
+    /// The time that each message, sync or input takes in addition.
+    Delay(&'a Distribution),
+    /// The probability that a message is affected.
+    Probability(Ratio),
+    /// The nanoseconds by which a wall clock jumps.
+    Step(i64),
+    /// The parts per million by which clocks run fast.
+    Drift(i32),
+    /// The clocks do not advance at all.
+    Standstill,
+}
+
+/// The parameter of a fault that changes with the time scale of a run.
+pub enum TimeMut<'a> {
+    /// A random delay.
+    Delay(&'a mut Distribution),
+    /// The length of a cycle.
+    Period(&'a mut VirtualDuration),
+    /// The nanoseconds by which a wall clock jumps.
+    Step(&'a mut i64),
+}
+
 impl Fault {
+    /// Returns the fault's row in [`FAULTS`](crate::FAULTS), or `None` if it only wraps other faults.
+    pub fn row(&self) -> Option<&'static FaultType> {
+        Some(match self {
+            Self::Partition { .. } => &table::PARTITION,
+            Self::Isolate { .. } => &table::ISOLATE,
+            Self::Cut { .. } => &table::CUT,
+            Self::Flapping { .. } => &table::FLAPPING,
+            Self::Slow { .. } => &table::SLOW_LINK,
+            Self::SlowMessages { .. } => &table::SLOW_MESSAGES,
+            Self::Narrow { .. } => &table::NARROW_LINK,
+            Self::Lossy { .. } => &table::LOSSY,
+            Self::Duplicating { .. } => &table::DUPLICATING,
+            Self::DelayedDuplicates { .. } => &table::DELAYED_DUPLICATES,
+            Self::Reordering { .. } => &table::REORDERING,
+            Self::Crash { .. } => &table::CRASH,
+            Self::CrashWriting { .. } => &table::CRASH_WRITING,
+            Self::CrashSyncing { .. } => &table::CRASH_SYNCING,
+            Self::Kill { .. } => &table::KILL,
+            Self::Pause { .. } | Self::PauseClient { .. } => &table::PAUSE,
+            Self::Busy { .. } => &table::BUSY,
+            Self::ClientCrash { .. } => &table::CLIENT_CRASH,
+            Self::SessionExpiry { .. } => &table::SESSION_EXPIRY,
+            Self::ClockStep { .. } => &table::CLOCK_STEP,
+            Self::ClockDrift { .. } => &table::CLOCK_DRIFT,
+            Self::ClockFreeze { .. } => &table::CLOCK_FREEZE,
+            Self::SlowDisk { .. } => &table::SLOW_DISK,
+            Self::LyingSync { .. } => &table::LYING_SYNC,
+            Self::DiskFull { .. } => &table::DISK_FULL,
+            Self::FailingWrite { .. } => &table::FAILING_WRITE,
+            Self::Rot { .. } => &table::ROT,
+            Self::Together(_) | Self::AtLeader(_) | Self::AtRandom { .. } | Self::Acknowledged { .. } => {
+                return None;
+            }
+        })
+    }
+
+    /// Returns what the fault does to its targets, or `None` if it only wraps other faults.
+    pub fn effect(&self) -> Option<FaultEffect> {
+        self.row().map(|row| row.effect)
+    }
+
+    /// Returns how severe the fault is, if one of the measures applies to it.
+    pub fn magnitude(&self) -> Option<Magnitude<'_>> {
+        match self {
+            Self::Slow { extra, .. }
+            | Self::SlowMessages { extra, .. }
+            | Self::SlowDisk { extra, .. }
+            | Self::Busy { each: extra, .. } => Some(Magnitude::Delay(extra)),
+            Self::Lossy { drop: probability, .. }
+            | Self::Duplicating { duplicate: probability, .. }
+            | Self::DelayedDuplicates { duplicate: probability, .. }
+            | Self::Reordering { reorder: probability, .. } => Some(Magnitude::Probability(*probability)),
+            Self::ClockStep { by, .. } => Some(Magnitude::Step(*by)),
+            Self::ClockDrift { ppm, .. } => Some(Magnitude::Drift(*ppm)),
+            Self::ClockFreeze { .. } => Some(Magnitude::Standstill),
+            Self::Partition { .. }
+            | Self::Isolate { .. }
+            | Self::Cut { .. }
+            | Self::Flapping { .. }
+            | Self::Narrow { .. }
+            | Self::Crash { .. }
+            | Self::CrashWriting { .. }
+            | Self::CrashSyncing { .. }
+            | Self::Kill { .. }
+            | Self::Pause { .. }
+            | Self::PauseClient { .. }
+            | Self::ClientCrash { .. }
+            | Self::SessionExpiry { .. }
+            | Self::LyingSync { .. }
+            | Self::DiskFull { .. }
+            | Self::FailingWrite { .. }
+            | Self::Rot { .. }
+            | Self::Together(_)
+            | Self::AtLeader(_)
+            | Self::AtRandom { .. }
+            | Self::Acknowledged { .. } => None,
+        }
+    }
+
+    /// Returns the parameter to multiply when a run is stretched, if the fault has one of its own.
+    pub fn time_mut(&mut self) -> Option<TimeMut<'_>> {
+        match self {
+            Self::Slow { extra, .. }
+            | Self::SlowMessages { extra, .. }
+            | Self::SlowDisk { extra, .. }
+            | Self::Busy { each: extra, .. } => Some(TimeMut::Delay(extra)),
+            Self::Flapping { period, .. } => Some(TimeMut::Period(period)),
+            Self::ClockStep { by, .. } => Some(TimeMut::Step(by)),
+            Self::Partition { .. }
+            | Self::Isolate { .. }
+            | Self::Cut { .. }
+            | Self::Narrow { .. }
+            | Self::Lossy { .. }
+            | Self::Duplicating { .. }
+            | Self::DelayedDuplicates { .. }
+            | Self::Reordering { .. }
+            | Self::Crash { .. }
+            | Self::CrashWriting { .. }
+            | Self::CrashSyncing { .. }
+            | Self::Kill { .. }
+            | Self::Pause { .. }
+            | Self::PauseClient { .. }
+            | Self::ClientCrash { .. }
+            | Self::SessionExpiry { .. }
+            | Self::ClockDrift { .. }
+            | Self::ClockFreeze { .. }
+            | Self::LyingSync { .. }
+            | Self::DiskFull { .. }
+            | Self::FailingWrite { .. }
+            | Self::Rot { .. }
+            | Self::Together(_)
+            | Self::AtLeader(_)
+            | Self::AtRandom { .. }
+            | Self::Acknowledged { .. } => None,
+        }
+    }
+
+    /// Returns whether the fault may make a node run without data that it has synced.
+    pub fn loses_synced_data(&self) -> bool {
+        matches!(self, Self::Crash { wipe: true, .. } | Self::Rot { unnoticed: true, .. })
+            || self.violates(Assumption::DurableSyncs)
+    }
+
+    /// Returns whether the fault changes the rate of a clock by more than `max_ppm` parts per million.
+    pub fn exceeds_drift(&self, max_ppm: u32) -> bool {
+        matches!(self.magnitude(), Some(Magnitude::Drift(ppm)) if ppm.unsigned_abs() > max_ppm)
+            || self.violates(Assumption::BoundedDrift)
+    }
+
+    fn violates(&self, assumption: Assumption) -> bool {
+        self.row().is_some_and(|row| row.violates == Some(assumption))
+    }
+
     pub(crate) fn targets(&self) -> Targets<'_> {
         targets!(Targets, self)
     }
@@ -328,8 +487,9 @@ impl Fault {
 
     /// Returns the fault's name, fields and label, or `None` if it only wraps other faults.
     pub fn details(&self) -> Option<FaultDetails<'_>> {
-        let details = |kind, fields, label: &'static str| FaultDetails { kind, fields, shown: label.into() };
-        let with_field = |kind, field, value, label: String| FaultDetails {
+        let kind = self.name()?;
+        let details = |fields, label: &'static str| FaultDetails { kind, fields, shown: label.into() };
+        let with_field = |field, value, label: String| FaultDetails {
             kind,
             fields: vec![(field, value)],
             shown: label.into(),
@@ -338,81 +498,63 @@ impl Fault {
             ("unsynced", Field::Unsynced(Some(*tail).filter(|tail| *tail != UnsyncedTail::default())))
         };
         Some(match self {
-            Self::Partition { .. } => details("partition", vec![], "partition"),
-            Self::Isolate { .. } => details("isolate", vec![], "isolated"),
-            Self::Cut { .. } => details("cut", vec![], "link down"),
+            Self::Partition { .. } => details(vec![], "partition"),
+            Self::Isolate { .. } => details(vec![], "isolated"),
+            Self::Cut { .. } => details(vec![], "link down"),
             Self::Flapping { period, down, .. } => {
                 let fields = vec![("period", Field::Duration(*period)), ("down", Field::Probability(*down))];
-                details("flapping", fields, "flapping")
+                details(fields, "flapping")
             }
-            Self::Slow { extra, .. } => {
-                details("slow-link", vec![("extra", Field::Distribution(extra))], "slow")
-            }
+            Self::Slow { extra, .. } => details(vec![("extra", Field::Distribution(extra))], "slow"),
             Self::SlowMessages { messages, extra, .. } => FaultDetails {
-                kind: "slow-messages",
+                kind,
                 fields: vec![("messages", Field::Word(messages)), ("extra", Field::Distribution(extra))],
                 shown: format!("{messages} delayed").into(),
             },
             Self::Narrow { bytes_per_second: bandwidth, .. } => with_field(
-                "narrow-link",
                 "bytes_per_second",
                 Field::Number(i64::from(*bandwidth)),
                 format!("{bandwidth} bytes/s"),
             ),
             Self::Lossy { drop, .. } => {
-                with_field("lossy", "drop", Field::Probability(*drop), format!("{drop} dropped"))
+                with_field("drop", Field::Probability(*drop), format!("{drop} dropped"))
             }
-            Self::Duplicating { duplicate, .. } => with_field(
-                "duplicating",
-                "duplicate",
-                Field::Probability(*duplicate),
-                format!("{duplicate} duplicated"),
-            ),
+            Self::Duplicating { duplicate, .. } => {
+                with_field("duplicate", Field::Probability(*duplicate), format!("{duplicate} duplicated"))
+            }
             Self::DelayedDuplicates { duplicate, .. } => {
                 let label = format!("{duplicate} duplicated with delay");
-                with_field("delayed-duplicates", "duplicate", Field::Probability(*duplicate), label)
+                with_field("duplicate", Field::Probability(*duplicate), label)
             }
-            Self::Reordering { reorder, .. } => with_field(
-                "reordering",
-                "reorder",
-                Field::Probability(*reorder),
-                format!("{reorder} reordered"),
-            ),
+            Self::Reordering { reorder, .. } => {
+                with_field("reorder", Field::Probability(*reorder), format!("{reorder} reordered"))
+            }
             Self::Crash { tail, wipe, .. } => {
                 let label = if *wipe { "down, disk wiped" } else { "down" };
-                details("crash", vec![unsynced(tail), ("wipe", Field::Flag(*wipe))], label)
+                details(vec![unsynced(tail), ("wipe", Field::Flag(*wipe))], label)
             }
-            Self::CrashWriting { tail, .. } => {
-                details("crash-writing", vec![unsynced(tail)], "crashes on next write")
-            }
-            Self::CrashSyncing { tail, .. } => {
-                details("crash-syncing", vec![unsynced(tail)], "crashes during next sync")
-            }
-            Self::Kill { .. } => details("kill", vec![], "killed"),
-            Self::Pause { .. } | Self::PauseClient { .. } => details("pause", vec![], "paused"),
-            Self::Busy { each, .. } => details("busy", vec![("each", Field::Distribution(each))], "busy"),
-            Self::ClientCrash { .. } => details("client-crash", vec![], "down"),
-            Self::SessionExpiry { .. } => details("session-expiry", vec![], "session expired"),
+            Self::CrashWriting { tail, .. } => details(vec![unsynced(tail)], "crashes on next write"),
+            Self::CrashSyncing { tail, .. } => details(vec![unsynced(tail)], "crashes during next sync"),
+            Self::Kill { .. } => details(vec![], "killed"),
+            Self::Pause { .. } | Self::PauseClient { .. } => details(vec![], "paused"),
+            Self::Busy { each, .. } => details(vec![("each", Field::Distribution(each))], "busy"),
+            Self::ClientCrash { .. } => details(vec![], "down"),
+            Self::SessionExpiry { .. } => details(vec![], "session expired"),
             Self::ClockStep { by, .. } => {
                 let (sign, size) = (if *by < 0 { '−' } else { '+' }, VirtualDuration(by.unsigned_abs()));
-                with_field("clock-step", "by", Field::Step(*by), format!("clock {sign}{size}"))
+                with_field("by", Field::Step(*by), format!("clock {sign}{size}"))
             }
-            Self::ClockDrift { ppm, .. } => with_field(
-                "clock-drift",
-                "drift_ppm",
-                Field::Number(i64::from(*ppm)),
-                format!("clock {ppm:+} ppm"),
-            ),
-            Self::ClockFreeze { .. } => details("clock-freeze", vec![], "clock frozen"),
-            Self::SlowDisk { extra, .. } => {
-                details("slow-disk", vec![("extra", Field::Distribution(extra))], "disk slow")
+            Self::ClockDrift { ppm, .. } => {
+                with_field("drift_ppm", Field::Number(i64::from(*ppm)), format!("clock {ppm:+} ppm"))
             }
-            Self::LyingSync { .. } => details("lying-sync", vec![], "fsync not durable"),
-            Self::DiskFull { .. } => details("disk-full", vec![], "disk full"),
-            Self::FailingWrite { .. } => details("failing-write", vec![], "disk write fails"),
+            Self::ClockFreeze { .. } => details(vec![], "clock frozen"),
+            Self::SlowDisk { extra, .. } => details(vec![("extra", Field::Distribution(extra))], "disk slow"),
+            Self::LyingSync { .. } => details(vec![], "fsync not durable"),
+            Self::DiskFull { .. } => details(vec![], "disk full"),
+            Self::FailingWrite { .. } => details(vec![], "disk write fails"),
             Self::Rot { unnoticed, .. } => {
                 let label = if *unnoticed { "silent disk corruption" } else { "disk corruption" };
-                details("rot", vec![("unnoticed", Field::Flag(*unnoticed))], label)
+                details(vec![("unnoticed", Field::Flag(*unnoticed))], label)
             }
             Self::Together(_) | Self::AtLeader(_) | Self::AtRandom { .. } | Self::Acknowledged { .. } => {
                 return None;
@@ -422,7 +564,7 @@ impl Fault {
 
     /// Returns the name in [`FAULTS`](crate::FAULTS), or `None` for a fault that only wraps others.
     pub fn name(&self) -> Option<&'static str> {
-        self.details().map(|details| details.kind)
+        self.row().map(|row| row.name)
     }
 
     /// Creates a fault that pauses a node or a client.
@@ -435,21 +577,17 @@ impl Fault {
 
     /// Returns the node that goes down as soon as this fault starts, if it is a crash or a kill.
     pub fn downed_node(&self) -> Option<NodeId> {
-        match self {
-            Self::Crash { node, .. } | Self::Kill { node } => Some(*node),
-            _ => None,
-        }
+        self.node_with(FaultEffect::Crash)
     }
 
     /// Returns the node that may go down during this fault.
     pub fn crash_target(&self) -> Option<NodeId> {
-        match self {
-            Self::CrashWriting { node, .. }
-            | Self::CrashSyncing { node, .. }
-            | Self::DiskFull { node }
-            | Self::FailingWrite { node } => Some(*node),
-            _ => self.downed_node(),
-        }
+        if self.effect()?.may_crash() { self.node() } else { None }
+    }
+
+    /// Returns the node on which the fault has this effect, if there is one.
+    pub fn node_with(&self, effect: FaultEffect) -> Option<NodeId> {
+        if self.effect()? == effect { self.node() } else { None }
     }
 
     /// Returns whether any part that the fault may have, under any leader or trigger, satisfies `is_match`.
@@ -497,10 +635,9 @@ impl Fault {
     /// Returns whether the fault has no duration, as for a clock step or a session expiry.
     pub fn is_instantaneous(&self) -> bool {
         let is_instantaneous = |part: &Self| match part {
-            Self::ClockStep { .. } | Self::SessionExpiry { .. } => true,
             Self::AtLeader(by_leader) => by_leader.iter().any(Self::is_instantaneous),
             Self::AtRandom { fault, .. } | Self::Acknowledged { fault, .. } => fault.is_instantaneous(),
-            _ => false,
+            _ => part.row().is_some_and(|row| row.is_instantaneous),
         };
         !self.parts().is_empty() && self.parts().iter().all(is_instantaneous)
     }

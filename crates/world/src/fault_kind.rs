@@ -3,7 +3,7 @@
 use anachron_vocabulary::{ClientId, Endpoint, NodeId, Ratio, VirtualDuration};
 
 use crate::sampling::SampledTargets;
-use crate::{Distribution, Fault, Field, UnsyncedTail};
+use crate::{Assumption, Distribution, Fault, FaultType, Field, UnsyncedTail, table};
 
 /// A kind of fault whose targets, start times and durations are chosen at random.
 #[derive(Clone, PartialEq, Debug)]
@@ -84,9 +84,9 @@ pub enum FaultKind {
     },
 }
 
-/// A group of fault kinds that swarm testing omits together.
+/// A group of fault kinds that swarm testing omits together. The order determines random streams, so only append to it.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
-pub enum FaultFamily {
+pub(crate) enum FaultFamily {
     /// Faults on links between nodes.
     Links,
     /// Faults on clients and their links.
@@ -100,95 +100,84 @@ pub enum FaultFamily {
 }
 
 impl FaultKind {
-    /// Returns the kind's name and fields in scenario files, excluding its timing.
-    pub fn details(&self) -> (&'static str, Vec<(&'static str, Field<'_>)>) {
+    /// Returns the kind's row in [`FAULTS`](crate::FAULTS), and its fields in scenario files, excluding its timing.
+    pub fn details(&self) -> (&'static FaultType, Vec<(&'static str, Field<'_>)>) {
         match self {
-            Self::Split => ("partition", vec![]),
-            Self::Isolate => ("isolate", vec![]),
-            Self::OneWay => ("cut", vec![]),
-            Self::Bridge => ("bridge", vec![]),
-            Self::Deaf => ("deaf", vec![]),
-            Self::Flapping(period, down) => {
-                ("flapping", vec![("period", Field::Duration(*period)), ("down", Field::Probability(*down))])
-            }
-            Self::Slow(extra) => ("slow-link", vec![("extra", Field::Distribution(extra))]),
+            Self::Split => (&table::PARTITION, vec![]),
+            Self::Isolate => (&table::ISOLATE, vec![]),
+            Self::OneWay => (&table::CUT, vec![]),
+            Self::Bridge => (&table::BRIDGE, vec![]),
+            Self::Deaf => (&table::DEAF, vec![]),
+            Self::Flapping(period, down) => (
+                &table::FLAPPING,
+                vec![("period", Field::Duration(*period)), ("down", Field::Probability(*down))],
+            ),
+            Self::Slow(extra) => (&table::SLOW_LINK, vec![("extra", Field::Distribution(extra))]),
             Self::Narrow(bytes) => {
-                ("narrow-link", vec![("bytes_per_second", Field::Number(i64::from(*bytes)))])
+                (&table::NARROW_LINK, vec![("bytes_per_second", Field::Number(i64::from(*bytes)))])
             }
-            Self::Lossy(drop) => ("lossy", vec![("drop", Field::Probability(*drop))]),
+            Self::Lossy(drop) => (&table::LOSSY, vec![("drop", Field::Probability(*drop))]),
             Self::Duplicating(duplicate) => {
-                ("duplicating", vec![("duplicate", Field::Probability(*duplicate))])
+                (&table::DUPLICATING, vec![("duplicate", Field::Probability(*duplicate))])
             }
             Self::DelayedDuplicates(duplicate) => {
-                ("delayed-duplicates", vec![("duplicate", Field::Probability(*duplicate))])
+                (&table::DELAYED_DUPLICATES, vec![("duplicate", Field::Probability(*duplicate))])
             }
-            Self::Reordering(reorder) => ("reordering", vec![("reorder", Field::Probability(*reorder))]),
-            Self::Crash(tail) => ("crash", vec![("unsynced", Field::Unsynced(*tail))]),
-            Self::CrashWriting(tail) => ("crash-writing", vec![("unsynced", Field::Unsynced(*tail))]),
-            Self::CrashSyncing(tail) => ("crash-syncing", vec![("unsynced", Field::Unsynced(*tail))]),
-            Self::CrashAll(tail) => ("crash-all", vec![("unsynced", Field::Unsynced(*tail))]),
-            Self::DiskFull => ("disk-full", vec![]),
-            Self::FailingWrite => ("failing-write", vec![]),
-            Self::Rot => ("rot", vec![]),
-            Self::Pause => ("pause", vec![]),
-            Self::Busy(each) => ("busy", vec![("each", Field::Distribution(each))]),
-            Self::SlowDisk(extra) => ("slow-disk", vec![("extra", Field::Distribution(extra))]),
-            Self::LyingSync => ("lying-sync", vec![]),
-            Self::ClockStep(max) => ("clock-step", vec![("at_most", Field::Duration(*max))]),
-            Self::ClockDrift(max) => ("clock-drift", vec![("at_most_ppm", Field::Number(i64::from(*max)))]),
-            Self::ClockFreeze => ("clock-freeze", vec![]),
-            Self::ClientCrash => ("client-crash", vec![]),
-            Self::SessionExpiry => ("session-expiry", vec![]),
-            Self::Kill => ("kill", vec![]),
-            Self::Wipe => ("crash", vec![("wipe", Field::Flag(true))]),
-            Self::UnnoticedRot => ("rot", vec![("unnoticed", Field::Flag(true))]),
+            Self::Reordering(reorder) => {
+                (&table::REORDERING, vec![("reorder", Field::Probability(*reorder))])
+            }
+            Self::Crash(tail) => (&table::CRASH, vec![("unsynced", Field::Unsynced(*tail))]),
+            Self::CrashWriting(tail) => (&table::CRASH_WRITING, vec![("unsynced", Field::Unsynced(*tail))]),
+            Self::CrashSyncing(tail) => (&table::CRASH_SYNCING, vec![("unsynced", Field::Unsynced(*tail))]),
+            Self::CrashAll(tail) => (&table::CRASH_ALL, vec![("unsynced", Field::Unsynced(*tail))]),
+            Self::DiskFull => (&table::DISK_FULL, vec![]),
+            Self::FailingWrite => (&table::FAILING_WRITE, vec![]),
+            Self::Rot => (&table::ROT, vec![]),
+            Self::Pause => (&table::PAUSE, vec![]),
+            Self::Busy(each) => (&table::BUSY, vec![("each", Field::Distribution(each))]),
+            Self::SlowDisk(extra) => (&table::SLOW_DISK, vec![("extra", Field::Distribution(extra))]),
+            Self::LyingSync => (&table::LYING_SYNC, vec![]),
+            Self::ClockStep(max) => (&table::CLOCK_STEP, vec![("at_most", Field::Duration(*max))]),
+            Self::ClockDrift(max) => {
+                (&table::CLOCK_DRIFT, vec![("at_most_ppm", Field::Number(i64::from(*max)))])
+            }
+            Self::ClockFreeze => (&table::CLOCK_FREEZE, vec![]),
+            Self::ClientCrash => (&table::CLIENT_CRASH, vec![]),
+            Self::SessionExpiry => (&table::SESSION_EXPIRY, vec![]),
+            Self::Kill => (&table::KILL, vec![]),
+            Self::Wipe => (&table::CRASH, vec![("wipe", Field::Flag(true))]),
+            Self::UnnoticedRot => (&table::ROT, vec![("unnoticed", Field::Flag(true))]),
             Self::SlowMessages { messages, extra } => (
-                "slow-messages",
+                &table::SLOW_MESSAGES,
                 vec![("messages", Field::Word(messages)), ("extra", Field::Distribution(extra))],
             ),
         }
     }
 
+    /// Returns the kind's row in [`FAULTS`](crate::FAULTS).
+    pub fn row(&self) -> &'static FaultType {
+        self.details().0
+    }
+
     /// Returns the name in [`FAULTS`](crate::FAULTS).
     pub fn name(&self) -> &'static str {
-        self.details().0
+        self.row().name
     }
 
     /// Returns whether faults of this kind have no duration.
     pub fn is_instantaneous(&self) -> bool {
-        matches!(self, Self::ClockStep(_) | Self::SessionExpiry)
+        self.row().is_instantaneous
     }
 
-    /// Returns the family that this kind belongs to.
-    pub fn family(&self) -> FaultFamily {
-        match self {
-            Self::Split
-            | Self::Isolate
-            | Self::OneWay
-            | Self::Flapping(..)
-            | Self::Bridge
-            | Self::Slow(_)
-            | Self::Lossy(_)
-            | Self::Duplicating(_)
-            | Self::Reordering(_)
-            | Self::Deaf
-            | Self::DelayedDuplicates(_)
-            | Self::SlowMessages { .. }
-            | Self::Narrow(_) => FaultFamily::Links,
-            Self::Crash(_)
-            | Self::CrashWriting(_)
-            | Self::CrashSyncing(_)
-            | Self::CrashAll(_)
-            | Self::DiskFull
-            | Self::FailingWrite
-            | Self::Kill
-            | Self::Wipe
-            | Self::UnnoticedRot
-            | Self::Rot => FaultFamily::Crashes,
-            Self::Pause | Self::SlowDisk(_) | Self::LyingSync | Self::Busy(_) => FaultFamily::Delays,
-            Self::ClockStep(_) | Self::ClockDrift(_) | Self::ClockFreeze => FaultFamily::Clocks,
-            Self::ClientCrash | Self::SessionExpiry => FaultFamily::Clients,
-        }
+    /// Returns whether faults of this kind may make a node run without data that it has synced.
+    pub fn loses_synced_data(&self) -> bool {
+        matches!(self, Self::Wipe | Self::UnnoticedRot)
+            || self.row().violates == Some(Assumption::DurableSyncs)
+    }
+
+    /// Returns whether the kind's random stream never depends on its position in a plan. Saved seeds depend on this list.
+    pub(crate) fn has_own_stream(&self) -> bool {
+        matches!(self, Self::Kill | Self::Wipe | Self::UnnoticedRot | Self::SlowMessages { .. })
     }
 
     /// Builds a fault of this kind on the sampled targets. The fault has no parts if there is nothing to

@@ -55,7 +55,7 @@ pub struct RecurringFault {
     pub interval: Interval,
     /// The time to repair.
     pub lasting: Distribution,
-    /// The probability that a run omits the entry. Independently, its whole [family](FaultKind::family) is omitted with the same
+    /// The probability that a run omits the entry. Independently, its whole family, such as all clock faults, is omitted with the same
     /// probability. Varying the faults between runs finds more bugs (Groce et al. 2012, "Swarm Testing").
     pub omit: Option<Ratio>,
 }
@@ -118,11 +118,7 @@ impl RandomEntry {
             Self::ClockSkew(_) => return true,
             Self::ClockDrift { .. } => return false,
         };
-        let has_own_stream = matches!(
-            fault.kind,
-            FaultKind::Kill | FaultKind::Wipe | FaultKind::UnnoticedRot | FaultKind::SlowMessages { .. }
-        );
-        !has_own_stream
+        !fault.kind.has_own_stream()
             && !fault.scope.is_independent()
             && fault.nodes.is_none()
             && matches!(fault.interval, Interval::Every(Distribution::Exponential { .. }))

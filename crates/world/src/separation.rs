@@ -2,21 +2,21 @@
 
 use anachron_vocabulary::{Endpoint, NodeId};
 
-use crate::Fault;
+use crate::targets::Targets;
+use crate::{Fault, FaultEffect};
 
 impl Fault {
     /// Returns whether a network fault applies to a link.
     pub fn covers(&self, (from, to): (Endpoint, Endpoint)) -> bool {
-        match self {
-            Self::Partition { groups } => groups.iter().enumerate().any(|(index, group)| {
+        match self.targets() {
+            Targets::Groups(groups) => groups.iter().enumerate().any(|(index, group)| {
                 let has_receiver =
                     |(other, group): (usize, &Vec<Endpoint>)| other != index && group.contains(&to);
                 group.contains(&from) && groups.iter().enumerate().any(has_receiver)
             }),
-            Self::Isolate { alone } => alone.contains(&from) != alone.contains(&to),
-            _ => self
-                .links()
-                .is_some_and(|[senders, receivers]| senders.contains(&from) && receivers.contains(&to)),
+            Targets::Endpoints(alone) => alone.contains(&from) != alone.contains(&to),
+            Targets::Links([senders, receivers]) => senders.contains(&from) && receivers.contains(&to),
+            Targets::Node(_) | Targets::Client(_) | Targets::Inner(_) | Targets::Faults(_) => false,
         }
     }
 
@@ -53,52 +53,25 @@ impl Fault {
                 to.iter().filter_map(index).for_each(|to| cut[from * count + to] = true);
             }
         };
-        for part in self.parts() {
-            match part {
-                Self::Cut { from, to } => block(from, to),
-                Self::Partition { groups } => {
+        // A flapping link lets some messages through.
+        let is_cut =
+            |part: &&Self| part.effect() == Some(FaultEffect::Cut) && !matches!(part, Self::Flapping { .. });
+        for part in self.parts().iter().filter(is_cut) {
+            match part.targets() {
+                Targets::Links([from, to]) => block(from, to),
+                Targets::Groups(groups) => {
                     for (index, group) in groups.iter().enumerate() {
                         let others = groups.iter().enumerate().filter(|&(other, _)| other != index);
                         others.for_each(|(_, other)| block(group, other));
                     }
                 }
-                Self::Isolate { alone } => {
+                Targets::Endpoints(alone) => {
                     let all = (0..nodes).map(|node| Endpoint::Node(NodeId(node)));
                     let others: Vec<Endpoint> = all.filter(|other| !alone.contains(other)).collect();
                     block(alone, &others);
                     block(&others, alone);
                 }
-                // These faults let some messages through or do not affect links. They are listed explicitly
-                // so that a new variant causes a compile error here.
-                Self::Flapping { .. }
-                | Self::Slow { .. }
-                | Self::SlowMessages { .. }
-                | Self::Narrow { .. }
-                | Self::Lossy { .. }
-                | Self::Duplicating { .. }
-                | Self::DelayedDuplicates { .. }
-                | Self::Reordering { .. }
-                | Self::Crash { .. }
-                | Self::CrashWriting { .. }
-                | Self::CrashSyncing { .. }
-                | Self::Kill { .. }
-                | Self::Pause { .. }
-                | Self::PauseClient { .. }
-                | Self::Busy { .. }
-                | Self::ClientCrash { .. }
-                | Self::SessionExpiry { .. }
-                | Self::ClockStep { .. }
-                | Self::ClockDrift { .. }
-                | Self::ClockFreeze { .. }
-                | Self::SlowDisk { .. }
-                | Self::LyingSync { .. }
-                | Self::DiskFull { .. }
-                | Self::FailingWrite { .. }
-                | Self::Rot { .. }
-                | Self::Together(_)
-                | Self::AtLeader(_)
-                | Self::Acknowledged { .. }
-                | Self::AtRandom { .. } => {}
+                Targets::Node(_) | Targets::Client(_) | Targets::Inner(_) | Targets::Faults(_) => {}
             }
         }
         cut

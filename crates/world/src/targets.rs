@@ -49,6 +49,11 @@ impl Fault {
         if let Targets::Links(links) = self.targets() { Some(links) } else { None }
     }
 
+    /// Returns the target of a fault on a single node.
+    pub fn node(&self) -> Option<NodeId> {
+        if let Targets::Node(node) = self.targets() { Some(*node) } else { None }
+    }
+
     /// Returns the affected nodes, in ID order.
     pub fn nodes(&self) -> Vec<NodeId> {
         let node = |endpoint| if let Endpoint::Node(node) = endpoint { Some(node) } else { None };

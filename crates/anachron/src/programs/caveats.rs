@@ -84,9 +84,7 @@ impl Program {
                 other => return Some(format!("the `lin-kv` workload has no `{}`", other.name())),
             }
         }
-        let loses_data = |part: &Fault| {
-            matches!(part, Fault::Crash { wipe: true, .. } | Fault::LyingSync { .. } | Fault::Rot { .. })
-        };
+        let loses_data = |part: &Fault| part.loses_synced_data() || matches!(part, Fault::Rot { .. });
         if scenario.faults.iter().any(|scheduled| scheduled.fault.any_part(&loses_data)) {
             return Some("a disk loses synced data, which few protocols tolerate".to_owned());
         }

@@ -33,7 +33,7 @@ use std::collections::BTreeSet;
 
 use anachron_program::Test as TestGenerator;
 use anachron_vocabulary::VirtualDuration;
-use anachron_world::{Fault, FaultKind, RandomEntry, Scope};
+use anachron_world::{Fault, FaultEffect, RandomEntry, Scope};
 
 use super::{Error, Nemesis, Test};
 
@@ -84,7 +84,6 @@ impl Test {
 
     /// Returns whether a fault pauses a node or changes its clock.
     pub(super) fn needs_virtual_time(&self) -> bool {
-        use FaultKind::{ClockDrift, ClockFreeze, ClockStep, Pause};
         let Some(scenario) = &self.scenario else {
             return self
                 .scenario_generator
@@ -94,8 +93,7 @@ impl Test {
         };
         let is_random = scenario.fault_plan.entries.iter().any(|entry| match entry {
             RandomEntry::Recurring(fault) => {
-                fault.scope != Scope::Clients
-                    && matches!(fault.kind, Pause | ClockStep(_) | ClockDrift(_) | ClockFreeze)
+                fault.scope != Scope::Clients && is_pause_or_clock(fault.kind.row().effect)
             }
             RandomEntry::ClockSkew(_) | RandomEntry::ClockDrift { .. } => true,
         });
@@ -105,10 +103,11 @@ impl Test {
 
 /// Returns whether `fault`, or any fault inside it, pauses a node or changes its clock.
 fn affects_time(fault: &Fault) -> bool {
-    use Fault::{ClockDrift, ClockFreeze, ClockStep, Pause};
-    fault.any_part(&|part| {
-        matches!(part, Pause { .. } | ClockStep { .. } | ClockDrift { .. } | ClockFreeze { .. })
-    })
+    fault.any_part(&|part| part.node().is_some() && part.effect().is_some_and(is_pause_or_clock))
+}
+
+fn is_pause_or_clock(effect: FaultEffect) -> bool {
+    effect == FaultEffect::Pause || effect.changes_clock()
 }
 
 /// Checks that the names are unique, differ from those of clients and services, and are valid as file names.

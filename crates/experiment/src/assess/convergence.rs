@@ -2,6 +2,7 @@
 
 use std::sync::atomic::AtomicBool;
 
+use anachron_sim::plan::{FaultEffect, Magnitude};
 use anachron_sim::{Fault, Run};
 use anachron_trace::NoopObserver;
 use anachron_vocabulary::VirtualDuration;
@@ -39,13 +40,8 @@ pub(crate) fn never_converges(
 
 /// Returns whether work that a fault has delayed may still be pending long after its end.
 fn may_outlast_recovery(fault: &Fault) -> bool {
-    match fault {
-        Fault::Together(parts) | Fault::AtLeader(parts) => parts.iter().any(may_outlast_recovery),
-        Fault::AtRandom { fault, .. } | Fault::Acknowledged { fault, .. } => may_outlast_recovery(fault),
-        Fault::Slow { extra, .. } | Fault::SlowMessages { extra, .. } | Fault::SlowDisk { extra, .. } => {
-            is_long(extra)
-        }
-        Fault::Busy { .. } => true,
-        _ => false,
-    }
+    fault.any_part(&|part| {
+        part.effect() == Some(FaultEffect::Backlog)
+            || matches!(part.magnitude(), Some(Magnitude::Delay(delay)) if is_long(delay))
+    })
 }

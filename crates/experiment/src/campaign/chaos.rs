@@ -41,7 +41,7 @@ pub(super) use fault_model::find_excess;
 pub(super) use given::Given;
 pub(super) use standby::promote_one_standby;
 
-/// The version of `--chaos`. It increases whenever a release gives a seed another scenario.
+/// The version of `--chaos`. It increases whenever a change gives a seed another scenario.
 pub const CHAOS_VERSION: u32 = 3;
 
 /// The share of its long runs that a node program gets, because each of its steps is slow.

@@ -4,7 +4,7 @@ use std::ops::Range;
 use std::sync::OnceLock;
 
 use anachron_scenario::{Check, Checks, Expectation, ExpectedVerdict, Model, Scenario, Variant};
-use anachron_sim::plan::FaultPlan;
+use anachron_sim::plan::{Assumption, FaultEffect, FaultPlan};
 use anachron_sim::{Distribution, Fault, NodeChoice, OperationKind, Workload};
 use anachron_vocabulary::{Endpoint, OperatorCommand, VirtualDuration, VirtualTime};
 
@@ -318,7 +318,9 @@ impl SwarmScenarios<'_> {
         }
         if let Clocks::DriftWithin(ppm) = self.mode.clocks {
             swarm.max_drift_ppm = i32::try_from(ppm).unwrap_or(i32::MAX).min(swarm.max_drift_ppm);
-            swarm.kinds.retain(|&kind| kind != Kind::ClockFreeze && (kind != Kind::ClockDrift || ppm > 0));
+            swarm.kinds.retain(|&kind| {
+                !kind.violates(Assumption::BoundedDrift) && (kind != Kind::ClockDrift || ppm > 0)
+            });
         }
         // The final probes of the cluster with learners depend on its membership and its operator.
         if has_learners(self.declared, scenario) && profile != Profile::Short
@@ -343,9 +345,9 @@ impl SwarmScenarios<'_> {
         let meets_timing_assumptions = has_timing_assumptions && may_be_on_time && rng.percent(50);
         if meets_timing_assumptions {
             swarm.targets = self.server_count(scenario);
-            let affects_clocks =
-                |kind| matches!(kind, Kind::ClockStep | Kind::ClockDrift | Kind::ClockFreeze);
-            swarm.kinds.retain(|&kind| !kind.is_crash() && !affects_clocks(kind));
+            swarm
+                .kinds
+                .retain(|&kind| !kind.is_crash() && !kind.effect().is_some_and(FaultEffect::changes_clock));
         }
         swarm.vary_environment(scenario, seed);
         if meets_timing_assumptions {

@@ -40,7 +40,7 @@ impl<'a> CaseId<'a> {
 }
 
 /// Removes the checks that a generated scenario's ID implies. Sweep files identify a named scenario by a hash of its text, so
-/// that text must stay as it was released.
+/// that text must not change.
 fn remove_implied_checks(scenario: &mut Scenario) {
     let mut checks = scenario.option_checks().cloned();
     if let Some(checks) = &mut checks {

@@ -11,7 +11,7 @@ use crate::shrink::{SMALLEST_SUFFIX, expecting_success};
 use crate::strategy::obligations::may_lose_synced_data;
 use crate::strategy::{Mode, StrategyEntry};
 
-/// Returns a scenario that states the checks of `variant`, if the scenario is an older file whose ID implies any. Returns any
+/// Returns a scenario that states the checks of `variant`, if the scenario omits some that its ID implies. Returns any
 /// other scenario as it is. `entry` is the variant's strategy, if that is in a table.
 pub fn with_stated_checks<'s>(
     entry: Option<&StrategyEntry>,
@@ -30,7 +30,7 @@ pub fn with_stated_checks<'s>(
     Cow::Owned(stated)
 }
 
-/// Adds the check of promises, which the first chaos generator and the runs around a user's scenario did not always list.
+/// Adds the check of promises, which a saved chaos run or a run around a user's scenario may omit.
 fn add_implied_promises(mut checks: Checks, scenario: &Scenario) -> Checks {
     let is_implied = ["chaos1", "drawn-"].iter().any(|prefix| scenario.id.starts_with(prefix));
     if is_implied && !checks.require.contains(&Check::Promises) && !may_lose_synced_data(scenario) {

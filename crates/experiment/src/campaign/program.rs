@@ -5,7 +5,7 @@
 //! has to name them.
 
 use anachron_scenario::{Scenario, Variant};
-use anachron_sim::plan::RandomEntry;
+use anachron_sim::plan::{FaultType, RandomEntry, Tolerated};
 use anachron_sim::{AfterTimeout, ClientPlan, Fault, NodeChoice, Workload};
 use anachron_vocabulary::{NodeId, Operation, VirtualTime};
 use serde_json::{Map, Value as Json};
@@ -20,27 +20,6 @@ pub(super) const CLOCK_SPEED: &str = "clock_speed";
 /// The options that adapt a program to a scenario. Any other changes one of its arguments.
 const ADAPTATIONS: [&str; 6] =
     ["warm_up", "initial_leader", CLOCK_SPEED, "retry_unavailable", "integers", ProgramTrial::OPTION];
-
-/// The faults that a program can notice only as a delayed or lost message, or as a slow machine.
-const DELAYS_AND_LOSSES: [&str; 14] = [
-    "partition",
-    "isolate",
-    "bridge",
-    "cut",
-    "deaf",
-    "flapping",
-    "slow-link",
-    "slow-messages",
-    "lossy",
-    "reordering",
-    "narrow-link",
-    "pause",
-    "busy",
-    "slow-disk",
-];
-
-/// The faults that restart a node, and leave its synced data intact.
-const RESTARTS: [&str; 6] = ["crash", "crash-all", "crash-writing", "crash-syncing", "failing-write", "kill"];
 
 /// The number of response times that a client waits in addition to its drawn timeout.
 const PATIENCE: u64 = 2;
@@ -66,14 +45,18 @@ pub(super) fn number_from_zero(scenario: &mut Scenario) {
 }
 
 impl ProgramTrial {
-    fn allows(self, fault: &str) -> bool {
-        DELAYS_AND_LOSSES.contains(&fault)
-            || matches!(self.restart, Restart::Kept(_)) && RESTARTS.contains(&fault)
+    /// Returns whether the program must tolerate a type of fault.
+    fn allows(self, row: &FaultType) -> bool {
+        match row.programs {
+            Tolerated::Always => true,
+            Tolerated::WithDisk => matches!(self.restart, Restart::Kept(_)),
+            Tolerated::Never => false,
+        }
     }
 
     /// Returns whether a kind of fault is worth drawing, because [`restrict`](Self::restrict) keeps its main effect.
     pub(super) fn allows_kind(self, kind: Kind) -> bool {
-        kind == Kind::Client || kind.faults().first().is_some_and(|fault| self.allows(fault))
+        kind == Kind::Client || kind.main_fault().is_some_and(|row| self.allows(row))
     }
 
     /// Removes whatever the program need not tolerate from a scenario. `is_named` tells which fields the user has chosen.
@@ -110,7 +93,7 @@ impl ProgramTrial {
     }
 
     fn restrict_faults(self, scenario: &mut Scenario) {
-        let is_excess = |part: &Fault| !part.name().is_some_and(|name| self.allows(name));
+        let is_excess = |part: &Fault| !part.row().is_some_and(|row| self.allows(row));
         scenario.faults.retain(|scheduled| {
             if scheduled.at > VirtualTime::ZERO {
                 return !scheduled.fault.any_part(&is_excess);
@@ -120,7 +103,7 @@ impl ProgramTrial {
         });
 
         scenario.fault_plan.entries.retain(|entry| match entry {
-            RandomEntry::Recurring(fault) => self.allows(fault.kind.name()),
+            RandomEntry::Recurring(fault) => self.allows(fault.kind.row()),
             _ => true,
         });
     }

@@ -185,7 +185,7 @@ pub(super) fn mode_scenario_text(
     cluster: ClusterConfig,
     injected_bug: Option<&str>,
 ) -> String {
-    // The released scenarios of a custom strategy have no membership changes.
+    // The scenarios of a custom strategy have no membership changes, and saved seeds depend on that.
     template_text(entry, mode, cluster, injected_bug, is_built_in(entry.name) && has_learners_option(entry))
 }
 

@@ -7,6 +7,7 @@
 //! ```
 
 use anachron_sim::Fault;
+use anachron_sim::plan::FaultEffect;
 use serde::{Deserialize, Serialize};
 
 use super::SearchNote;
@@ -28,18 +29,15 @@ impl FaultClasses {
 
     fn of_one(fault: &Fault) -> Self {
         match fault {
-            Fault::Partition { .. } | Fault::Isolate { .. } | Fault::Cut { .. } | Fault::Flapping { .. } => {
-                Self::PARTITIONS
-            }
-            Fault::Crash { .. }
-            | Fault::Kill { .. }
-            | Fault::CrashWriting { .. }
-            | Fault::CrashSyncing { .. } => Self::CRASHES,
-            Fault::Pause { .. } => Self::PAUSES,
-            Fault::ClockStep { .. } => Self::CLOCK_JUMPS,
             Fault::Together(parts) | Fault::AtLeader(parts) => Self::of(parts),
             Fault::Acknowledged { fault, .. } | Fault::AtRandom { fault, .. } => Self::of_one(fault),
-            _ => Self::default(),
+            _ => match fault.effect() {
+                Some(FaultEffect::Cut) => Self::PARTITIONS,
+                Some(FaultEffect::Crash | FaultEffect::CrashAt(_)) => Self::CRASHES,
+                Some(FaultEffect::Pause) if fault.node().is_some() => Self::PAUSES,
+                Some(FaultEffect::WallClock) => Self::CLOCK_JUMPS,
+                _ => Self::default(),
+            },
         }
     }
 

@@ -1,6 +1,6 @@
 //! What a strategy without a [`Description`](super::Description) implies by the names of its options and its family.
 //!
-//! The released runs of such strategies depend on these names. No other general code knows them.
+//! The generated runs of such strategies depend on these names. No other general code knows them.
 
 use anachron_scenario::Strategy;
 

@@ -81,7 +81,7 @@ impl Declared {
         Box::new(Annotated { declared: self, initial_as_null: strategy.initial_as_null().cloned(), strategy })
     }
 
-    /// Returns the declaration of the built-in strategy with this name, for the generators whose released runs depend on it.
+    /// Returns the declaration of the built-in strategy with this name, for the generators whose runs depend on it.
     #[expect(clippy::disallowed_methods)] // under another name, those generators must keep treating a strategy as custom
     pub(crate) fn of_name(name: &str) -> Self {
         Self { is_program: name == "program", ..find(name).map(StrategyEntry::declared).unwrap_or_default() }

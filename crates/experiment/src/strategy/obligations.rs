@@ -4,7 +4,6 @@
 //! correct node.
 
 use anachron_scenario::{Against, Check, Expectation, Scenario};
-use anachron_sim::plan::FaultKind;
 use anachron_sim::{Fault, OBLIGATIONS};
 
 use crate::watch::invariant_title;
@@ -28,15 +27,6 @@ pub(crate) fn lists_invariant(expect: &Expectation, invariant: &str) -> bool {
 
 /// Returns whether a scheduled or random fault may lose synced data, which excuses a broken promise.
 pub(crate) fn may_lose_synced_data(scenario: &Scenario) -> bool {
-    let is_lossy =
-        |kind: &FaultKind| matches!(kind, FaultKind::Wipe | FaultKind::UnnoticedRot | FaultKind::LyingSync);
-    scenario.faults.iter().any(|scheduled| scheduled.fault.any_part(&loses_synced_data))
-        || scenario.fault_plan.recurring().any(|fault| is_lossy(&fault.kind))
-}
-
-pub(crate) fn loses_synced_data(part: &Fault) -> bool {
-    matches!(
-        part,
-        Fault::Crash { wipe: true, .. } | Fault::Rot { unnoticed: true, .. } | Fault::LyingSync { .. }
-    )
+    scenario.faults.iter().any(|scheduled| scheduled.fault.any_part(&Fault::loses_synced_data))
+        || scenario.fault_plan.recurring().any(|fault| fault.kind.loses_synced_data())
 }

@@ -138,7 +138,7 @@ impl OptionRow {
         Self { values_help: Some(help), ..self }
     }
 
-    /// Lets `--chaos` draw the option from a range, starting with this version. Earlier versions keep their runs.
+    /// Lets `--chaos` draw the option from a range, if the version of `--chaos` is at least this one.
     ///
     /// A drawn value is kept only if the configuration is valid, and still makes the promises that the run checks.
     #[must_use]

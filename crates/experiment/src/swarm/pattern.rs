@@ -3,6 +3,7 @@
 use anachron_sim::{Distribution, Fault, UnsyncedTail};
 use anachron_vocabulary::{Endpoint, NodeId, Ratio, VirtualDuration};
 
+use super::kind::Site;
 use super::{Kind, Rng, Swarm};
 
 /// One kind of fault with its duration, rate, severity and targets.
@@ -31,9 +32,9 @@ pub(super) struct Pattern {
     /// Selects between the two forms that some kinds have, such as a constant or a random delay.
     pub(super) uses_alternate_form: bool,
     /// The probability that a message is dropped, duplicated or reordered.
-    probability: Ratio,
+    pub(super) probability: Ratio,
     /// The type of message that [`Kind::SlowMessages`] delays. It is empty for other kinds.
-    message_type: String,
+    pub(super) message_type: String,
 }
 
 /// A set of directed links, relative to a target node and one of its peers.
@@ -141,60 +142,18 @@ impl Pattern {
     }
 
     /// Returns an exponential distribution whose mean is the magnitude divided by `divisor`.
-    fn exponential(&self, divisor: u64) -> Distribution {
+    pub(super) fn exponential(&self, divisor: u64) -> Distribution {
         Distribution::Exponential { mean: VirtualDuration::micros(self.magnitude.0 / 1_000 / divisor + 1) }
     }
 
     /// Returns the pattern's effect on a set of links, if it has one.
     pub(super) fn link_fault(&self, from: Vec<Endpoint>, to: Vec<Endpoint>) -> Option<Fault> {
-        let probability = self.probability;
-        Some(match self.kind {
-            Kind::Isolate | Kind::Cut | Kind::Suspend => Fault::Cut { from, to },
-            Kind::Flapping => Fault::Flapping { from, to, period: self.magnitude, down: ratio(1, 2) },
-            Kind::SlowLink => Fault::Slow { from, to, extra: self.delay() },
-            // The delay is constant, because the samples of a random one would depend on the fault's index,
-            // which shrinking changes.
-            Kind::SlowMessages => Fault::SlowMessages {
-                from,
-                to,
-                messages: self.message_type.clone(),
-                extra: Distribution::Constant(self.magnitude),
-            },
-            Kind::Lossy => Fault::Lossy { from, to, drop: probability },
-            Kind::Duplicates => Fault::Duplicating { from, to, duplicate: probability },
-            Kind::LateDuplicates => Fault::DelayedDuplicates { from, to, duplicate: probability },
-            Kind::Reordering => Fault::Reordering { from, to, reorder: probability },
-            Kind::NarrowLink => Fault::Narrow {
-                from,
-                to,
-                bytes_per_second: if self.uses_alternate_form { 2_000 } else { 8_000 },
-            },
-            _ => return None,
-        })
+        self.kind.row().on_links.map(|build| build(self, from, to))
     }
 
     /// Returns the pattern's effect on a node, if it has one.
     pub(super) fn node_fault(&self, swarm: &Swarm, node: NodeId, occurrence: &Occurrence) -> Option<Fault> {
         let Occurrence { tail, sign, .. } = *occurrence;
-        Some(match self.kind {
-            Kind::Crash | Kind::Restart | Kind::CrashAll => Fault::Crash { node, tail, wipe: false },
-            Kind::CrashWriting => Fault::CrashWriting { node, tail },
-            Kind::CrashSyncing => Fault::CrashSyncing { node, tail },
-            Kind::FailingWrite => Fault::FailingWrite { node },
-            Kind::Rot => Fault::Rot { node, unnoticed: false },
-            Kind::Suspend if self.uses_alternate_form && swarm.kinds.contains(&Kind::ClockFreeze) => {
-                Fault::ClockFreeze { node }
-            }
-            Kind::Pause | Kind::Suspend => Fault::Pause { node },
-            Kind::Busy => Fault::Busy { node, each: self.exponential(10) },
-            Kind::SlowDisk => Fault::SlowDisk { node, extra: self.exponential(2) },
-            Kind::ClockStep => {
-                let size = i64::try_from(self.magnitude.saturating_mul(5).0).unwrap_or(i64::MAX);
-                Fault::ClockStep { node, by: i64::from(sign) * size }
-            }
-            Kind::ClockDrift => Fault::ClockDrift { node, ppm: sign * swarm.max_drift_ppm },
-            Kind::ClockFreeze => Fault::ClockFreeze { node },
-            _ => return None,
-        })
+        self.kind.row().on_node.map(|build| build(Site { pattern: self, swarm, node, tail, sign }))
     }
 }

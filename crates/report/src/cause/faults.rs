@@ -5,7 +5,7 @@ use std::ops::RangeInclusive;
 
 use anachron_trace::{Endpoint, Loss};
 use anachron_vocabulary::{ClientId, NodeId, OperationId, VirtualTime};
-use anachron_world::Fault;
+use anachron_world::{Fault, FaultEffect, Magnitude};
 
 use super::Priority;
 use super::chain::{Chain, Clause};
@@ -20,16 +20,14 @@ type Period = RangeInclusive<VirtualTime>;
 
 /// Returns whether a fault can take a node down, or keep it down.
 fn stops(part: &Fault, node: NodeId) -> bool {
-    part.crash_target() == Some(node) || matches!(part, Fault::Rot { node: target, .. } if *target == node)
+    part.crash_target() == Some(node) || part.node_with(FaultEffect::Corruption) == Some(node)
 }
 
 /// Returns how a fault loses the messages on a link, if it does.
 fn loss_on(fault: &Fault, link: (Endpoint, Endpoint)) -> Option<Loss> {
-    let loss = match fault {
-        Fault::Lossy { .. } => Loss::Dropped,
-        Fault::Partition { .. } | Fault::Isolate { .. } | Fault::Cut { .. } | Fault::Flapping { .. } => {
-            Loss::Cut
-        }
+    let loss = match fault.effect()? {
+        FaultEffect::Loss => Loss::Dropped,
+        FaultEffect::Cut => Loss::Cut,
         _ => return None,
     };
     fault.covers(link).then_some(loss)
@@ -72,8 +70,9 @@ impl<'a> Chain<'a> {
         (0..self.trace.faults.len()).filter(|&index| is_match(&self.trace.faults[index])).collect()
     }
 
-    fn on_node(&self, node: NodeId, period: &Period, is_kind: impl Fn(&Fault) -> bool) -> Faults {
-        self.find(period, |fault| is_kind(fault) && fault.nodes() == [node])
+    /// Returns the faults that had one of these effects on a node in a period.
+    fn on_node(&self, node: NodeId, period: &Period, effects: &[FaultEffect]) -> Faults {
+        self.find(period, |fault| effects.iter().any(|&effect| fault.node_with(effect) == Some(node)))
     }
 
     /// Returns the faults that kept a node down at some time in a period.
@@ -83,17 +82,15 @@ impl<'a> Chain<'a> {
 
     /// Returns the faults that kept a node's writes from becoming or staying durable in a period.
     pub(super) fn disk_faults(&self, node: NodeId, period: &Period) -> Faults {
-        self.on_node(node, period, |fault| {
-            matches!(fault, Fault::SlowDisk { .. } | Fault::LyingSync { .. } | Fault::Rot { .. })
-        })
+        self.on_node(node, period, &[FaultEffect::SlowSync, FaultEffect::LostSync, FaultEffect::Corruption])
     }
 
     /// Returns the faults that changed a node's clock in a period. A step changes only the wall clock.
     pub(super) fn clock_faults(&self, node: NodeId, period: &Period, is_wall: bool) -> Faults {
-        let mut faults = self.on_node(node, period, |fault| match fault {
-            Fault::ClockStep { .. } => is_wall,
-            _ => matches!(fault, Fault::ClockDrift { .. } | Fault::ClockFreeze { .. }),
-        });
+        let mut faults = self.on_node(node, period, &[FaultEffect::ClockRate]);
+        if is_wall {
+            faults.extend(self.on_node(node, period, &[FaultEffect::WallClock]));
+        }
         faults.extend(self.clock_settings(node, is_wall));
         faults
     }
@@ -109,12 +106,13 @@ impl<'a> Chain<'a> {
         let length = period.end().since(*period.start()).0;
         let drift = |ppm: i32| (length / 1_000_000 * u64::from(ppm.unsigned_abs()), Deviation::Drift(ppm));
         // Each deviation has an estimate of its size, and the largest is described.
-        let deviations = parts.filter(|part| part.nodes() == [node]).filter_map(|part| match *part {
-            Fault::ClockStep { by, .. } if is_wall => Some((by.unsigned_abs(), Deviation::Jump(by))),
-            Fault::ClockDrift { ppm, .. } => Some(drift(ppm)),
-            Fault::ClockFreeze { .. } => Some((length, Deviation::Freeze)),
-            _ => None,
-        });
+        let deviations =
+            parts.filter(|part| part.nodes() == [node]).filter_map(|part| match part.magnitude()? {
+                Magnitude::Step(by) if is_wall => Some((by.unsigned_abs(), Deviation::Jump(by))),
+                Magnitude::Drift(ppm) => Some(drift(ppm)),
+                Magnitude::Standstill => Some((length, Deviation::Freeze)),
+                _ => None,
+            });
         let configured = environment.clocks.get(node.index()).filter(|clock| clock.drift_ppm != 0);
         let all: Vec<_> = deviations.chain(configured.map(|clock| drift(clock.drift_ppm))).collect();
         let largest = all.iter().map(|&(size, _)| size).max()?;
@@ -128,13 +126,7 @@ impl<'a> Chain<'a> {
         let (link, sent) = ((message.from, message.to), message.sent);
         let delays = |fault: &Fault| match fault {
             Fault::SlowMessages { messages, .. } => *messages == message.summary.kind,
-            _ => matches!(
-                fault,
-                Fault::Slow { .. }
-                    | Fault::Narrow { .. }
-                    | Fault::Reordering { .. }
-                    | Fault::DelayedDuplicates { .. }
-            ),
+            _ => matches!(fault.effect(), Some(FaultEffect::Delay | FaultEffect::LateDuplication)),
         };
         self.find(&(sent..=sent), |fault| delays(fault) && fault.covers(link))
     }
@@ -164,8 +156,8 @@ impl<'a> Chain<'a> {
                 // A message that waits for a pause is delivered at the very moment at which the pause ends.
                 let waiting = VirtualTime(end.0.saturating_sub(1));
                 let holds = |fault: &Fault| {
-                    matches!(fault, Fault::Pause { .. } | Fault::Busy { .. })
-                        && fault.endpoints() == [receiver]
+                    matches!(fault.effect(), Some(FaultEffect::Pause | FaultEffect::Backlog))
+                        && fault.node().map(Endpoint::Node) == Some(receiver)
                 };
                 faults.extend(self.find(&(waiting..=waiting), holds));
             }
@@ -187,7 +179,7 @@ impl<'a> Chain<'a> {
         let crash = end
             .filter(|&(end, step)| end <= last && step.after.down)
             .and_then(|(end, _)| self.outage(node, end, end));
-        let faults = self.on_node(node, &period, |fault| matches!(fault, Fault::Pause { .. }));
+        let faults = self.on_node(node, &period, &[FaultEffect::Pause]);
         Some(Clause::new(Hindrance::Paused(step, end.map(|(_, step)| step)), faults).and(crash))
     }
 
@@ -211,8 +203,10 @@ impl<'a> Chain<'a> {
 
     /// Says that a client was paused or down in a period, if it was.
     pub(super) fn client_outage(&self, client: ClientId, period: &Period) -> Option<Clause<'a>> {
-        let outages = [Fault::PauseClient { client }, Fault::ClientCrash { client }];
-        let faults = self.find(period, |part| outages.contains(part));
+        let faults = self.find(period, |part| {
+            matches!(part.effect(), Some(FaultEffect::Pause | FaultEffect::ClientCrash))
+                && part.endpoints() == [Endpoint::Client(client)]
+        });
         (!faults.is_empty()).then(|| Clause::new(Hindrance::Unresponsive(client), faults))
     }
 

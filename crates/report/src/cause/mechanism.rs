@@ -3,11 +3,10 @@
 use std::fmt;
 
 use anachron_sorted::SortedSet;
-use anachron_world::Fault;
+use anachron_world::{Fault, FaultEffect};
 
 use super::chain::Chain;
 use super::faults::Faults;
-use super::settings::Setting;
 use crate::phrases::list;
 use crate::trace_index::Fate;
 
@@ -31,7 +30,8 @@ impl Mechanism {
             } else if let Some((environment, number)) =
                 chain.environment.zip(chain.trace.faults[index].number)
             {
-                faults.extend(environment.faults[number].fault.parts().iter().map(kind));
+                let parts = environment.faults[number].fault.parts();
+                faults.extend(parts.iter().filter_map(Fault::effect).map(FaultEffect::noun));
             }
         }
         Self { effects, faults }
@@ -60,22 +60,6 @@ fn effect(fate: Fate) -> Option<&'static str> {
         Fate::LostInCrash { .. } => "an update that a restart erased",
         Fate::Unknown | Fate::Held => return None,
     })
-}
-
-fn kind(part: &Fault) -> &'static str {
-    match part {
-        _ if part.crash_target().is_some() => "a crash",
-        Fault::ClientCrash { .. } => "a client's crash",
-        Fault::Pause { .. } | Fault::PauseClient { .. } | Fault::Busy { .. } => "a pause",
-        Fault::Partition { .. } | Fault::Isolate { .. } | Fault::Cut { .. } | Fault::Flapping { .. } => {
-            "a partition"
-        }
-        Fault::Lossy { .. } => Setting::Loss.noun(),
-        Fault::ClockStep { .. } => Setting::ClockOffsets.noun(),
-        Fault::ClockDrift { .. } | Fault::ClockFreeze { .. } => Setting::ClockDrift.noun(),
-        _ if part.links().is_some() => "a delay",
-        _ => "a disk fault",
-    }
 }
 
 /// Formats as `an expired lease, due to a pause`. Empty if nothing is known.

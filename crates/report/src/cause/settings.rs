@@ -1,7 +1,7 @@
 //! Finds the settings of a cluster that act like permanent faults, such as message loss and clock offsets.
 
 use anachron_vocabulary::{NodeId, Ratio};
-use anachron_world::{Environment, Link};
+use anachron_world::{Environment, FaultEffect, Link};
 
 use super::chain::Chain;
 
@@ -50,11 +50,11 @@ impl Setting {
 
     pub(super) fn noun(self) -> &'static str {
         match self {
-            Self::Loss => "message loss",
+            Self::Loss => FaultEffect::Loss.noun(),
             Self::Duplication => "message duplication",
             Self::Reordering => "message reordering",
-            Self::ClockOffsets => "clock skew",
-            Self::ClockDrift => "clock drift",
+            Self::ClockOffsets => FaultEffect::WallClock.noun(),
+            Self::ClockDrift => FaultEffect::ClockRate.noun(),
         }
     }
 }

@@ -3,7 +3,7 @@
 use std::cell::Cell;
 
 use anachron_vocabulary::{Endpoint, NodeId, VirtualTime};
-use anachron_world::{Fault, Field, ScheduledFault};
+use anachron_world::{Fault, FaultEffect, Field, ScheduledFault, TargetType};
 use serde_json::{Value as Json, json};
 
 use super::names::{FIRST_FOLLOWER_ID, LEADER_ID, Names, REST_ID};
@@ -89,7 +89,8 @@ fn action(fault: &Fault, names: &Names<'_>) -> Result<Action, WriteError> {
     }) {
         return Err(WriteError::new("cannot write a fault whose parts differ in type or parameters"));
     }
-    let end_field = matches!(kind, "crash" | "crash-writing" | "crash-syncing" | "kill").then_some("restart");
+    let end_field =
+        matches!(first.effect(), Some(FaultEffect::Crash | FaultEffect::CrashAt(_))).then_some("restart");
     let targets = match first {
         Fault::Partition { groups } => {
             let group = |group: &Vec<Endpoint>| {
@@ -100,7 +101,7 @@ fn action(fault: &Fault, names: &Names<'_>) -> Result<Action, WriteError> {
             Targets::Value(json!(groups.iter().map(group).collect::<Vec<_>>()))
         }
         Fault::Isolate { alone: isolated } => Targets::Value(names.endpoints(isolated)),
-        Fault::ClientCrash { .. } | Fault::SessionExpiry { .. } => {
+        _ if first.row().is_some_and(|row| row.targets == TargetType::Clients) => {
             Targets::Value(names.endpoints(&fault.endpoints()))
         }
         first => match first.links() {

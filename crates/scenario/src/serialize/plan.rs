@@ -26,7 +26,7 @@ fn write_groups(entries: &[RandomEntry], node_names: &[String]) -> Map<String, J
     let mut omit = None;
     for entry in entries {
         let RandomEntry::Recurring(fault) = entry else { continue };
-        let (name, parameters) = fault.kind.details();
+        let (row, parameters) = fault.kind.details();
         let object = match &fault.interval {
             Interval::Every(every) => Object::default().with("every", random_time(every)),
             Interval::Uptime(uptime) => Object::default().with("uptime", random_time(uptime)),
@@ -37,7 +37,7 @@ fn write_groups(entries: &[RandomEntry], node_names: &[String]) -> Map<String, J
             .with_unless(fault.kind.is_instantaneous(), "lasting", random_time(&fault.lasting))
             .with_some("nodes", nodes);
         object.0.extend(fields(&parameters).0);
-        groups[fault.scope as usize].0.insert(name.to_owned(), object.into());
+        groups[fault.scope as usize].0.insert(row.name.to_owned(), object.into());
         omit = fault.omit.or(omit);
     }
     let mut object = Object::default().with_some("omit", omit.map(ratio));

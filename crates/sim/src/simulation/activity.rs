@@ -6,6 +6,7 @@
 use anachron_node::{ClockReads, IgnoredCommand};
 use anachron_trace::{Activity, Idle, Loss};
 use anachron_vocabulary::{ClientId, Endpoint, NodeId, VirtualTime};
+use anachron_world::{DiskAccess, FaultEffect, Magnitude};
 
 use super::Simulation;
 use crate::replicas::Replicas;
@@ -105,16 +106,13 @@ impl Simulation<'_> {
             return;
         }
         for part in self.faults[index].fault.parts() {
-            match part {
+            match part.effect().zip(part.node()) {
                 // The final probes restart such a node, but its reads then come too late.
-                Fault::ClockStep { node, .. }
-                | Fault::ClockDrift { node, .. }
-                | Fault::ClockFreeze { node }
-                    if self.is_down_for_good(*node) => {}
-                &Fault::ClockStep { node, .. } => {
+                Some((effect, node)) if effect.changes_clock() && self.is_down_for_good(node) => {}
+                Some((FaultEffect::WallClock, node)) => {
                     self.activity.unread_steps.push(UnreadClock { fault: index, node });
                 }
-                &(Fault::ClockDrift { node, .. } | Fault::ClockFreeze { node }) => {
+                Some((FaultEffect::ClockRate, node)) => {
                     self.activity.unread_rates.push(UnreadClock { fault: index, node });
                 }
                 _ if self.activity.watched.last() == Some(&index) => {}
@@ -193,36 +191,39 @@ impl Simulation<'_> {
 
     /// Returns whether starting a fault has an effect, or else what it is waiting for.
     fn effect_at_start(&self, fault: &Fault) -> Result<(), Idle> {
-        match fault {
+        let Some(effect) = fault.effect() else { return Ok(()) };
+        let is_finished = |endpoint: &Endpoint| matches!(endpoint, Endpoint::Client(client) if self.clients[client.index()].is_finished());
+        let has_timer = |node: NodeId| self.processes[node.index()].timers.is_any_set();
+        match effect {
             _ if is_zero(fault) => Err(Idle::Zero),
-            Fault::SlowMessages { .. } => Err(Idle::NoSuchMessage),
-            Fault::Partition { .. } | Fault::Isolate { .. } => Err(Idle::NoMessage),
-            _ if fault.links().is_some() => Err(Idle::NoMessage),
-            Fault::Pause { .. } | Fault::Busy { .. } => Err(Idle::NoInput),
-            Fault::Rot { .. } => Err(Idle::NoRestart),
-            Fault::ClientCrash { client } | Fault::SessionExpiry { client }
-                if self.now > VirtualTime::ZERO && self.clients[client.index()].is_finished() =>
+            _ if matches!(fault, Fault::SlowMessages { .. }) => Err(Idle::NoSuchMessage),
+            FaultEffect::Cut
+            | FaultEffect::Loss
+            | FaultEffect::Delay
+            | FaultEffect::Duplication
+            | FaultEffect::LateDuplication => Err(Idle::NoMessage),
+            FaultEffect::Pause | FaultEffect::Backlog => Err(Idle::NoInput),
+            FaultEffect::Corruption => Err(Idle::NoRestart),
+            FaultEffect::ClientCrash | FaultEffect::SessionEnd
+                if self.now > VirtualTime::ZERO && fault.endpoints().iter().all(is_finished) =>
             {
                 Err(Idle::NoInput)
             }
-            Fault::CrashWriting { .. }
-            | Fault::CrashSyncing { .. }
-            | Fault::DiskFull { .. }
-            | Fault::FailingWrite { .. }
-            | Fault::SlowDisk { .. }
-            | Fault::LyingSync { .. } => Err(Idle::NoDiskAccess),
-            Fault::ClockStep { node, .. } | Fault::ClockDrift { node, .. } | Fault::ClockFreeze { node }
-                if self.is_down_for_good(*node) =>
+            FaultEffect::CrashAt(_)
+            | FaultEffect::DiskError(_)
+            | FaultEffect::SlowSync
+            | FaultEffect::LostSync => Err(Idle::NoDiskAccess),
+            FaultEffect::WallClock | FaultEffect::ClockRate
+                if fault.node().is_some_and(|node| self.is_down_for_good(node)) =>
             {
                 Err(Idle::NodeDown)
             }
-            Fault::ClockStep { .. } => Err(Idle::WallClockUnread),
-            Fault::ClockDrift { node, .. } | Fault::ClockFreeze { node }
-                if !self.processes[node.index()].timers.is_any_set() =>
-            {
-                Err(Idle::ClocksUnread)
-            }
-            _ => Ok(()),
+            FaultEffect::WallClock => Err(Idle::WallClockUnread),
+            FaultEffect::ClockRate if !fault.node().is_some_and(has_timer) => Err(Idle::ClocksUnread),
+            FaultEffect::Crash
+            | FaultEffect::ClientCrash
+            | FaultEffect::SessionEnd
+            | FaultEffect::ClockRate => Ok(()),
         }
     }
 
@@ -257,7 +258,10 @@ impl Simulation<'_> {
             Err(Idle::NoLeader) if is_leaderless => Some(Idle::Leaderless),
             Err(reason) => Some(reason),
         };
-        let is_unnoticed = |part: &Fault| matches!(part, Fault::LyingSync { node } if self.processes[node.index()].incarnation == 1);
+        let is_unnoticed = |part: &Fault| {
+            part.node_with(FaultEffect::LostSync)
+                .is_some_and(|node| self.processes[node.index()].incarnation == 1)
+        };
         let mut activity = Activity::default();
         activity.faults.reserve_exact(self.faults.len());
         for (&status, scheduled) in self.activity.faults.iter().zip(self.faults.iter()) {
@@ -289,45 +293,41 @@ fn effect(fault: &Fault, occasion: Occasion<'_>) -> Result<(), Idle> {
         true => Err(Idle::Chance),
         false => Err(Idle::NotStarted),
     };
-    match (fault, occasion) {
-        (
-            Fault::Partition { .. } | Fault::Isolate { .. } | Fault::Cut { .. } | Fault::Flapping { .. },
-            Occasion::Arrived(link, loss),
-        ) => on_link(link, loss == Some(Loss::Cut)),
-        (Fault::Lossy { .. }, Occasion::Arrived(link, loss)) => on_link(link, loss == Some(Loss::Dropped)),
-        (
-            Fault::Slow { .. } | Fault::Narrow { .. } | Fault::Reordering { .. },
-            Occasion::Sent { link, .. },
-        ) => on_link(link, true),
-        (
-            Fault::Duplicating { .. } | Fault::DelayedDuplicates { .. },
-            Occasion::Sent { link, is_duplicated },
-        ) => on_link(link, is_duplicated),
-        (Fault::SlowMessages { messages, .. }, Occasion::SentType(link, name)) if messages == name => {
-            on_link(link, true)
+    if let Fault::SlowMessages { messages, .. } = fault {
+        return match occasion {
+            Occasion::SentType(link, name) if messages == name => on_link(link, true),
+            _ => Err(Idle::NotStarted),
+        };
+    }
+    match (fault.effect().ok_or(Idle::NotStarted)?, occasion) {
+        (FaultEffect::Cut, Occasion::Arrived(link, loss)) => on_link(link, loss == Some(Loss::Cut)),
+        (FaultEffect::Loss, Occasion::Arrived(link, loss)) => on_link(link, loss == Some(Loss::Dropped)),
+        (FaultEffect::Delay, Occasion::Sent { link, .. }) => on_link(link, true),
+        (FaultEffect::Duplication | FaultEffect::LateDuplication, Occasion::Sent { link, is_duplicated }) => {
+            on_link(link, is_duplicated)
         }
-        (Fault::Pause { node }, Occasion::Deferred(target) | Occasion::Boot(target))
-        | (Fault::Busy { node, .. }, Occasion::Processed(target))
-        | (Fault::Rot { node, .. }, Occasion::Boot(target))
-        | (Fault::CrashWriting { node, .. } | Fault::DiskFull { node }, Occasion::WriteCrash(target))
-        | (Fault::SlowDisk { node, .. }, Occasion::SyncStarted(target))
+        (FaultEffect::Pause, Occasion::Deferred(node) | Occasion::Boot(node))
+        | (FaultEffect::Backlog, Occasion::Processed(node))
+        | (FaultEffect::Corruption, Occasion::Boot(node))
         | (
-            Fault::CrashSyncing { node, .. } | Fault::FailingWrite { node } | Fault::LyingSync { node },
-            Occasion::SyncDue(target),
-        ) if *node == target && !is_zero(fault) => Ok(()),
+            FaultEffect::CrashAt(DiskAccess::Write) | FaultEffect::DiskError(DiskAccess::Write),
+            Occasion::WriteCrash(node),
+        )
+        | (FaultEffect::SlowSync, Occasion::SyncStarted(node))
+        | (
+            FaultEffect::CrashAt(DiskAccess::Sync)
+            | FaultEffect::DiskError(DiskAccess::Sync)
+            | FaultEffect::LostSync,
+            Occasion::SyncDue(node),
+        ) if fault.node() == Some(node) && !is_zero(fault) => Ok(()),
         _ => Err(Idle::NotStarted),
     }
 }
 
 fn is_zero(fault: &Fault) -> bool {
-    match fault {
-        Fault::Lossy { drop: probability, .. }
-        | Fault::Duplicating { duplicate: probability, .. }
-        | Fault::Reordering { reorder: probability, .. } => probability.is_zero(),
-        Fault::Slow { extra: delay, .. }
-        | Fault::SlowMessages { extra: delay, .. }
-        | Fault::SlowDisk { extra: delay, .. }
-        | Fault::Busy { each: delay, .. } => *delay == Distribution::ZERO,
+    match fault.magnitude() {
+        Some(Magnitude::Probability(probability)) => probability.is_zero(),
+        Some(Magnitude::Delay(delay)) => *delay == Distribution::ZERO,
         _ => false,
     }
 }

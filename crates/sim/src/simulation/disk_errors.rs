@@ -29,7 +29,7 @@ impl Simulation<'_> {
         }
         let mut random = self.streams.crash(node, self.now);
         let process = &mut self.processes[node.index()];
-        process.handled_disk_errors += std::mem::take(&mut process.crash_on_sync).len();
+        process.faults.handled_disk_errors += std::mem::take(&mut process.faults.crash_on_sync).len();
         process.cancelled_syncs = process.pending_syncs;
         process.journal.crash(
             replicas.records(node),

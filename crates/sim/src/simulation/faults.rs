@@ -14,6 +14,28 @@ use crate::replicas::Replicas;
 use crate::timers::Timers;
 use crate::{DiskEvent, Fault, UnsyncedTail};
 
+/// The state of the active faults on one node. The default is a node without faults.
+#[derive(Default)]
+pub(crate) struct NodeFaults {
+    /// The number of active faults that keep the node down.
+    pub(super) crashes: u32,
+    /// Crashes that the next write triggers, each with its effect on the unsynced tail.
+    pub(super) crash_on_write: Vec<UnsyncedTail>,
+    /// Crashes that trigger when the next sync is about to complete.
+    pub(super) crash_on_sync: Vec<UnsyncedTail>,
+    /// The number of active crash-on-write and crash-on-sync faults that have triggered. Together they count
+    /// once in `crashes`.
+    pub(super) triggered_crashes: usize,
+    /// The number of active failing-write faults whose error the replica has handled.
+    pub(super) handled_disk_errors: usize,
+    /// The number of active faults that freeze the clock.
+    pub(super) freezes: u32,
+    /// The number of active faults that make syncs succeed without persisting anything.
+    pub(super) lying_syncs: u32,
+    /// The schedule indices of the active faults that slow the disk.
+    pub(super) slow_disks: Vec<usize>,
+}
+
 /// Returns whether a fault is implemented by [`Network::apply_faults`](crate::network::Network::apply_faults).
 fn is_network_fault(fault: &Fault) -> bool {
     fault.links().is_some() && !matches!(fault, Fault::SlowMessages { .. } | Fault::Narrow { .. })
@@ -153,16 +175,16 @@ impl Simulation<'_> {
             Fault::CrashWriting { node, tail } | Fault::CrashSyncing { node, tail } => {
                 let process = &mut self.processes[node.index()];
                 let armed = if matches!(fault, Fault::CrashWriting { .. }) {
-                    &mut process.crash_on_write
+                    &mut process.faults.crash_on_write
                 } else {
-                    &mut process.crash_on_sync
+                    &mut process.faults.crash_on_sync
                 };
                 if begins {
                     armed.push(*tail);
                 } else if armed.pop().is_none() {
-                    process.triggered_crashes -= 1;
-                    if process.triggered_crashes == 0 {
-                        process.crash_faults -= 1;
+                    process.faults.triggered_crashes -= 1;
+                    if process.faults.triggered_crashes == 0 {
+                        process.faults.crashes -= 1;
                         self.try_boot(replicas, *node);
                     }
                 }
@@ -173,9 +195,9 @@ impl Simulation<'_> {
                 self.apply_fault(replicas, &crash, begins);
             }
             Fault::FailingWrite { node }
-                if !begins && self.processes[node.index()].handled_disk_errors > 0 =>
+                if !begins && self.processes[node.index()].faults.handled_disk_errors > 0 =>
             {
-                self.processes[node.index()].handled_disk_errors -= 1;
+                self.processes[node.index()].faults.handled_disk_errors -= 1;
             }
             Fault::FailingWrite { node } => {
                 let crash = Fault::CrashSyncing { node: *node, tail: UnsyncedTail::AllButOne };
@@ -220,7 +242,7 @@ impl Simulation<'_> {
                 unreachable!("a fault is resolved before it begins")
             }
             Fault::LyingSync { node } => {
-                let lying = &mut self.processes[node.index()].lying_sync_faults;
+                let lying = &mut self.processes[node.index()].faults.lying_syncs;
                 *lying = if begins { *lying + 1 } else { *lying - 1 };
             }
         }
@@ -259,18 +281,18 @@ impl Simulation<'_> {
         };
         let indices = (0..self.active_faults.len())
             .filter(|&index| self.active_faults[index] && slows_disk(&self.faults[index].fault));
-        self.processes[node.index()].slow_disk_faults = indices.collect();
+        self.processes[node.index()].faults.slow_disks = indices.collect();
     }
 
     /// Starts or ends a fault that freezes a node's clocks.
     fn set_clock_frozen(&mut self, node: NodeId, begins: bool) {
         let process = &mut self.processes[node.index()];
         if begins {
-            process.freeze_faults += 1;
+            process.faults.freezes += 1;
             process.clock.freeze(self.now);
         } else {
-            process.freeze_faults -= 1;
-            if process.freeze_faults == 0 {
+            process.faults.freezes -= 1;
+            if process.faults.freezes == 0 {
                 process.clock.thaw(self.now);
             }
         }
@@ -289,7 +311,7 @@ impl Simulation<'_> {
         if begins {
             self.crash(replicas, node, tail, wipe);
         } else {
-            self.processes[node.index()].crash_faults -= 1;
+            self.processes[node.index()].faults.crashes -= 1;
             self.try_boot(replicas, node);
         }
     }
@@ -299,7 +321,7 @@ impl Simulation<'_> {
     fn crash(&mut self, replicas: &mut dyn Replicas, node: NodeId, tail: Option<UnsyncedTail>, wipe: bool) {
         let mut random = self.streams.crash(node, self.now);
         let process = &mut self.processes[node.index()];
-        process.crash_faults += 1;
+        process.faults.crashes += 1;
         let killed_at = process.killed_at.take_if(|_| tail.is_some());
         if wipe {
             self.observer.sometimes("disk lost", true);
@@ -308,7 +330,7 @@ impl Simulation<'_> {
         }
         // The node may already be down, or waiting for a pause to end before it boots. A node that crashes at
         // time zero has not booted yet either, but its crash is still reported.
-        let at_start = process.crash_faults == 1 && self.now == VirtualTime::ZERO;
+        let at_start = process.faults.crashes == 1 && self.now == VirtualTime::ZERO;
         if !process.is_up && !at_start {
             if let Some(tail) = tail.filter(|_| wipe || killed_at.is_some()) {
                 let records = replicas.records(node);
@@ -350,7 +372,7 @@ impl Simulation<'_> {
     }
 
     fn report_crash_on_write(&self, node: NodeId) {
-        let is_armed = !self.processes[node.index()].crash_on_write.is_empty();
+        let is_armed = !self.processes[node.index()].faults.crash_on_write.is_empty();
         self.report_disk_event(node, DiskEvent::CrashOnWrite(is_armed));
     }
 
@@ -379,20 +401,20 @@ impl Simulation<'_> {
     #[cold]
     pub(super) fn trigger_write_crash(&mut self, replicas: &mut dyn Replicas, node: NodeId) {
         self.note(Occasion::WriteCrash(node));
-        let armed = std::mem::take(&mut self.processes[node.index()].crash_on_write);
+        let armed = std::mem::take(&mut self.processes[node.index()].faults.crash_on_write);
         self.report_crash_on_write(node);
         self.trigger_crash(replicas, node, &armed);
     }
 
     /// Triggers any crashes that were waiting for a node's next sync. Returns whether the node crashed.
     pub(super) fn trigger_sync_crash(&mut self, replicas: &mut dyn Replicas, node: NodeId) -> bool {
-        let armed = std::mem::take(&mut self.processes[node.index()].crash_on_sync);
+        let armed = std::mem::take(&mut self.processes[node.index()].faults.crash_on_sync);
         self.trigger_crash(replicas, node, &armed)
     }
 
     fn trigger_crash(&mut self, replicas: &mut dyn Replicas, node: NodeId, armed: &[UnsyncedTail]) -> bool {
         let Some(&tail) = armed.last() else { return false };
-        self.processes[node.index()].triggered_crashes += armed.len();
+        self.processes[node.index()].faults.triggered_crashes += armed.len();
         self.crash(replicas, node, Some(tail), false);
         true
     }
@@ -400,7 +422,7 @@ impl Simulation<'_> {
     /// Boots a node that is down, unless a fault keeps it down or paused, or its journal is unreadable.
     pub(super) fn try_boot(&mut self, replicas: &mut dyn Replicas, node: NodeId) {
         let process = &self.processes[node.index()];
-        if process.is_up || process.crash_faults > 0 {
+        if process.is_up || process.faults.crashes > 0 {
             return;
         }
         self.note(Occasion::Boot(node));

@@ -204,7 +204,8 @@ impl RecurringFault {
     /// Returns whether a run omits this entry or its whole family.
     fn is_omitted(&self, seed: u64, stream: usize) -> bool {
         let Some(probability) = self.omit else { return false };
-        let family = if self.scope == Scope::Clients { FaultFamily::Clients } else { self.kind.family() };
+        let family =
+            if self.scope == Scope::Clients { FaultFamily::Clients } else { self.kind.row().effect.family() };
         [stream, FIRST_FAMILY_INDEX + family as usize]
             .iter()
             .any(|&stream| probability.happens(FaultRng::for_omission(seed, stream).bits()))

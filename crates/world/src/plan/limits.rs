@@ -4,7 +4,7 @@ use anachron_vocabulary::{NodeId, VirtualTime};
 
 use super::generate::Candidate;
 use super::{FaultPlan, RandomEntry};
-use crate::{Fault, FaultKind, ScheduledFault};
+use crate::{Fault, FaultEffect, FaultKind, ScheduledFault};
 
 /// Removes the parts of a fault for which `keep` returns `false`.
 fn retain_parts(fault: &mut Fault, mut keep: impl FnMut(&Fault) -> bool) {
@@ -54,7 +54,7 @@ pub(super) fn limit_nodes_down(plan: &FaultPlan, nodes: u16, candidates: &mut [C
     let corruptions: Vec<ScheduledFault> = candidates
         .iter()
         .map(|candidate| &candidate.scheduled)
-        .filter(|scheduled| scheduled.fault.any_part(&|part| matches!(part, Fault::Rot { .. })))
+        .filter(|scheduled| scheduled.fault.any_part(&|part| part.effect() == Some(FaultEffect::Corruption)))
         .cloned()
         .collect();
     let mut outages: Vec<Outage> = Vec::new();
@@ -97,10 +97,7 @@ pub(super) fn limit_nodes_down(plan: &FaultPlan, nodes: u16, candidates: &mut [C
 }
 
 fn stopped_node(part: &Fault) -> Option<NodeId> {
-    match part {
-        Fault::Pause { node } => Some(*node),
-        _ => part.crash_target(),
-    }
+    part.node_with(FaultEffect::Pause).or(part.crash_target())
 }
 
 /// Returns when a node is up again. If it finds a corrupt record at its restart, it stays down until that is repaired.

@@ -4,7 +4,7 @@ use std::sync::atomic::AtomicBool;
 
 use anachron_checker::VerdictKind;
 use anachron_history::{History, Record};
-use anachron_sim::{Environment, FinalState, Run};
+use anachron_sim::{Environment, Fault, FinalState, Run};
 use anachron_sorted::SortedMap;
 use anachron_vocabulary::{Key, NodeId, Operation, OperationId, Outcome, Reply, Value};
 
@@ -13,7 +13,6 @@ use crate::Experiment;
 use crate::assess::{Finding, Kind, removes};
 use crate::check::{Limits, check_history};
 use crate::requirements::home;
-use crate::strategy::obligations::loses_synced_data;
 use crate::strategy::{Promises, Survives};
 use crate::workload::workload_records;
 
@@ -34,7 +33,7 @@ impl Promised {
     ) -> Option<Finding> {
         let promises = self.operations?;
         let keeps_disks =
-            !environment.faults.iter().any(|scheduled| scheduled.fault.any_part(&loses_synced_data));
+            !environment.faults.iter().any(|scheduled| scheduled.fault.any_part(&Fault::loses_synced_data));
         let settled = run.rest.as_ref().filter(|state| state.convergence() == Some(true) && state.progressed);
         let mut nodes = (0..environment.nodes).map(NodeId);
         let reads_only_replicas = promises.reads_only_replicas

@@ -38,19 +38,15 @@ pub(in crate::campaign) fn find_excess(
         return Some("a node restarts, but the program keeps nothing in `ANACHRON_DISK`".to_owned());
     }
 
-    if has_fault(&|part| matches!(part, Fault::LyingSync { .. } | Fault::Rot { unnoticed: true, .. })) {
+    let is_wipe = |part: &Fault| matches!(part, Fault::Crash { wipe: true, .. });
+    if has_fault(&|part| part.loses_synced_data() && !is_wipe(part)) {
         return Some("a disk loses synced data".to_owned());
     }
-
-    let erases_disk = has_fault(&|part| matches!(part, Fault::Crash { wipe: true, .. }));
-    if erases_disk && !experiment.strategy.tolerates_disk_loss() {
+    if has_fault(&is_wipe) && !experiment.strategy.tolerates_disk_loss() {
         return Some("a disk is erased".to_owned());
     }
 
     let Clocks::DriftWithin(bound) = mode.clocks else { return None };
-    has_fault(&|part| match part {
-        Fault::ClockDrift { ppm, .. } => ppm.unsigned_abs() > bound,
-        _ => matches!(part, Fault::ClockFreeze { .. }),
-    })
-    .then(|| format!("a clock drifts by more than the {bound} ppm that the mode tolerates"))
+    has_fault(&|part| part.exceeds_drift(bound))
+        .then(|| format!("a clock drifts by more than the {bound} ppm that the mode tolerates"))
 }

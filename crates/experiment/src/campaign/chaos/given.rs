@@ -3,7 +3,7 @@
 mod assumptions;
 
 use anachron_scenario::{Model, Scenario, Variant, parse_duration};
-use anachron_sim::plan::{FaultPlan, Interval, RandomEntry, Topology};
+use anachron_sim::plan::{FaultEffect, FaultPlan, Interval, RandomEntry, Topology};
 use anachron_sim::{ClientPlan, Distribution, Workload};
 use anachron_vocabulary::{VirtualDuration, VirtualTime};
 use serde_json::Value as Json;
@@ -250,13 +250,13 @@ impl Given {
         self.size().map(|_| &self.scenario)
     }
 
-    /// Returns whether a kind of fault would leave the clocks as the user has named them.
-    pub(super) fn allows(&self, kind: Kind) -> bool {
+    /// Returns whether a fault with this effect would leave the clocks as the user has named them.
+    pub(super) fn allows(&self, effect: FaultEffect) -> bool {
         let names_other_than =
             |field: &str| self.named.iter().any(|path| path.starts_with("cluster.clock") && path != field);
-        match kind {
-            Kind::ClockStep => !names_other_than("cluster.clock_drift_ppm"),
-            Kind::ClockDrift | Kind::ClockFreeze => !names_other_than("cluster.clock_skew"),
+        match effect {
+            FaultEffect::WallClock => !names_other_than("cluster.clock_drift_ppm"),
+            FaultEffect::ClockRate => !names_other_than("cluster.clock_skew"),
             _ => true,
         }
     }
@@ -389,11 +389,7 @@ impl Given {
         scenario.clients.extend(probes);
 
         scenario.fault_plan.entries.retain(|entry| match entry {
-            RandomEntry::Recurring(fault) => match fault.kind.name() {
-                "clock-step" => self.allows(Kind::ClockStep),
-                "clock-drift" | "clock-freeze" => self.allows(Kind::ClockDrift),
-                _ => true,
-            },
+            RandomEntry::Recurring(fault) => self.allows(fault.kind.row().effect),
             _ => true,
         });
         if self.omits_commands {
@@ -498,7 +494,7 @@ impl Given {
         let heals = draft.scenario.recovery.heal;
         swarm.timeout = swarm.timeout.saturating_mul(draft.slowdown);
         swarm.max_crashed = swarm.max_crashed.min(self.max_crashed(&draft.scenario));
-        if !self.allows(Kind::ClockDrift) {
+        if !self.allows(FaultEffect::ClockRate) {
             swarm.max_drift_ppm = 0;
         }
         // Restoring the members would prolong the run.
@@ -507,7 +503,7 @@ impl Given {
             || heals && self.names("duration");
         swarm.kinds.retain(|kind| match kind {
             _ if self.fixes_faults() => false,
-            Kind::ClockStep | Kind::ClockDrift | Kind::ClockFreeze => self.allows(*kind),
+            _ if kind.effect().is_some_and(|effect| !self.allows(effect)) => false,
             Kind::Membership if fixes_members => false,
             _ => !(COMMANDS.contains(kind) && (self.names("operator") || self.omits_commands)),
         });

@@ -4,7 +4,7 @@
 //! whose other timeouts are short can still recover afterwards.
 
 use anachron_scenario::Scenario;
-use anachron_sim::plan::{Interval, RandomEntry};
+use anachron_sim::plan::{Interval, RandomEntry, TimeMut};
 use anachron_sim::{ClientPlan, Distribution, Fault, Workload};
 use anachron_vocabulary::{Endpoint, VirtualDuration, VirtualTime};
 
@@ -143,19 +143,16 @@ impl Scale {
     }
 
     fn fault(self, fault: &mut Fault) {
-        match fault {
-            Fault::Together(parts) | Fault::AtLeader(parts) => {
-                for part in parts {
-                    self.fault(part);
-                }
+        if let Fault::Together(parts) | Fault::AtLeader(parts) = fault {
+            for part in parts {
+                self.fault(part);
             }
-            Fault::Slow { extra, .. }
-            | Fault::SlowMessages { extra, .. }
-            | Fault::SlowDisk { extra, .. }
-            | Fault::Busy { each: extra, .. } => self.distribution(extra),
-            Fault::Flapping { period, .. } => self.duration(period),
-            Fault::ClockStep { by, .. } => *by = by.saturating_mul(self.0.cast_signed()),
-            _ => {}
+        }
+        match fault.time_mut() {
+            Some(TimeMut::Delay(delay)) => self.distribution(delay),
+            Some(TimeMut::Period(period)) => self.duration(period),
+            Some(TimeMut::Step(by)) => *by = by.saturating_mul(self.0.cast_signed()),
+            None => {}
         }
     }
 }

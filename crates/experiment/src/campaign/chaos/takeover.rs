@@ -3,6 +3,7 @@
 //! Every timing assumption is at its limit in that moment. Independent faults rarely add a clock error or a restart just then.
 
 use anachron_scenario::Scenario;
+use anachron_sim::plan::FaultEffect;
 use anachron_sim::{Distribution, Fault};
 use anachron_vocabulary::{Endpoint, NodeId, OperatorCommand, VirtualDuration, VirtualTime};
 
@@ -40,7 +41,7 @@ impl Chaos<'_> {
             disk.sync = Distribution::Constant(divide(latency, 10));
         }
         scenario.cluster.network.between_nodes.latency = delay;
-        let may_step_clocks = self.given.is_none_or(|given| given.allows(Kind::ClockStep));
+        let may_step_clocks = self.given.is_none_or(|given| given.allows(FaultEffect::WallClock));
         let mut leader = NodeId(0);
         let mut start = draft.window.start + rng.millis(70, 150);
         while start + MIN_LENGTH < draft.window.end {

@@ -178,7 +178,7 @@ static LAMPORT_DESCRIPTION: Description = describe(LAMPORT)
     .prerequisites(&[LAMPORT_PREREQUISITES, PREREQUISITES])
     .base_mode(|subject| if favours_majorities(subject) { "lamport-majorities" } else { "lamport-one" });
 
-/// The released runs of `lamport` draw all of `OPTIONS`, and discard the values that it rejects.
+/// The runs of `lamport` draw all of `OPTIONS`, and discard the values that it rejects. Saved seeds depend on those draws.
 const fn describe(entry: StrategyEntry) -> Description {
     Description::new(entry, OPTIONS, promises)
         .features(FEATURES)

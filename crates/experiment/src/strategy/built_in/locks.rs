@@ -122,7 +122,7 @@ const OPTIONS: &[OptionRow] = &[
     RESEND_INTERVAL,
 ];
 
-/// The options of `redlock`, after two that it rejects. Its released runs draw those, and discard their values.
+/// The options of `redlock`, after two that it rejects. Its runs draw those and discard their values, and saved seeds depend on that.
 const REDLOCK_DRAWS: &[OptionRow] = &[
     ELECTION,
     HEARTBEAT_INTERVAL,

@@ -2,19 +2,16 @@
 
 use anachron_node::OperatorCommand;
 use anachron_scenario::{Cluster, Scenario};
-use anachron_sim::plan::FaultKind;
-use anachron_sim::{AfterTimeout, Fault, Link, ScheduledFault, Workload};
+use anachron_sim::plan::{FaultEffect, FaultType};
+use anachron_sim::{AfterTimeout, Link, ScheduledFault, Workload};
 
 use super::{Need, Remedy, Subject};
-
-/// The faults after which a node boots again, at the latest when the cluster heals.
-const CRASHES: [&str; 7] =
-    ["crash", "kill", "crash-writing", "crash-syncing", "crash-all", "disk-full", "failing-write"];
+use crate::strategy::obligations::may_lose_synced_data;
 
 /// A node that boots after a crash.
 pub const RESTART: Need = Need::Feature {
     what: "a node that restarts",
-    is_present: |subject| subject.has_fault(&CRASHES),
+    is_present: |subject| subject.has_fault_among(&subject.scenario.faults, |row| row.effect.may_crash()),
     remedy: |subject| {
         // By default, a random crash must leave a majority running.
         let limit =
@@ -40,7 +37,7 @@ pub const PARTITION: Need = Need::Feature {
 /// A wall clock that jumps.
 pub const CLOCK_STEP: Need = Need::Feature {
     what: "a clock step",
-    is_present: |subject| subject.has_fault(&["clock-step"]),
+    is_present: |subject| subject.has_effect(&[FaultEffect::WallClock]),
     remedy: |subject| Remedy::Pass(subject.random_fault("clock-step", "at_most")),
 };
 
@@ -49,7 +46,7 @@ pub const SLOW_NODE: Need = Need::Feature {
     what: "a slow node",
     is_present: |subject| {
         let cluster = &subject.scenario.cluster;
-        subject.has_fault(&["pause", "busy", "slow-disk"])
+        subject.has_effect(&[FaultEffect::Pause, FaultEffect::Backlog, FaultEffect::SlowSync])
             || cluster.disks != Cluster::with_nodes(cluster.nodes.len()).disks
     },
     remedy: |subject| Remedy::Pass(subject.random_fault("pause", "lasting")),
@@ -61,7 +58,7 @@ pub const DUPLICATES: Need = Need::Feature {
     is_present: |subject| {
         let network = &subject.scenario.cluster.network;
         network.exceptions.values().chain([&network.between_nodes]).any(|link| !link.duplicate.is_zero())
-            || subject.has_fault(&["duplicating", "delayed-duplicates"])
+            || subject.has_effect(&[FaultEffect::Duplication, FaultEffect::LateDuplication])
     },
     remedy: |_| Remedy::Pass("--set cluster.network.duplicate=0.1".to_owned()),
 };
@@ -128,26 +125,30 @@ impl Subject<'_> {
             }
             all => all,
         };
-        self.has_fault_among(faults, &CRASHES)
+        self.has_fault_among(faults, |row| row.effect.may_crash())
     }
 
     /// Returns whether a node may lose data that it has synced.
     pub fn loses_synced_data(self) -> bool {
-        let wipes = |part: &Fault| matches!(part, Fault::Crash { wipe: true, .. });
-        self.has_fault(&["lying-sync", "rot"])
-            || self.scenario.faults.iter().any(|scheduled| scheduled.fault.any_part(&wipes))
-            || self.scenario.fault_plan.recurring().any(|fault| fault.kind == FaultKind::Wipe)
+        may_lose_synced_data(self.scenario) || self.has_effect(&[FaultEffect::Corruption])
     }
 
-    /// Returns whether a scheduled or random fault is of one of these kinds.
-    fn has_fault(self, kinds: &[&str]) -> bool {
-        self.has_fault_among(&self.scenario.faults, kinds)
+    /// Returns whether a scheduled or random fault has one of these names.
+    fn has_fault(self, names: &[&str]) -> bool {
+        self.has_fault_among(&self.scenario.faults, |row| names.contains(&row.name))
     }
 
-    fn has_fault_among(self, faults: &[ScheduledFault], kinds: &[&str]) -> bool {
-        let is_match = |part: &Fault| part.name().is_some_and(|name| kinds.contains(&name));
-        self.scenario.fault_plan.recurring().any(|fault| kinds.contains(&fault.kind.name()))
-            || faults.iter().any(|scheduled| scheduled.fault.any_part(&is_match))
+    /// Returns whether a scheduled or random fault has one of these effects.
+    fn has_effect(self, effects: &[FaultEffect]) -> bool {
+        self.has_fault_among(&self.scenario.faults, |row| effects.contains(&row.effect))
+    }
+
+    /// Returns whether the row of a random fault, or of one of `faults`, matches.
+    fn has_fault_among(self, faults: &[ScheduledFault], is_match: impl Fn(&FaultType) -> bool) -> bool {
+        self.scenario.fault_plan.recurring().any(|fault| is_match(fault.kind.row()))
+            || faults
+                .iter()
+                .any(|scheduled| scheduled.fault.any_part(&|part| part.row().is_some_and(&is_match)))
     }
 
     /// Returns the arguments that inject a fault about four times per run. `size` names its other field.

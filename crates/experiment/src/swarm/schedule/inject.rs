@@ -2,6 +2,7 @@
 //!
 //! Every fault has a form that a scenario file can express. For example, a suspension is two faults, a cut and a pause.
 
+use anachron_sim::plan::FaultEffect;
 use anachron_sim::{ClientPlan, Distribution, Fault, ScheduledFault, UnsyncedTail, Workload};
 use anachron_vocabulary::{Endpoint, NodeId, OperatorCommand, VirtualDuration, VirtualTime};
 
@@ -143,8 +144,8 @@ impl Schedule<'_> {
             Target::Node(node) => (fault(node, false), None),
             Target::Leader if links == Links::All => (fault(peer, false), None),
             Target::Leader => {
-                // Earlier versions cannot read the target `followers`, so the fault lists all nodes as
-                // peers. Its label is built from a copy that excludes the leader.
+                // The fault lists all nodes as peers, and saved scenarios and fingerprints depend on that form. Its
+                // label is built from a copy that excludes the leader.
                 let example_leader = NodeId(u16::from(peer == NodeId(0)));
                 let mut for_label = vec![Fault::Together(Vec::new()); example_leader.index()];
                 for_label.push(fault(example_leader, false));
@@ -213,9 +214,9 @@ impl Schedule<'_> {
     /// Returns whether a fault can be added. It must not crash a node that is already crashed, which a
     /// scenario file does not allow, or exceed the limit on nodes that are down.
     pub(super) fn is_within_limits(&self, fault: &Fault, [at, until]: Span) -> bool {
-        let stopped_node = |part: &Fault| match part {
-            Fault::Pause { node } => Some((*node, false)),
-            _ => Some((part.crash_target()?, part.downed_node().is_some())),
+        let stopped_node = |part: &Fault| {
+            let node = part.node_with(FaultEffect::Pause).or(part.crash_target())?;
+            Some((node, part.downed_node().is_some()))
         };
         let Some((node, is_crash)) = fault.parts().iter().find_map(stopped_node) else { return true };
         let overlaps = |other: &&ScheduledFault| other.at < until && other.until.is_none_or(|end| at < end);
