@@ -1,7 +1,7 @@
 //! Defines what it means for a run to fail, whether it ran a strategy, a node program or a cluster.
 //!
 //! ```text
-//! seed ─▶ Assessor ─▶ Assessment ─┬▶ Policy ─▶ severity ─▶ status, exit code
+//! seed ─▶ Assessor ─▶ Assessment ─┬▶ judge ─▶ severity ─▶ status, exit code
 //!                                 ├▶ cause ─▶ groups of failures
 //!                                 └▶ symptoms ─▶ what shrinking preserves
 //! ```
@@ -15,22 +15,20 @@ mod driver;
 pub(crate) mod failures;
 mod members;
 mod observer;
-mod policy;
 mod promised;
 mod recovery;
 mod simulation;
 mod states;
 
+pub use crate::judge::{Expectation, Findings, Policy, Problem, Severity, judge};
 pub use crate::requirements::{Promised, Requirements};
 pub use crate::result::{
-    Assessment, DETERMINISM, Evidence, Excused, Expectation, Finding, Kind, LINEARIZABILITY, Severity,
-    TEST_ERROR, UNANSWERED, Unanswered,
+    Assessment, DETERMINISM, Evidence, Excused, Finding, Kind, LINEARIZABILITY, TEST_ERROR, UNANSWERED,
+    Unanswered,
 };
 pub use assessor::{AssessedRun, Assessor, Explain, Observed, Recording, Variants};
 pub use driver::{Retry, SeedSearch, Subject, assess_with_retry};
 pub use failures::unexpected_failures;
 pub(crate) use members::{removed_nodes, removes};
-pub use policy::Policy;
 pub use promised::DRILL;
 pub(crate) use promised::{Backlog, failed_drill};
-pub(crate) use simulation::Checked;

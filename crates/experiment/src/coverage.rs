@@ -38,7 +38,6 @@ pub use notes::CUT_SHORT;
 pub(crate) use notes::{OPTION_EFFECTS, SearchNote};
 pub use programs::{Miss, Request};
 pub use warnings::CoverageWarning;
-pub(crate) use warnings::Doubt;
 
 /// What some runs have exercised: their operations, and either the faults, commands and options of their scenario or the states
 /// that a campaign looks for.

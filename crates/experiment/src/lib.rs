@@ -9,7 +9,8 @@
 //! |---|---|
 //! | The built-in strategies | `strategy/built_in/` |
 //! | Building an `Experiment`, and simulating it | `prepare.rs` and `run.rs` |
-//! | Running and assessing a seed, and what counts as a pass | `assess/assessor.rs` and `assess/policy.rs` |
+//! | Running and assessing a seed | `assess/assessor.rs` |
+//! | What counts as a pass | `judge.rs` |
 //! | The findings of a strategy's run | `assess/simulation.rs` |
 //! | The requirements of a scenario's `checks` object | `requirements.rs`, and `assess/promised.rs`, which applies them |
 //! | The result of a run, and its assessment | `result.rs` |
@@ -36,6 +37,7 @@ mod coverage;
 pub mod determinism;
 mod events;
 pub mod explore;
+mod judge;
 pub mod matrix;
 mod measurement;
 pub mod metrics;

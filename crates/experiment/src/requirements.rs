@@ -8,6 +8,7 @@ mod review;
 use anachron_scenario::{Against, Check, Scenario, Variant};
 use anachron_vocabulary::VirtualTime;
 
+use crate::judge::Policy;
 use crate::strategy::{Declared, Mode, StrategyEntry};
 pub use probes::incomplete_after_healing;
 pub(crate) use probes::{
@@ -50,6 +51,18 @@ impl Requirements {
             rejects_weak_histories: false,
             promised: None,
         }
+    }
+
+    /// Returns a command's policy with what the scenario adds to it.
+    pub fn apply_to(&self, policy: Policy) -> Policy {
+        let mut policy = policy.requiring_recovery();
+        if self.promised.is_some() && !self.mode.is_linearizable() {
+            policy = policy.requiring_promises();
+        }
+        if !self.rejects_weak_histories {
+            policy = policy.requiring_only_guarantee();
+        }
+        policy
     }
 
     /// Returns the requirements of a variant, if its scenario is checked against a mode of its strategy.

@@ -3,18 +3,19 @@
 mod assessment;
 mod evidence;
 
+use anachron_checker::explain::AnomalyKind;
 use anachron_checker::{HistoryVerdict, VerdictKind};
 use anachron_history::ResponseStats;
 use anachron_sim::{PANIC_INVARIANT, Run};
 use anachron_trace::Event;
 use anachron_watch::metrics::TraceMetrics;
 
+use crate::judge::{Findings, Problem};
 use crate::watch::InvariantViolation;
 use crate::workload::to_virtual_time;
 
 pub use assessment::{
-    Assessment, DETERMINISM, Excused, Expectation, Finding, Kind, LINEARIZABILITY, Severity, TEST_ERROR,
-    UNANSWERED,
+    Assessment, DETERMINISM, Excused, Finding, Kind, LINEARIZABILITY, TEST_ERROR, UNANSWERED,
 };
 pub use evidence::{Evidence, Unanswered};
 
@@ -82,6 +83,16 @@ impl RunResult {
     /// Returns the kind of verdict: linearizable, not linearizable or undecided.
     pub fn verdict_kind(&self) -> VerdictKind {
         self.verdict.kind()
+    }
+
+    /// Returns what the judge needs to know of this run, whose history has this `anomaly`.
+    pub fn findings(&self, anomaly: Option<AnomalyKind>) -> Findings {
+        let mut findings = Findings::of(self.assessment.findings().iter().map(Finding::problem));
+        // A run that has violated an invariant shows something even if no operation succeeded.
+        if self.invariant_violations().next().is_some() {
+            findings.problems.retain(|&problem| problem != Problem::Empty);
+        }
+        Findings { verdict: Some(self.verdict_kind()), anomaly, ..findings }
     }
 }
 

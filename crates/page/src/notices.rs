@@ -5,7 +5,7 @@
 //! CoverageWarning { name: "partition", … }                 ─▶  warning `not-exercised`: the partition had no effect
 //! ```
 
-use anachron_experiment::assess::{Assessment, Finding, Kind, Policy, Severity};
+use anachron_experiment::assess::{Assessment, Finding, Findings, Kind, Policy, Severity, judge};
 use anachron_experiment::{Coverage, CoverageWarning};
 use anachron_report::notice::{Failure, Level, Notice, Shown};
 
@@ -56,7 +56,7 @@ fn of_finding(finding: &Finding, limit: Severity) -> Notice {
 
 /// Returns the notice for one of the warnings of `coverage`. It is a failure if the run cannot pass under `policy`.
 pub fn of_warning(coverage: &Coverage, warning: &CoverageWarning, policy: Policy) -> Notice {
-    let level = failure(policy.severity_of_warning(warning)).map_or(Level::Warning, Level::Failure);
+    let level = failure(judge(&Findings::of(warning.problem), policy)).map_or(Level::Warning, Level::Failure);
     of_coverage(coverage, warning, level)
 }
 

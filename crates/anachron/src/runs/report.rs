@@ -4,7 +4,9 @@ use std::io::{self, Write};
 use std::sync::atomic::AtomicBool;
 use std::sync::{Arc, OnceLock};
 
-use anachron_experiment::assess::{AssessedRun, Expectation, Kind, Policy, Severity, Unanswered};
+use anachron_experiment::assess::{
+    AssessedRun, Expectation, Findings, Kind, Policy, Severity, Unanswered, judge,
+};
 use anachron_experiment::{Coverage, Experiment};
 use anachron_history::write_json_lines;
 use anachron_page::{ScenarioRun, node_names};
@@ -155,11 +157,13 @@ impl<'a> Report<'a> {
     }
 
     pub(super) fn status_under(&self, policy: Policy) -> Status {
-        Status::new(self.severity_of_findings(policy).max(policy.severity_of_coverage(&self.coverage)))
+        let of_coverage = judge(&Findings::of(self.coverage.problems()), policy);
+        Status::new(self.severity_of_findings(policy).max(of_coverage))
     }
 
     pub(super) fn severity_of_findings(&self, policy: Policy) -> Severity {
-        policy.severity_of(&self.run.trial, self.anomaly(), self.experiment().requirements)
+        let policy = self.experiment().requirements.map_or(policy, |required| required.apply_to(policy));
+        judge(&self.run.trial.findings(self.anomaly()), policy)
     }
 
     /// Returns the kind of anomaly, if the history is not linearizable.

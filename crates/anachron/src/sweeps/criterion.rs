@@ -2,7 +2,7 @@
 
 use anachron_checker::VerdictKind;
 use anachron_checker::explain::AnomalyKind;
-use anachron_experiment::assess::{Expectation, Policy, Severity};
+use anachron_experiment::assess::{Expectation, Findings, Policy, Problem, Severity, judge};
 use serde::{Deserialize, Serialize};
 
 use super::Error;
@@ -136,17 +136,15 @@ impl Tally {
 
     /// Returns the result of the row.
     pub(super) fn severity(&self, header: &Header) -> Severity {
-        let policy = header.policy();
         let is_empty = self.has_too_many_empty_runs(header, false)
             || self.coverage.has_reached_no_fault()
-            || self.lacks_failover(header)
-            || policy.needs_tolerable_run && self.is_outside_fault_model();
+            || self.lacks_failover(header);
 
         // Severities that are derived from the totals omit false statements and the step limit.
-        self.severities
-            .worst
-            .max(policy.severity_of_coverage(&self.coverage))
-            .max(if self.summary.cut_off > 0 { policy.severity_if_cut_short() } else { Severity::Pass })
-            .max(if is_empty { Severity::Empty } else { Severity::Pass })
+        let mut findings = Findings::of(self.coverage.problems());
+        findings.problems.extend((self.summary.cut_off > 0).then_some(Problem::CutShort));
+        findings.problems.extend(is_empty.then_some(Problem::Empty));
+        findings.problems.extend(self.is_outside_fault_model().then_some(Problem::OutsideFaultModel));
+        self.severities.worst.max(judge(&findings, header.policy()))
     }
 }

@@ -12,6 +12,7 @@ use anachron_experiment::strategy::{Mode, StrategyEntry};
 use anachron_scenario::Check;
 use anachron_trace::Fingerprint;
 
+use super::entry::Ending;
 use super::fixed::FixedRow;
 use super::modes::{self, ModeSettings};
 use super::rows::{RunSettings, SmallCase};
@@ -167,19 +168,26 @@ impl Entry {
 
     fn of_drawn_run(run: &AssessedRun, policy: Policy) -> Self {
         let assessment = &run.result.assessment;
-        let mut entry = Self::of_run(run, policy, false);
-        entry.cause = assessment.cause().filter(|_| assessment.has_failed()).map(Finding::label);
-        entry.coverage = run.observed.states.clone();
+        let entry = Self::of_run(run, policy, false);
 
-        // Replicas that differ, or recover late, matter only if the configuration promises otherwise.
-        let ending = &mut entry.ending;
-        ending.has_converged = ending.has_converged.map(|_| assessment.find(Kind::Divergence).is_none());
-        ending.has_progressed = ending.has_progressed.map(|_| assessment.find(Kind::Liveness).is_none());
-        if assessment.severity() == Severity::Undecided {
-            entry.verdict = assessment.find(Kind::Undecided).cloned();
-            entry.failures.clear();
+        // Replicas that differ, or recover late, are counted only if the configuration promises otherwise.
+        let ending = Ending {
+            has_converged: entry.ending.has_converged.map(|_| assessment.find(Kind::Divergence).is_none()),
+            has_progressed: entry.ending.has_progressed.map(|_| assessment.find(Kind::Liveness).is_none()),
+            ..entry.ending
+        };
+        let entry = Self { ending, coverage: run.observed.states.clone(), ..entry };
+
+        // The result under the configuration's own guarantees selects the group in which the run is counted.
+        match assessment.severity() {
+            Severity::Pass | Severity::Empty => entry,
+            Severity::Undecided => {
+                Self { verdict: assessment.find(Kind::Undecided).cloned(), failures: Vec::new(), ..entry }
+            }
+            Severity::Failure | Severity::Violation => {
+                Self { cause: assessment.cause().map(Finding::label), ..entry }
+            }
         }
-        entry
     }
 }
 

@@ -5,14 +5,15 @@
 //! ```text
 //! assessment ─┬▶ verdict:  stale read          ─▶ violations, anomalies
 //!             ├▶ failures: Log Matching, stuck ─▶ other failures
-//!             └▶ policy ─▶ severity            ─▶ the result of the row
+//!             └▶ judge ─▶ severity             ─▶ the result of the row
 //! ```
 
 use anachron_checker::VerdictKind;
 use anachron_checker::explain::AnomalyKind;
 use anachron_experiment::Coverage;
 use anachron_experiment::assess::{
-    AssessedRun, Assessment, Finding, Kind, LINEARIZABILITY, Policy, Severity,
+    AssessedRun, Assessment, Expectation, Finding, Findings, Kind, Policy, Problem, Severity, UNANSWERED,
+    judge,
 };
 use anachron_experiment::metrics::Metrics;
 use anachron_experiment::sweep::{SameRun, Summary};
@@ -114,13 +115,7 @@ impl Entry {
         let result = &run.result;
         let mut entry = Self::new(result.seed, result.run.fingerprint, &run.result.assessment);
         if !is_about_guarantee {
-            entry.verdict = match result.verdict_kind() {
-                VerdictKind::Linearizable => None,
-                VerdictKind::Undecided => Some(Finding::undecided(LINEARIZABILITY)),
-                VerdictKind::NotLinearizable => {
-                    Some(Finding::not_linearizable(&result.run.history, &result.verdict, run.anomaly))
-                }
-            };
+            entry.verdict = result.verdict_finding(run.anomaly);
             entry.counterexample_size = entry.verdict.as_ref().map_or(0, |verdict| verdict.operations.len());
         }
 
@@ -141,7 +136,7 @@ impl Entry {
         Self {
             failures: result.failures().to_vec(),
             ending,
-            severity: policy.severity(run),
+            severity: run.severity(policy),
             cause: None,
             counts: has_false_statement.then_some((FALSE_STATEMENT, 1)).into_iter().collect(),
             milestones: reached.map(|(name, _)| name.to_owned()).collect(),
@@ -161,13 +156,18 @@ impl Entry {
         self.verdict.as_ref()?.anomaly
     }
 
-    /// Returns whether the run failed for another reason than its verdict. The bug behind a violation may have other symptoms,
-    /// so only a replica's panic counts beside one.
+    /// Returns whether the run has the warning that a client received no response.
+    pub(super) fn is_unanswered(&self) -> bool {
+        self.counts.iter().any(|&(name, _)| name == UNANSWERED)
+    }
+
+    /// Returns whether the run failed for another reason than its verdict, so that it would fail a sweep that expects this verdict.
     pub(super) fn has_run_failure(&self) -> bool {
-        let is_panic = |failure: &Finding| failure.kind == Kind::Panic && failure.is_violation();
-        self.failures
-            .iter()
-            .any(|failure| self.verdict_kind() != VerdictKind::NotLinearizable || is_panic(failure))
+        let verdict = self.verdict_kind();
+        let problem = |failure: &Finding| if failure.is_panic() { Problem::Panic } else { Problem::Failure };
+        let findings = Findings { verdict: Some(verdict), ..Findings::of(self.failures.iter().map(problem)) };
+        judge(&findings, Policy::SWEEP.expecting(Some(Expectation { verdict, anomaly: None })))
+            == Severity::Failure
     }
 
     /// Returns the summary of a sweep that has only this run.

@@ -16,6 +16,7 @@
 //! checksum of the records that they cover. Files from engine versions 1 and 2 have no checksums, and their
 //! CSV files hold the header and checkpoints as `# ` comments.
 
+mod entry;
 mod read;
 mod write;
 
@@ -32,6 +33,7 @@ use super::header::Header;
 use super::results::Progress;
 use super::tally::StoredTally;
 use super::{Error, Results, records};
+pub(super) use entry::{parse_cause, parse_entry};
 pub(super) use read::StoredSweep;
 pub(super) use write::SweepFile;
 

@@ -7,7 +7,6 @@
 
 use std::sync::atomic::AtomicBool;
 
-use anachron_experiment::campaign::Cause;
 use serde_json::{Value as Json, json};
 
 use super::criterion::Severities;
@@ -67,7 +66,7 @@ pub(super) fn complete_tally(stored: StoredTally, header: &Header) -> Result<Tal
 
 /// Counts the runs of a mode that broke a guarantee, which only their causes recorded.
 fn count_broken_guarantees(tally: &mut Tally) {
-    let causes = tally.causes.iter().filter(|(cause, _)| **cause != Cause::Undecided.to_string());
+    let causes = tally.causes.iter().filter(|(cause, _)| !tally.inconclusive_causes.contains(*cause));
     let broken = causes.fold(0, |sum: u64, (_, &(runs, _))| sum.saturating_add(runs));
     if broken > 0 {
         tally.counts.entry(BROKEN_GUARANTEE.to_owned()).or_insert(broken);

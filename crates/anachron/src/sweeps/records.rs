@@ -53,16 +53,11 @@ impl<'a> RunRecord<'a> {
         self.entry.severity >= Severity::Failure
     }
 
-    /// Returns whether the run has the warning that a client received no response.
-    pub(super) fn is_unanswered(self) -> bool {
-        self.entry.counts.iter().any(|&(name, _)| name == UNANSWERED)
-    }
-
     /// Returns whether a file records the run even if it does not record every run.
     pub(super) fn is_notable(self) -> bool {
         self.entry.severity > Severity::Empty
             || self.entry.cause.is_some()
-            || self.is_unanswered()
+            || self.entry.is_unanswered()
             || self.is_violation() && self.header.criterion == Criterion::Guarantees
     }
 
@@ -93,7 +88,7 @@ impl<'a> RunRecord<'a> {
         if let Some(cause) = &entry.cause {
             fields["cause"] = cause.as_str().into();
         }
-        if self.is_unanswered() {
+        if self.entry.is_unanswered() {
             fields["warnings"] = json!([UNANSWERED]);
         }
         fields["result"] = json!(entry.severity);

@@ -1,10 +1,10 @@
 //! The running totals of one row, which can be merged across seeds and files.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use anachron_checker::VerdictKind;
 use anachron_checker::explain::AnomalyKind;
-use anachron_experiment::assess::Severity;
+use anachron_experiment::assess::{Problem, Severity};
 use anachron_experiment::metrics::{Pairs, Sums};
 use anachron_experiment::sweep::{SameRun, Summary};
 use anachron_experiment::{Coverage, intern};
@@ -13,6 +13,7 @@ use serde::{Deserialize, Serialize};
 
 use super::criterion::Severities;
 use super::entry::Entry;
+use super::file::parse_cause;
 use super::header::Header;
 use super::provenance::FileHashes;
 use super::saved::{SAMPLES, Sample};
@@ -63,6 +64,8 @@ pub(crate) struct Tally {
     pub pairs: Pairs,
     /// The number of runs and the first seed of each [`Entry::cause`].
     pub causes: BTreeMap<String, (u64, u64)>,
+    /// The causes whose runs were undecided or empty, and have not failed.
+    pub inconclusive_causes: BTreeSet<String>,
     /// The number of runs for each of [`Entry::excused`].
     pub excused: BTreeMap<String, u64>,
     /// The sums of [`Entry::counts`].
@@ -122,6 +125,9 @@ impl Tally {
                 self.identities.insert(cause.clone(), identity.to_string());
             }
             self.causes.entry(cause.clone()).or_insert((0, *seed)).0 += 1;
+            if !entry.assessment.has_failed() {
+                self.inconclusive_causes.insert(cause.clone());
+            }
         }
         for label in excused {
             *self.excused.entry(label.clone()).or_default() += 1;
@@ -170,6 +176,7 @@ impl Tally {
         for (cause, &(runs, first_seed)) in &later.causes {
             self.causes.entry(cause.clone()).or_insert((0, first_seed)).0 += runs;
         }
+        self.inconclusive_causes.extend(later.inconclusive_causes.iter().cloned());
         for (sums, later) in [(&mut self.excused, &later.excused), (&mut self.counts, &later.counts)] {
             for (name, count) in later {
                 *sums.entry(name.clone()).or_default() += count;
@@ -358,8 +365,10 @@ impl TryFrom<StoredTally> for Tally {
             },
             interrupted: false,
         };
+        let inconclusive = stored.causes.keys().filter(|cause| parse_cause(cause) != Problem::Failure);
         Ok(Self {
             summary,
+            inconclusive_causes: inconclusive.cloned().collect(),
             unexpected: stored.unexpected,
             unconfirmed: stored.unconfirmed,
             failed_and_vacuous: stored.failed_and_vacuous,

@@ -4,7 +4,7 @@
 //! statement in a script, a run that was cut short, and an unfinished sweep. The last two cannot be accepted.
 
 use anachron_experiment::CUT_SHORT;
-use anachron_experiment::assess::{Severity, UNANSWERED};
+use anachron_experiment::assess::{Findings, Problem, Severity, UNANSWERED, judge};
 use anachron_history::describe_unanswered;
 use anachron_page::notices::{self, of_warning};
 use anachron_report::notice::{Failure, Level, Notice};
@@ -26,7 +26,7 @@ impl Row<'_> {
         // A run has failed or passed when it ended, so `merge` cannot accept a failure afterwards.
         found.retain(|warning| {
             warning.name == CUT_SHORT
-                || policy.severity_of_warning(warning) > Severity::Pass
+                || judge(&Findings::of(warning.problem), policy) > Severity::Pass
                 || !self.accepts(&warning.name)
         });
         let mut warnings: Vec<Notice> =
@@ -35,8 +35,8 @@ impl Row<'_> {
         // The totals of an earlier release have only the count.
         let cut_off = self.summary().cut_off;
         if cut_off > 0 && found.iter().all(|warning| warning.name != CUT_SHORT) {
-            let level =
-                notices::failure(policy.severity_if_cut_short()).map_or(Level::Warning, Level::Failure);
+            let severity = judge(&Findings::of([Problem::CutShort]), policy);
+            let level = notices::failure(severity).map_or(Level::Warning, Level::Failure);
             let text = format!("{} reached the step limit", count(cut_off, "run"));
             warnings.push(Notice::new(level, CUT_SHORT, text));
         }

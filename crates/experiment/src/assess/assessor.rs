@@ -10,7 +10,9 @@ use anachron_scenario::{Scenario, Variant};
 use anachron_sim::{Ending, PANIC_INVARIANT, catch_panic};
 use anachron_trace::{Trace, TraceLimits};
 
-use super::{Assessment, Checked, Evidence, Finding, Kind, Requirements, SeedSearch, Unanswered};
+use super::{
+    Assessment, Evidence, Finding, Kind, Policy, Requirements, SeedSearch, Severity, Unanswered, judge,
+};
 use crate::check::Limits;
 use crate::run::Prepare;
 use crate::{Coverage, Experiment, RunResult, determinism};
@@ -79,6 +81,21 @@ pub struct AssessedRun {
     pub observed: Observed,
 }
 
+impl AssessedRun {
+    /// Wraps a run to which the `requirements` have not been applied yet.
+    pub(crate) fn new(result: RunResult, observed: Observed, requirements: Option<Requirements>) -> Self {
+        let unanswered = Unanswered::default();
+        Self { result, requirements, anomaly: None, explanation: None, level: None, unanswered, observed }
+    }
+
+    /// Returns the result of the run under a command's policy.
+    pub fn severity(&self, policy: Policy) -> Severity {
+        let mut findings = self.result.findings(self.anomaly);
+        findings.problems.extend(self.observed.account.problems().chain(self.observed.states.problems()));
+        judge(&findings, self.requirements.map_or(policy, |requirements| requirements.apply_to(policy)))
+    }
+}
+
 /// The observations of a run. Those that were not asked for are empty.
 #[derive(Default)]
 pub struct Observed {
@@ -141,19 +158,20 @@ impl<'a> Assessor<'a> {
             }
             None => (None, experiment.classify(&result)),
         };
-        let run = Checked::new(result, &observed, anomaly);
-        let Checked { mut result, level, .. } =
-            experiment.assess(run, requirements.as_ref(), self.limits, self.interrupted);
+        let run = AssessedRun { anomaly, explanation, ..AssessedRun::new(result, observed, requirements) };
+        let mut run = experiment.assess(run, self.limits, self.interrupted);
 
-        let unanswered = if is_whole { self.find_unanswered(&result) } else { Unanswered::default() };
-        if !unanswered.is_told {
-            result.assessment.extend([Evidence::Unanswered(unanswered.clone()).into()]);
+        if is_whole {
+            run.unanswered = self.find_unanswered(&run.result);
         }
-        if let Some(finding) = self.find_nondeterminism(experiment, &result) {
-            result.add_failure(finding.clone());
-            result.assessment.extend([finding]);
+        if !run.unanswered.is_told {
+            run.result.assessment.extend([Evidence::Unanswered(run.unanswered.clone()).into()]);
         }
-        AssessedRun { result, requirements, anomaly, explanation, level, unanswered, observed }
+        if let Some(finding) = self.find_nondeterminism(experiment, &run.result) {
+            run.result.add_failure(finding.clone());
+            run.result.assessment.extend([finding]);
+        }
+        run
     }
 
     fn simulate(&self, experiment: &Experiment, seed: u64) -> (RunResult, Observed) {
@@ -184,7 +202,7 @@ impl<'a> Assessor<'a> {
 
     fn find_nondeterminism(&self, experiment: &Experiment, result: &RunResult) -> Option<Finding> {
         let index = self.determinism_index?;
-        if result.assessment.severity() <= super::Severity::Empty && !determinism::is_sampled(index) {
+        if result.assessment.severity() <= Severity::Empty && !determinism::is_sampled(index) {
             return None;
         }
         let difference =

@@ -13,7 +13,7 @@ use anachron_sim::{Environment, FinalState, Run};
 use anachron_vocabulary::{Key, Value};
 
 use super::{
-    Assessment, Evidence, Finding, Kind, LINEARIZABILITY, Observed, Requirements, Retry, Subject,
+    AssessedRun, Assessment, Evidence, Finding, Kind, LINEARIZABILITY, Requirements, Retry, Subject,
     assess_with_retry,
 };
 use crate::check::Limits;
@@ -24,37 +24,12 @@ use crate::{Experiment, RunResult};
 /// The rule of a finding about a guarantee that is weaker than linearizability.
 const GUARANTEE: &str = "Consistency guarantee";
 
-/// A run with the results of its checks.
-#[derive(Clone)]
-pub(crate) struct Checked {
-    pub result: RunResult,
-    /// The kind of anomaly, if the history is not linearizable.
-    pub anomaly: Option<AnomalyKind>,
-    /// Whether the history satisfies the mode's weaker guarantee, if it has one that can be checked.
-    pub level: Option<State>,
-    /// Whether the run has shown that handoffs and purges finish, so that it need not be repeated for that.
-    is_backlog_done: bool,
-}
-
-impl Checked {
-    /// Wraps a run to which no requirements have been applied.
-    pub(crate) fn new(result: RunResult, observed: &Observed, anomaly: Option<AnomalyKind>) -> Self {
-        Self { result, anomaly, level: None, is_backlog_done: observed.is_backlog_done }
-    }
-}
-
 impl Experiment {
     /// Assesses a run that has been checked like that of an ordinary scenario. The failures of the returned run exclude those that
     /// the requirements excuse.
-    pub(crate) fn assess(
-        &self,
-        run: Checked,
-        requirements: Option<&Requirements>,
-        limits: Limits,
-        interrupted: &AtomicBool,
-    ) -> Checked {
-        let subject =
-            Simulation { experiment: self, requirements: requirements.copied(), limits, interrupted };
+    pub(crate) fn assess(&self, run: AssessedRun, limits: Limits, interrupted: &AtomicBool) -> AssessedRun {
+        let requirements = run.requirements;
+        let subject = Simulation { experiment: self, requirements, limits, interrupted };
         let Ok((mut run, assessment)) = assess_with_retry(&subject, subject.check(run, None));
         if requirements.is_some() {
             run.result.retain_failures(|failure| assessment.findings().contains(failure));
@@ -81,7 +56,7 @@ impl Experiment {
 
 impl RunResult {
     /// Returns the finding for a history that is not known to be linearizable.
-    pub(crate) fn verdict_finding(&self, anomaly: Option<AnomalyKind>) -> Option<Finding> {
+    pub fn verdict_finding(&self, anomaly: Option<AnomalyKind>) -> Option<Finding> {
         match self.verdict_kind() {
             VerdictKind::Linearizable => None,
             VerdictKind::Undecided => Some(Finding::undecided(LINEARIZABILITY)),
@@ -134,9 +109,9 @@ impl Simulation<'_> {
     }
 
     /// Applies the checks that only a campaign's scenarios have. A retry passes the environment that it has `changed`.
-    fn check(&self, run: Checked, changed: Option<Environment>) -> Checked {
+    fn check(&self, mut run: AssessedRun, changed: Option<Environment>) -> AssessedRun {
         let Some(requirements) = &self.requirements else { return run };
-        let Checked { mut result, anomaly, is_backlog_done, .. } = run;
+        let result = &mut run.result;
         let has_panicked = result.panic().is_some();
         let mut failures = std::mem::take(&mut result.failures);
         let mode = &requirements.mode;
@@ -144,8 +119,8 @@ impl Simulation<'_> {
             Some(Evidence::LostValues(values)) => values.len() > updates_during_probes(&result.run.history),
             _ => true,
         });
-        let level = match mode.checker_level(self.experiment.world.keys.len()) {
-            Some(level) => Some(self.check_level(level, &result)),
+        run.level = match mode.checker_level(self.experiment.world.keys.len()) {
+            Some(level) => Some(self.check_level(level, result)),
             None if mode.promise.keeps_siblings() => {
                 let has_lost_write = failures.iter().any(|failure| failure.kind == Kind::LostWrite);
                 Some(if has_lost_write { State::Violated } else { State::Holds })
@@ -158,8 +133,9 @@ impl Simulation<'_> {
         };
         // A panic ends the run early, so the run says nothing about liveness or convergence.
         if !has_panicked {
-            self.check_recovery(&result.run, requirements, &mut failures);
-            failures.extend(self.check_promises(&result, requirements, changed, is_backlog_done));
+            let others = failures.into_iter().filter(|failure| applies_under(requirements, failure));
+            failures = self.with_recovery_findings(others, &result.run, requirements);
+            failures.extend(self.check_promises(result, requirements, changed, run.observed.is_backlog_done));
         }
         failures.extend(result.expected_violations.drain(..).map(|violation| Finding::from(&violation)));
         // A program that has exited or broken the protocol explains any request that is left unanswered.
@@ -167,7 +143,7 @@ impl Simulation<'_> {
             failures.retain(|failure| failure.kind != Kind::Liveness);
         }
         result.failures = failures;
-        Checked { result, anomaly, level, is_backlog_done }
+        run
     }
 
     fn check_promises(
@@ -192,14 +168,14 @@ impl Simulation<'_> {
         findings
     }
 
-    /// Replaces the scenario's liveness and convergence checks with the campaign's. No strategy stays available under every
-    /// fault, so these apply only after healing.
-    fn check_recovery(&self, run: &Run, requirements: &Requirements, failures: &mut Vec<Finding>) {
-        failures.retain(|failure| match failure.evidence {
-            Some(Evidence::Silent { .. } | Evidence::Stuck | Evidence::Diverged) => false,
-            Some(Evidence::LockedOut(_)) => requirements.serves_every_client,
-            _ => true,
-        });
+    /// Returns `others` with the findings of a campaign's checks of liveness and convergence.
+    fn with_recovery_findings(
+        &self,
+        others: impl Iterator<Item = Finding>,
+        run: &Run,
+        requirements: &Requirements,
+    ) -> Vec<Finding> {
+        let mut failures: Vec<Finding> = others.collect();
         if run.step_limit_reached || self.experiment.world.recovery.is_some() && run.rest.is_none() {
             failures.push(Evidence::StepLimit.into());
         } else if run.rest.as_ref().is_some_and(|state| !state.progressed) {
@@ -212,21 +188,22 @@ impl Simulation<'_> {
         if run.rest.as_ref().is_some_and(|state| !has_converged(state, requirements.mode.convergence())) {
             failures.push(Evidence::Diverged.into());
         }
+        failures
     }
 }
 
 impl Subject for Simulation<'_> {
     type Case = Environment;
-    type Run = Checked;
+    type Run = AssessedRun;
     type Error = Infallible;
 
-    fn execute(&self, environment: Environment) -> Result<Checked, Infallible> {
+    fn execute(&self, environment: Environment) -> Result<AssessedRun, Infallible> {
         let (result, observed) =
             self.experiment.run_counting_states(&environment, self.limits, self.interrupted);
-        Ok(self.check(Checked::new(result, &observed, None), Some(environment)))
+        Ok(self.check(AssessedRun::new(result, observed, self.requirements), Some(environment)))
     }
 
-    fn assess(&self, Checked { result, anomaly, level, .. }: &Checked) -> Assessment {
+    fn assess(&self, AssessedRun { result, anomaly, level, .. }: &AssessedRun) -> Assessment {
         let weaker =
             self.requirements.map(|requirements| requirements.mode).filter(|mode| !mode.is_linearizable());
         let consistency = match (weaker, level) {
@@ -247,13 +224,23 @@ impl Subject for Simulation<'_> {
         findings.filter(|finding| promised.is_none_or(|promised| promised.forbids(finding.kind))).collect()
     }
 
-    fn retry(&self, run: &Checked, assessment: &Assessment) -> Option<Retry<Environment>> {
+    fn retry(&self, run: &AssessedRun, assessment: &Assessment) -> Option<Retry<Environment>> {
         self.requirements?.longer_recovery(self.experiment, run.result.seed, assessment.cause()?.kind)
     }
 
-    fn retests(&self, _: &Checked, finding: &Finding, _: &Checked) -> bool {
+    fn retests(&self, _: &AssessedRun, finding: &Finding, _: &AssessedRun) -> bool {
         // The reported history stays empty, whatever happens in the longer run.
         finding.kind != Kind::Empty
+    }
+}
+
+/// Returns whether a failure of an ordinary scenario is also one of a campaign's. No strategy stays available under every fault,
+/// so a campaign has its own checks of liveness and convergence, which apply only after healing.
+fn applies_under(requirements: &Requirements, failure: &Finding) -> bool {
+    match failure.evidence {
+        Some(Evidence::Silent { .. } | Evidence::Stuck | Evidence::Diverged) => false,
+        Some(Evidence::LockedOut(_)) => requirements.serves_every_client,
+        _ => true,
     }
 }
 

@@ -1,4 +1,4 @@
-//! Compares one run with a variant's expectations.
+//! Tests a variant's expectations on one run. Each that is unmet becomes a [`Mismatch`], which the judge weighs.
 
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Instant;
@@ -12,9 +12,9 @@ use anachron_scenario::{
 };
 use anachron_vocabulary::VirtualDuration;
 
-use super::{Case, INVARIANTS_FIELD, Mismatch, VACUOUS_FIELD};
+use super::{Case, Mismatch};
 use crate::assess::failures::{count_completed, silent_since};
-use crate::assess::{Assessment, Evidence, Finding, Kind, Requirements, Severity};
+use crate::assess::{self, Assessment, Evidence, Finding, Kind, Problem, Requirements, Severity};
 use crate::check::Limits;
 use crate::metrics::bounds::to_number;
 use crate::metrics::{Metrics, Sums, Unit};
@@ -22,6 +22,34 @@ use crate::strategy::mode::{Consistency, Convergence};
 use crate::strategy::obligations::lists_invariant;
 use crate::watch::invariant_title;
 use crate::{Experiment, RunResult, find_anomaly};
+
+/// The [`Mismatch::field`] of a run that has panicked, or has violated an invariant that its variant does not list.
+pub(super) const INVARIANTS_FIELD: &str = "invariants";
+
+/// The parts of a variant's `expect` that apply. In a campaign's case, the campaign's checks take the place of some.
+#[derive(Clone, Copy)]
+struct Scope {
+    /// Whether `verdict` and `anomaly` apply.
+    verdict: bool,
+    /// Whether `converges`, `progresses` and `stalls` apply.
+    recovery: bool,
+    /// Whether an invariant may be violated only if `violates` lists it.
+    invariants: bool,
+}
+
+impl Scope {
+    const ALL: Self = Self { verdict: true, recovery: true, invariants: true };
+
+    fn of(case: &Case<'_>) -> Self {
+        let Some(requirements) = &case.experiment.requirements else { return Self::ALL };
+        let is_placeholder = is_placeholder(&case.variant.expect, &case.experiment, requirements);
+        Self {
+            verdict: !is_placeholder || requirements.rejects_weak_histories,
+            recovery: !is_placeholder,
+            invariants: !reports_invariants_as_failures(case),
+        }
+    }
+}
 
 /// Returns a run without its known failures, and the expectations that it does not meet. A campaign's case also gets the
 /// campaign's checks, as in `run` and `sweep`.
@@ -36,17 +64,7 @@ pub(super) fn check_result(case: &Case<'_>, mut result: RunResult) -> (RunResult
     let mut collector = Collector { result: &result, unmet: Vec::new() };
     collector.require_known_failures(&experiment.known_failures, &known, assessment);
 
-    let mut unmet = compare_with_expectation(variant, experiment, &result, &known);
-    if let Some(requirements) = &experiment.requirements {
-        let is_placeholder = is_placeholder(&variant.expect, experiment, requirements);
-        unmet.retain(|mismatch| match mismatch.field {
-            "verdict" | "anomaly" => !is_placeholder || requirements.rejects_weak_histories,
-            "converges" | "progresses" | "stalls" => !is_placeholder,
-            INVARIANTS_FIELD => !reports_invariants_as_failures(case),
-            _ => true,
-        });
-    }
-    collector.unmet.extend(unmet);
+    collector.unmet.extend(compare_with_expectation(variant, experiment, &result, Scope::of(case), &known));
     if let Some(requirements) = &experiment.requirements {
         for finding in assessment.findings().iter().filter(|finding| !known.contains(finding)) {
             let severity = finding.kind.severity();
@@ -107,14 +125,15 @@ fn is_placeholder(expect: &Expectation, experiment: &Experiment, requirements: &
 
 /// Returns the expectations that a run does not meet, except for its certificate and consistency levels.
 pub fn check_expectations(variant: &Variant, experiment: &Experiment, result: &RunResult) -> Vec<Mismatch> {
-    compare_with_expectation(variant, experiment, result, &[])
+    compare_with_expectation(variant, experiment, result, Scope::ALL, &[])
 }
 
-/// Like [`check_expectations`], but omits each mismatch that only restates one of the run's `known` failures.
+/// Like [`check_expectations`], but only within a `scope`, and without what only restates one of the run's `known` failures.
 fn compare_with_expectation(
     variant: &Variant,
     experiment: &Experiment,
     result: &RunResult,
+    scope: Scope,
     known: &[&Finding],
 ) -> Vec<Mismatch> {
     let expect = &variant.expect;
@@ -123,32 +142,26 @@ fn compare_with_expectation(
     if result.run.step_limit_reached && experiment.requirements.is_none() {
         collector.record("verdict", "a run that terminates", "a run that reached its step limit", true);
     }
-    let expected_verdict = match expect.verdict {
-        ExpectedVerdict::Linearizable => VerdictKind::Linearizable,
-        ExpectedVerdict::NotLinearizable => VerdictKind::NotLinearizable,
-    };
-    let verdict = result.verdict_kind();
-    let kind = experiment.explain(result).map(|explanation| explanation.kind);
-    let kind_name = kind.map_or("none", AnomalyKind::name);
-    let is_known_anomaly = known.iter().any(|finding| finding.kind == Kind::Consistency);
     // Only the variant's default seed must produce a successful operation, unless it shows a known failure instead. With
     // other seeds, random faults can prevent every operation from succeeding.
     if result.seed == variant.seed && experiment.observes_nothing(&result.run) && known.is_empty() {
-        collector.fail(VACUOUS_FIELD, "at least one successful operation", "none");
-    } else if verdict != expected_verdict && !(verdict == VerdictKind::NotLinearizable && is_known_anomaly) {
-        let actual = kind.map_or(verdict.name().to_owned(), |kind| format!("{}: {kind}", verdict.name()));
-        collector.record("verdict", expected_verdict.name(), actual, verdict == VerdictKind::Undecided);
-    } else if let Some(expected) = expect.anomaly.as_ref().filter(|expected| find_anomaly(expected) != kind) {
-        collector.fail("anomaly", expected.as_str(), kind_name);
+        collector.add(Problem::Empty, "observed", "at least one successful operation", "none");
+    } else if scope.verdict {
+        collector.check_verdict(expect, experiment, known);
     }
-    collector.check_invariants(expect, known);
+    if scope.invariants {
+        collector.check_invariants(expect, known);
+    }
     let is_violated = |name: &&String| {
         result.invariant_violations().any(|found| invariant_title(found.invariant) == invariant_title(name))
     };
     if let Some(name) = expect.violates.iter().find(|name| !is_violated(name)) {
         collector.fail("violates", format!("a violation of the invariant `{name}`"), "no such violation");
     }
-    if expect.stalls == Some(true) && silent_since(&result.run, experiment.world.duration).is_none() {
+    if scope.recovery
+        && expect.stalls == Some(true)
+        && silent_since(&result.run, experiment.world.duration).is_none()
+    {
         collector.fail("stalls", "the cluster to stop responding", "responses until the end of the run");
     }
     for available in &expect.available {
@@ -178,7 +191,9 @@ fn compare_with_expectation(
             }
         }
     }
-    collector.check_recovery(expect, known);
+    if scope.recovery {
+        collector.check_recovery(expect, known);
+    }
     collector.unmet
 }
 
@@ -312,6 +327,28 @@ impl Collector<'_> {
         self.record("verdict", format!("the known failure `{missing}`"), actual, undecided);
     }
 
+    /// Tests `verdict`, unless a `known` failure is the violation, and then `anomaly`.
+    fn check_verdict(&mut self, expect: &Expectation, experiment: &Experiment, known: &[&Finding]) {
+        let expected_verdict = match expect.verdict {
+            ExpectedVerdict::Linearizable => VerdictKind::Linearizable,
+            ExpectedVerdict::NotLinearizable => VerdictKind::NotLinearizable,
+        };
+        let verdict = self.result.verdict_kind();
+        let anomaly = experiment.explain(self.result).map(|explanation| explanation.kind);
+        let severity =
+            assess::Expectation { verdict: expected_verdict, anomaly: None }.severity(verdict, anomaly);
+        let is_known = verdict == VerdictKind::NotLinearizable
+            && known.iter().any(|finding| finding.kind == Kind::Consistency);
+
+        if severity != Severity::Pass && !is_known {
+            let actual =
+                anomaly.map_or(verdict.name().to_owned(), |kind| format!("{}: {kind}", verdict.name()));
+            self.record("verdict", expected_verdict.name(), actual, severity == Severity::Undecided);
+        } else if let Some(expected) = expect.anomaly.as_ref().filter(|name| find_anomaly(name) != anomaly) {
+            self.fail("anomaly", expected.as_str(), anomaly.map_or("none", AnomalyKind::name));
+        }
+    }
+
     /// Records the first violated invariant that is neither listed in `expect` nor a `known` failure.
     fn check_invariants(&mut self, expect: &Expectation, known: &[&Finding]) {
         // An anomaly often follows from a violated invariant. A variant that lists none says nothing about them.
@@ -326,7 +363,8 @@ impl Collector<'_> {
         let mut violations = self.result.invariant_violations().filter(|found| !is_known(found.invariant));
         if let Some(violation) = violations.find(|violation| !lists_invariant(expect, violation.invariant)) {
             let other = if lists_none { "" } else { " other" };
-            self.fail(INVARIANTS_FIELD, format!("no{other} invariant violations"), violation.to_string());
+            let expected = format!("no{other} invariant violations");
+            self.add(Problem::Failure, INVARIANTS_FIELD, expected, violation.to_string());
         }
     }
 
@@ -375,14 +413,18 @@ impl Collector<'_> {
         actual: impl Into<String>,
         undecided: bool,
     ) {
-        self.unmet.push(Mismatch {
-            field,
-            expected: expected.into(),
-            found: actual.into(),
-            undecided,
-            seed: self.result.seed,
-            fingerprint: self.result.run.fingerprint,
-        });
+        let problem = if undecided { Problem::Undecided } else { Problem::FalseStatement };
+        self.add(problem, field, expected, actual);
+    }
+
+    fn add(
+        &mut self,
+        problem: Problem,
+        field: &'static str,
+        expected: impl Into<String>,
+        actual: impl Into<String>,
+    ) {
+        self.unmet.push(Mismatch::new(problem, field, expected, actual, self.result));
     }
 }
 

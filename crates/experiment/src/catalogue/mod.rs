@@ -30,7 +30,9 @@ use anachron_scenario::{ExpectedVerdict, Scenario, Variant};
 use anachron_sorted::{SortedMap, SortedSet};
 use anachron_trace::Fingerprint;
 
-use crate::assess::{Assessor, Evidence, Finding, Severity, Unanswered, Variants};
+use crate::assess::{
+    Assessor, Evidence, Finding, Findings, Policy, Problem, Severity, Unanswered, Variants, judge,
+};
 use crate::check::Limits;
 use crate::run::Prepare;
 use crate::strategy::StrategyEntry;
@@ -76,12 +78,6 @@ impl Plan {
         cases.iter().fold(0, |sum: u64, case| sum.saturating_add(1).saturating_add(seed_count(case)))
     }
 }
-
-/// The [`Mismatch::field`] of a run with no successful operations, whose verdict is meaningless.
-pub(crate) const VACUOUS_FIELD: &str = "observed";
-
-/// The [`Mismatch::field`] of a run that has panicked, or has violated an invariant that its variant does not list.
-const INVARIANTS_FIELD: &str = "invariants";
 
 /// The result of testing one variant's expectations.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
@@ -156,12 +152,12 @@ impl Verification {
 
     /// Returns whether the only problem is that no operation succeeded, which left nothing to check.
     pub fn is_vacuous(&self) -> bool {
-        !self.missed.is_empty() && self.missed.iter().all(|unmet| unmet.field == VACUOUS_FIELD)
+        !self.missed.is_empty() && self.missed.iter().all(|unmet| unmet.severity() == Severity::Empty)
     }
 
     /// Returns whether the only problem is that the checker reached its time or memory limit.
     pub fn is_undecided(&self) -> bool {
-        !self.missed.is_empty() && self.missed.iter().all(|unmet| unmet.undecided)
+        !self.missed.is_empty() && self.missed.iter().all(Mismatch::is_undecided)
     }
 }
 
@@ -192,8 +188,8 @@ pub struct Mismatch {
     pub expected: String,
     /// The actual result.
     pub found: String,
-    /// Whether the checker reached its limits without a result.
-    pub undecided: bool,
+    /// The class in which the judge sees the mismatch.
+    problem: Problem,
     /// The seed.
     pub seed: u64,
     /// The run's fingerprint.
@@ -201,13 +197,24 @@ pub struct Mismatch {
 }
 
 impl Mismatch {
+    fn new(
+        problem: Problem,
+        field: &'static str,
+        expected: impl Into<String>,
+        found: impl Into<String>,
+        result: &RunResult,
+    ) -> Self {
+        let (seed, fingerprint) = (result.seed, result.run.fingerprint);
+        Self { field, expected: expected.into(), found: found.into(), problem, seed, fingerprint }
+    }
+
     /// Returns the weight of the mismatch, which is the one that `run` gives to the same finding.
     pub fn severity(&self) -> Severity {
-        match self.field {
-            _ if self.undecided => Severity::Undecided,
-            VACUOUS_FIELD => Severity::Empty,
-            INVARIANTS_FIELD => Severity::Failure,
-            _ => Severity::Violation,
-        }
+        judge(&Findings::of([self.problem]), Policy::EVERY_FINDING)
+    }
+
+    /// Returns whether the checker or the run reached its limits without a result.
+    pub fn is_undecided(&self) -> bool {
+        self.severity() == Severity::Undecided
     }
 }

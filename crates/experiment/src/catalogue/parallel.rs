@@ -8,12 +8,12 @@ use anachron_scenario::{Occurs, SeedRange};
 use anachron_sorted::SortedSet;
 
 use super::expectation::{
-    check_certificate_and_levels, check_result, is_known, reports_invariants_as_failures,
+    INVARIANTS_FIELD, check_certificate_and_levels, check_result, is_known, reports_invariants_as_failures,
 };
 use super::sample::further_seeds;
-use super::{Case, INVARIANTS_FIELD, Mismatch, Plan, Verification, Warning};
+use super::{Case, Mismatch, Plan, Verification, Warning};
 use crate::RunResult;
-use crate::assess::{Assessment, Assessor};
+use crate::assess::{Assessment, Assessor, Problem, Severity};
 use crate::check::Limits;
 use crate::strategy::obligations::lists_invariant;
 use crate::sweep::in_batches;
@@ -171,15 +171,13 @@ fn run_unit(
         }
         on_run();
         if let Some(panic) = result.failures().iter().find(|failure| failure.is_panic()) {
-            let (expected, fingerprint) = ("no panics".to_owned(), result.run.fingerprint);
-            partial.add_unmet(Mismatch {
-                field: INVARIANTS_FIELD,
-                expected,
-                found: panic.to_string(),
-                undecided: false,
-                seed,
-                fingerprint,
-            });
+            partial.add_unmet(Mismatch::new(
+                Problem::Panic,
+                INVARIANTS_FIELD,
+                "no panics",
+                panic.to_string(),
+                &result,
+            ));
             continue;
         }
         if is_default_seed || occurs == Occurs::Always {
@@ -199,11 +197,13 @@ fn run_unit(
                 partial.first_mismatch = partial.first_mismatch.take().or(unmet.into_iter().next());
             }
             (Occurs::Never, _) => {
-                if unmet.iter().all(|mismatch| mismatch.field == INVARIANTS_FIELD) {
+                if unmet.iter().all(|mismatch| mismatch.severity() == Severity::Failure) {
                     partial.add_unmet(forbidden_result(case, &result));
                 }
                 // An undecided run does not show that the result did not occur, and invariants must hold either way.
-                unmet.retain(|mismatch| mismatch.undecided || mismatch.field == INVARIANTS_FIELD);
+                unmet.retain(|mismatch| {
+                    matches!(mismatch.severity(), Severity::Undecided | Severity::Failure)
+                });
                 for mismatch in unmet {
                     partial.add_unmet(mismatch);
                 }
@@ -230,14 +230,8 @@ fn unlisted_invariants(case: &Case<'_>, assessment: &Assessment) -> Vec<&'static
 fn forbidden_result(case: &Case<'_>, result: &RunResult) -> Mismatch {
     let expect = &case.variant.expect;
     let description = expect.anomaly.as_deref().unwrap_or(expect.verdict.name());
-    Mismatch {
-        field: "seeds",
-        expected: format!("no seed with the result {description}"),
-        found: description.to_owned(),
-        undecided: false,
-        seed: result.seed,
-        fingerprint: result.run.fingerprint,
-    }
+    let expected = format!("no seed with the result {description}");
+    Mismatch::new(Problem::FalseStatement, "seeds", expected, description, result)
 }
 
 impl Verification {
@@ -255,6 +249,7 @@ impl Verification {
                     range.from, range.to
                 ),
                 found: "no such seed (the first seed is shown)".to_owned(),
+                problem: if mismatch.is_undecided() { Problem::Undecided } else { Problem::FalseStatement },
                 ..mismatch
             });
         }

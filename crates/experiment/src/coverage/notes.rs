@@ -3,7 +3,8 @@
 use serde::{Deserialize, Serialize};
 
 use super::agenda::{CHECKS_OFF, SITUATIONS_OFF};
-use super::{Coverage, CoverageWarning, Doubt, FaultClasses};
+use super::{Coverage, CoverageWarning, FaultClasses};
+use crate::judge::Problem;
 
 /// The name of the failure that a run was cut short, which no scenario can accept.
 pub const CUT_SHORT: &str = "cut-short";
@@ -93,8 +94,8 @@ impl SearchNote {
         } else {
             self.hint.clone()
         };
-        let doubt = if self.name == CUT_SHORT { Doubt::CutShort } else { Doubt::Remark };
-        CoverageWarning { doubt, ..CoverageWarning::new(&self.name, text, hint) }
+        let problem = (self.name == CUT_SHORT).then_some(Problem::CutShort);
+        CoverageWarning { problem, ..CoverageWarning::new(&self.name, text, hint) }
     }
 }
 
@@ -159,8 +160,14 @@ impl Coverage {
     }
 
     /// Returns whether a run has stopped at its step limit.
-    pub fn is_cut_short(&self) -> bool {
+    fn is_cut_short(&self) -> bool {
         self.notes.iter().any(|note| note.name == CUT_SHORT)
+    }
+
+    /// Returns the problems of these runs that are not among their findings.
+    pub fn problems(&self) -> impl Iterator<Item = Problem> + use<> {
+        let false_statement = (!self.false_statements().is_empty()).then_some(Problem::FalseStatement);
+        false_statement.into_iter().chain(self.is_cut_short().then_some(Problem::CutShort))
     }
 
     /// Returns the number of runs that had more faults than their strategy tolerates.

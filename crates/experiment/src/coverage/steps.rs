@@ -7,7 +7,8 @@ use anachron_trace::{StepFinding, StepProblem};
 use serde::{Deserialize, Serialize};
 
 use super::checklist::{Kind, Subject};
-use super::{Coverage, CoverageWarning, Doubt};
+use super::{Coverage, CoverageWarning};
+use crate::judge::Problem;
 
 /// A warning about one line of a script.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
@@ -28,8 +29,8 @@ impl StepWarning {
     pub fn describe(&self) -> CoverageWarning {
         let name = warning_name(self.step);
         let hint = format!("{}, or accept `{name}` in `allow_idle`", self.hint);
-        let doubt = if self.difference.is_some() { Doubt::FalseStatement } else { Doubt::Remark };
-        CoverageWarning { doubt, ..CoverageWarning::new(&name, self.text.clone(), hint) }
+        let problem = self.difference.is_some().then_some(Problem::FalseStatement);
+        CoverageWarning { problem, ..CoverageWarning::new(&name, self.text.clone(), hint) }
     }
 }
 

@@ -9,6 +9,7 @@ use serde::Serialize;
 
 use super::checklist::{Kind, Subject};
 use super::{Counts, Coverage};
+use crate::judge::Problem;
 
 // The reasons that do not come from the simulator. The names of all reasons are part of the JSON output and of sweep files.
 pub(super) const NEVER_CALLED: &str = "never-called";
@@ -38,24 +39,14 @@ pub struct CoverageWarning {
     /// What was idle, unless the scenario's text alone shows the problem and its remedy.
     #[serde(skip)]
     pub(super) idle: Option<Kind>,
+    /// The problem that may change the result. Without one, the result is true, but a part of the scenario has not contributed to it.
     #[serde(skip)]
-    pub(crate) doubt: Doubt,
-}
-
-/// What a warning means for the result of a run.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(crate) enum Doubt {
-    /// The result is true, but a part of the scenario has not contributed to it.
-    Remark,
-    /// The run has stopped at its step limit, and the rest of it might have failed.
-    CutShort,
-    /// A statement of a script is false.
-    FalseStatement,
+    pub problem: Option<Problem>,
 }
 
 impl CoverageWarning {
     pub(super) fn new(name: &str, text: String, hint: String) -> Self {
-        Self { name: name.to_owned(), text, hint, idle: None, doubt: Doubt::Remark }
+        Self { name: name.to_owned(), text, hint, idle: None, problem: None }
     }
 
     /// Returns whether a fault or command had no effect in the run.

@@ -2,13 +2,12 @@
 
 use std::fmt;
 
-use anachron_checker::VerdictKind;
 use anachron_checker::explain::AnomalyKind;
 use anachron_history::History;
 use anachron_vocabulary::{NodeId, OperationId, VirtualTime};
-use serde::{Deserialize, Serialize};
 
 use super::Evidence;
+use crate::judge::{Findings, Policy, Problem, Severity, judge};
 use crate::watch::invariant_title;
 
 /// The rule of a finding about the linearizability verdict.
@@ -50,59 +49,19 @@ pub enum Kind {
     Empty,
 }
 
-/// The overall result of one or more runs. Later variants take precedence.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Default, Serialize, Deserialize)]
-#[serde(rename_all = "lowercase")]
-pub enum Severity {
-    /// There is no finding.
-    #[default]
-    Pass,
-    /// There was nothing to check.
-    Empty,
-    /// A check reached no verdict.
-    Undecided,
-    /// A check failed, but the history is consistent.
-    Failure,
-    /// The history is not consistent.
-    Violation,
-}
-
-/// The verdict on linearizability that counts as a pass. By default, that is `linearizable`.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub struct Expectation {
-    /// The verdict.
-    pub verdict: VerdictKind,
-    /// The anomaly, or `None` to accept any.
-    pub anomaly: Option<AnomalyKind>,
-}
-
-impl Default for Expectation {
-    fn default() -> Self {
-        Self { verdict: VerdictKind::Linearizable, anomaly: None }
-    }
-}
-
-impl Expectation {
-    /// Returns the result of a history with this verdict and anomaly.
-    pub fn severity(self, verdict: VerdictKind, anomaly: Option<AnomalyKind>) -> Severity {
-        match verdict {
-            _ if verdict == self.verdict && (self.anomaly.is_none() || self.anomaly == anomaly) => {
-                Severity::Pass
-            }
-            VerdictKind::Undecided => Severity::Undecided,
-            _ => Severity::Violation,
-        }
-    }
-}
-
 impl Kind {
     /// Returns the result of a run whose only finding is of this kind.
     pub fn severity(self) -> Severity {
+        self.problem().severity()
+    }
+
+    fn problem(self) -> Problem {
         match self {
-            Self::Consistency => Severity::Violation,
-            Self::Undecided => Severity::Undecided,
-            Self::Empty => Severity::Empty,
-            _ => Severity::Failure,
+            Self::Consistency => Problem::Inconsistent,
+            Self::Panic => Problem::Panic,
+            Self::Undecided => Problem::Undecided,
+            Self::Empty => Problem::Empty,
+            _ => Problem::Failure,
         }
     }
 
@@ -185,6 +144,16 @@ impl Finding {
             counts[client] += 1;
         }
         self
+    }
+
+    /// Returns the class in which the judge sees this finding.
+    pub fn problem(&self) -> Problem {
+        match (self.kind, self.rule) {
+            (Kind::Consistency, LINEARIZABILITY) => Problem::NotLinearizable,
+            (Kind::Undecided, LINEARIZABILITY) => Problem::NoVerdict,
+            (Kind::Liveness, UNANSWERED) => Problem::Unanswered,
+            (kind, _) => kind.problem(),
+        }
     }
 
     /// Returns whether the invariant monitor has reported this finding.
@@ -303,9 +272,9 @@ impl Assessment {
         self.findings.iter().any(|finding| finding.evidence.as_ref() == Some(evidence))
     }
 
-    /// Returns the overall result.
+    /// Returns the overall result, if every finding counts.
     pub fn severity(&self) -> Severity {
-        self.findings.iter().map(|finding| finding.kind.severity()).max().unwrap_or(Severity::Pass)
+        judge(&Findings::of(self.findings.iter().map(Finding::problem)), Policy::EVERY_FINDING)
     }
 
     /// Returns whether a check failed. An undecided or empty run has neither failed nor passed.

@@ -12,7 +12,9 @@ use super::{
     REDUCED_SUFFIX, Scope, ShrinkError, Shrinker, Shrunk, Size, describe, explicit, passes, require_failure,
     shortcuts,
 };
-use crate::assess::{Assessment, Assessor, Checked, DRILL, Kind, Requirements, Severity, failed_drill};
+use crate::assess::{
+    AssessedRun, Assessment, Assessor, DRILL, Kind, Observed, Requirements, Severity, failed_drill,
+};
 use crate::campaign::migrate::with_stated_checks;
 use crate::check::Limits;
 use crate::rerun::STEPS_PER_OPERATION;
@@ -191,15 +193,14 @@ impl Shrinker<'_> {
         let scenario = &*with_stated_checks(entry.as_ref(), scenario, variant);
         let variant = &describe::expecting_success(variant);
         let experiment = prepare(scenario, variant).map_err(ShrinkError::Experiment)?;
-        let (result, observed) = experiment.run_observed(seed, settings.limits, false, interrupted);
+        let result = experiment.run(seed, settings.limits, interrupted);
         let anomaly = experiment.classify(&result);
-        let run = Checked::new(result, &observed, anomaly);
-        let result = &run.result;
         let assess = |requirements: Option<Requirements>| {
-            experiment
-                .assess(run.clone(), requirements.as_ref(), settings.limits, interrupted)
-                .result
-                .assessment
+            let run = AssessedRun {
+                anomaly,
+                ..AssessedRun::new(result.clone(), Observed::default(), requirements)
+            };
+            experiment.assess(run, settings.limits, interrupted).result.assessment
         };
         let is_generated = requirements.is_some();
         // Some invariants, such as the durability of promises, apply only under a scenario's `checks`.

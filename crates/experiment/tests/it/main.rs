@@ -11,6 +11,7 @@ mod fault_table;
 mod features;
 mod full_generator;
 mod injected_bugs;
+mod judge;
 mod lost_data;
 mod modes;
 mod objects;

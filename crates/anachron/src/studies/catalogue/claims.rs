@@ -316,7 +316,7 @@ impl Evaluator<'_> {
 
 fn sweep_failure(source: &Source, variant: &Variant, mismatch: &Mismatch) -> Finding {
     Finding {
-        status: if mismatch.undecided { Status::Undecided } else { Status::Violation },
+        status: if mismatch.is_undecided() { Status::Undecided } else { Status::Violation },
         evidence: format!("with seed {}, {}", mismatch.seed, describe_mismatch(mismatch)),
         command: Some(source.replay_command(variant, mismatch.seed, mismatch.fingerprint)),
         is_untested: false,

@@ -142,7 +142,7 @@ impl Render for VariantResult<'_> {
         let verification = &self.verification;
         let unmet = verification.missed.iter().map(|unmet| {
             json!({
-                "field": unmet.field, "expected": unmet.expected, "found": unmet.found, "undecided": unmet.undecided,
+                "field": unmet.field, "expected": unmet.expected, "found": unmet.found, "undecided": unmet.is_undecided(),
                 "seed": unmet.seed, "replay": self.source.replay_command(self.variant, unmet.seed, unmet.fingerprint),
             })
         });

@@ -10,9 +10,7 @@ use anachron_report::Style;
 use anachron_report::number::{count, thousands};
 use anachron_report::text::sanitize;
 
-use super::result::{
-    EMPTY, Rules, UNANSWERED_CLIENT, UNDECIDED, UNEXPECTED, anomaly_label, failure_label, status_of_cause,
-};
+use super::result::{EMPTY, Rules, UNANSWERED_CLIENT, UNDECIDED, UNEXPECTED, anomaly_label, failure_label};
 use crate::scenarios::quote_path;
 use crate::sweeps::tally::{FALSE_STATEMENT, STEP_LIMIT};
 use crate::sweeps::{Results, Row};
@@ -91,6 +89,9 @@ fn groups(row: Row<'_>) -> Vec<Group> {
     let summary = row.summary();
     let rules = Rules::new(row.header());
     let causes = row.causes();
+    let inconclusive = &row.tally().inconclusive_causes;
+    let status_of_cause =
+        |cause: &str| if inconclusive.contains(cause) { Status::Inconclusive } else { Status::Failed };
     let status = if row.unexpected() > 0 { Status::Failed } else { Status::Inconclusive };
     let mut groups = vec![Group::new(
         UNEXPECTED,
@@ -124,7 +125,7 @@ fn groups(row: Row<'_>) -> Vec<Group> {
         groups.push(Group::new(FALSE_STATEMENT, Status::Failed, false_runs, first_seed(FALSE_STATEMENT)));
         groups.push(Group::new(STEP_LIMIT, Status::Inconclusive, summary.cut_off, first_seed(STEP_LIMIT)));
     }
-    if causes.iter().all(|&(cause, ..)| status_of_cause(cause) == Status::Failed) {
+    if inconclusive.is_empty() {
         groups.push(Group::new(UNDECIDED, Status::Inconclusive, summary.undecided, summary.first_undecided));
         groups.push(Group::new(
             EMPTY,

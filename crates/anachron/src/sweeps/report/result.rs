@@ -1,15 +1,12 @@
-//! Classifies one run of a sweep, whether it has just ended or comes from a sweep file.
+//! Describes one run of a sweep in the report, by the result that the judge has given it.
 
 use anachron_checker::VerdictKind;
 use anachron_checker::explain::AnomalyKind;
-use anachron_experiment::assess::{Expectation, Severity, UNANSWERED};
+use anachron_experiment::assess::{Expectation, Severity};
 use anachron_experiment::watch::invariant_title;
 use anachron_page::grid::Status;
-use anachron_trace::{Fingerprint, PANIC_INVARIANT};
-use serde::Deserialize as _;
-use serde_json::Value as Json;
 
-use crate::sweeps::RunRecord;
+use crate::sweeps::Entry;
 use crate::sweeps::header::Header;
 use crate::sweeps::tally::{FALSE_STATEMENT, STEP_LIMIT};
 
@@ -28,19 +25,6 @@ pub(super) struct Rules {
     pub permits_anomalies: bool,
 }
 
-pub(super) struct RunResult<'a> {
-    pub seed: u64,
-    pub fingerprint: Fingerprint,
-    pub cause: Option<&'a str>,
-    pub is_empty: bool,
-    severity: Severity,
-    is_unanswered: bool,
-    verdict: VerdictKind,
-    anomaly: Option<AnomalyKind>,
-    /// The keys of its run failures in a [`Summary`](crate::sweeps::Summary).
-    failures: Vec<&'a str>,
-}
-
 pub(super) fn anomaly_label(anomaly: Option<AnomalyKind>) -> String {
     match anomaly {
         Some(AnomalyKind::Phantom) => "sibling read or garbage read".to_owned(),
@@ -53,15 +37,6 @@ pub(super) fn failure_label(key: &str) -> String {
     match invariant_title(key) {
         title if title == key => format!("run failure ({key})"),
         title => format!("{title} violated"),
-    }
-}
-
-pub(super) fn status_of_cause(cause: &str) -> Status {
-    // A campaign's label is shorter than an assessment's.
-    if cause.starts_with("undecided") || cause.starts_with(EMPTY) {
-        Status::Inconclusive
-    } else {
-        Status::Failed
     }
 }
 
@@ -78,104 +53,45 @@ impl Rules {
             _ => Status::Failed,
         }
     }
-}
 
-impl<'a> RunResult<'a> {
-    pub(super) fn new(record: RunRecord<'a>) -> Self {
-        let entry = record.entry;
-        Self {
-            seed: entry.seed,
-            fingerprint: entry.fingerprint,
-            cause: entry.cause.as_deref(),
-            severity: entry.severity,
-            is_unanswered: record.is_unanswered(),
-            is_empty: entry.ending.is_empty,
-            verdict: entry.verdict_kind(),
-            anomaly: entry.anomaly(),
-            failures: entry.failures.iter().map(|failure| failure.rule).collect(),
-        }
-    }
-
-    /// Reads a stored record. In one from a CSV file, every field is a string.
-    pub(super) fn parse(record: &'a Json, rules: Rules) -> Option<Self> {
-        let name = record["verdict"].as_str()?;
-        let mut verdicts = [VerdictKind::NotLinearizable, VerdictKind::Undecided].into_iter();
-        let failures = match &record["troubles"] {
-            Json::Array(failures) => failures
-                .iter()
-                .filter_map(|failure| failure["invariant"].as_str().or(failure["trouble"].as_str()))
-                .collect(),
-            names => names.as_str().unwrap_or_default().split_whitespace().collect(),
-        };
-        let run = Self {
-            severity: Severity::Pass,
-            is_unanswered: record["warnings"][0] == UNANSWERED,
-            seed: record["seed"].as_u64().or_else(|| record["seed"].as_str()?.parse().ok())?,
-            fingerprint: record["fingerprint"].as_str()?.parse().ok()?,
-            cause: record["cause"].as_str(),
-            is_empty: name == "nothing-observed",
-            verdict: verdicts.find(|verdict| verdict.name() == name).unwrap_or(VerdictKind::Linearizable),
-            anomaly: record["anomaly"].as_str().and_then(AnomalyKind::from_name),
-            failures,
-        };
-        let severity =
-            Severity::deserialize(&record["result"]).unwrap_or_else(|_| run.implied_severity(rules));
-        Some(Self { severity, ..run })
-    }
-
-    /// Derives the result of a run that a CSV file or an earlier release has recorded without one.
-    fn implied_severity(&self, rules: Rules) -> Severity {
-        let has_failure = self
-            .failures
-            .iter()
-            .any(|&key| self.verdict != VerdictKind::NotLinearizable || key == PANIC_INVARIANT);
-        let least = match self.cause.map(status_of_cause) {
-            _ if has_failure => Severity::Failure,
-            Some(Status::Failed) => Severity::Failure,
-            Some(_) => Severity::Undecided,
-            None if self.is_empty => Severity::Empty,
-            None => Severity::Pass,
-        };
-        least.max(rules.expectation.unwrap_or_default().severity(self.verdict, self.anomaly))
-    }
-
-    pub(super) fn status(&self, rules: Rules) -> Status {
-        let is_permitted_anomaly =
-            self.cause.is_none() && rules.status_of_verdict(self.verdict, self.anomaly) == Status::Expected;
-        match self.severity {
+    /// Returns the status of a run's cell.
+    pub(super) fn status(self, entry: &Entry) -> Status {
+        let is_permitted_anomaly = entry.cause.is_none()
+            && self.status_of_verdict(entry.verdict_kind(), entry.anomaly()) == Status::Expected;
+        match entry.severity {
             Severity::Pass | Severity::Violation if is_permitted_anomaly => Status::Expected,
-            Severity::Pass if !self.is_unanswered => Status::Passed,
+            Severity::Pass if !entry.is_unanswered() => Status::Passed,
             Severity::Pass | Severity::Empty | Severity::Undecided => Status::Inconclusive,
             Severity::Failure | Severity::Violation => Status::Failed,
         }
     }
 
-    /// Returns the causes of the findings that count this run.
-    pub(super) fn labels(&self, rules: Rules) -> Vec<String> {
+    /// Returns the causes of the findings that count a run.
+    pub(super) fn labels(self, entry: &Entry) -> Vec<String> {
         let mut labels = Vec::new();
-        if rules.expectation.is_some()
-            && rules.status_of_verdict(self.verdict, self.anomaly) != Status::Passed
+        if self.expectation.is_some()
+            && self.status_of_verdict(entry.verdict_kind(), entry.anomaly()) != Status::Passed
         {
             labels.push(UNEXPECTED.to_owned());
         }
-        if let Some(cause) = self.cause {
-            labels.push(cause.to_owned());
+        if let Some(cause) = &entry.cause {
+            labels.push(cause.clone());
             return labels;
         }
-        match self.verdict {
-            VerdictKind::NotLinearizable => labels.push(anomaly_label(self.anomaly)),
+        match entry.verdict_kind() {
+            VerdictKind::NotLinearizable => labels.push(anomaly_label(entry.anomaly())),
             VerdictKind::Undecided => labels.push(UNDECIDED.to_owned()),
-            VerdictKind::Linearizable if self.is_empty => labels.push(EMPTY.to_owned()),
+            VerdictKind::Linearizable if entry.ending.is_empty => labels.push(EMPTY.to_owned()),
             VerdictKind::Linearizable => {}
         }
-        labels.extend(self.failures.iter().map(|key| failure_label(key)));
+        labels.extend(entry.failures.iter().map(|failure| failure_label(failure.rule)));
         // A record has no field for these two, which are the only other reasons for such a result.
-        match self.severity {
+        match entry.severity {
             Severity::Violation if labels.is_empty() => labels.push(FALSE_STATEMENT.to_owned()),
             Severity::Undecided if labels.is_empty() => labels.push(STEP_LIMIT.to_owned()),
             _ => {}
         }
-        labels.extend(self.is_unanswered.then(|| UNANSWERED_CLIENT.to_owned()));
+        labels.extend(entry.is_unanswered().then(|| UNANSWERED_CLIENT.to_owned()));
         labels.dedup();
         labels
     }

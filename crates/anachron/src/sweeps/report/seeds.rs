@@ -7,11 +7,11 @@ use anachron_page::grid::{Cell, Run, Status};
 use anachron_report::number::thousands;
 use anachron_sorted::SortedMap;
 
-use super::result::{Rules, RunResult};
-use crate::sweeps::file::{Format, StoredSweep};
+use super::result::Rules;
+use crate::sweeps::file::{Format, StoredSweep, parse_entry};
 use crate::sweeps::header::Header;
 use crate::sweeps::selection::pick;
-use crate::sweeps::{Error, Row, RunRecord};
+use crate::sweeps::{Entry, Error, Row, RunRecord};
 
 /// The number of buckets in all rows together. A cell adds about 50 bytes to the report.
 const MAX_BUCKETS: u64 = 8_000;
@@ -89,7 +89,7 @@ impl SeedMap {
                 map.unrecorded_end = progress.next_seed;
             }
             let visited = file.visit_runs(&mut |record| {
-                let Some(run) = RunResult::parse(record, map.rules) else { return Ok(()) };
+                let Some(run) = parse_entry(record, map.rules.expectation) else { return Ok(()) };
                 // A CSV file lists all rows in order.
                 let mut rows = header.cases.iter().zip(&map.rows);
                 let row =
@@ -109,7 +109,7 @@ impl SeedMap {
     /// Adds the runs of the next seed, one for each row.
     pub(in crate::sweeps) fn add(&mut self, records: &[RunRecord<'_>]) {
         for record in records {
-            self.add_run(record.row, &RunResult::new(*record));
+            self.add_run(record.row, record.entry);
         }
     }
 
@@ -123,27 +123,27 @@ impl SeedMap {
         }
     }
 
-    fn add_run(&mut self, subject: usize, result: &RunResult<'_>) {
-        let offset = result.seed - self.first_seed;
+    fn add_run(&mut self, subject: usize, entry: &Entry) {
+        let offset = entry.seed - self.first_seed;
         while offset / self.width >= self.max_buckets {
             self.width = self.width.saturating_mul(GROWTH);
             for row in &mut self.rows {
                 row.buckets = coarsen(&row.buckets, GROWTH);
             }
         }
-        let labels = result.labels(self.rules);
+        let labels = self.rules.labels(entry);
         let run = Run {
             subject,
-            seed: result.seed,
-            fingerprint: Some(result.fingerprint.to_string()),
+            seed: entry.seed,
+            fingerprint: Some(entry.fingerprint.to_string()),
             result: if labels.is_empty() { "passed".to_owned() } else { labels.join(", ") },
         };
         let row = &mut self.rows[subject];
-        row.last_seed = Some(result.seed);
-        row.runs_with_cause += u64::from(result.cause.is_some());
-        row.empty_runs += u64::from(result.is_empty);
+        row.last_seed = Some(entry.seed);
+        row.runs_with_cause += u64::from(entry.cause.is_some());
+        row.empty_runs += u64::from(entry.ending.is_empty);
         for label in labels {
-            let is_cause = result.cause == Some(label.as_str());
+            let is_cause = entry.cause.as_ref() == Some(&label);
             let examples = row.examples.entry((label, is_cause)).or_default();
             if examples.len() as u64 <= self.max_buckets / BUCKETS_PER_EXAMPLE {
                 examples.push(run.clone());
@@ -152,7 +152,7 @@ impl SeedMap {
         insert(
             &mut row.buckets,
             offset / self.width,
-            Bucket { status: result.status(self.rules), runs: 1, first: run },
+            Bucket { status: self.rules.status(entry), runs: 1, first: run },
         );
     }
 
