@@ -27,6 +27,8 @@ if TYPE_CHECKING:
 
 COUNT_COLUMNS = ["seeds", "violations", "undecided", "first_violation"]
 FAILURE_COLUMNS = ["failed", "no_pass_without_violation", "nothing_observed", "diverged", "stuck", "warnings"]
+SETTING_FIELDS = ["v", "first_seed", "end_seed", "judged", "chaos", "max_wait_ns"]
+"""The whole numbers in a `sweep` record that have no column in the summary. Any other count gets one."""
 RATE_COLUMNS = ["rate", "rate_low", "rate_high"]
 RUN_COLUMNS = ["seed", "verdict", "anomaly", "core", "converged", "progressed", "troubles", "fingerprint"]
 
@@ -290,6 +292,9 @@ class Sweep(Renderable):
         failures = [name for name in FAILURE_COLUMNS if name not in (*fixed, *metrics)]
         if "chaos" in self._header:
             failures.append("broken_guarantees")
+        placed = {*SETTING_FIELDS, *fixed, *metrics, *failures, *shares, "broken_guarantees"}
+        counts = ({name: value for name, value in row.items() if type(value) is int} for row in rows)
+        failures += [name for name in _frames.column_names(counts) if name not in placed]
         columns = [*fixed, *metrics, *failures, *shares]
         return self._frame(rows, columns, [*COUNT_COLUMNS, *failures], [*RATE_COLUMNS, *metrics, *shares])
 

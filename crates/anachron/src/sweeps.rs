@@ -36,6 +36,7 @@ mod drawn;
 mod entry;
 mod error;
 mod examples;
+mod fields;
 mod file;
 mod fixed;
 mod header;
@@ -73,6 +74,8 @@ pub use compare::Comparison;
 pub use criterion::Criterion;
 pub(crate) use entry::Entry;
 pub use error::{Error, MergeProblem, Mismatch};
+#[doc(hidden)] // the manual's list of fields is generated from it
+pub use fields::field_meanings;
 pub use merge::Merge;
 pub use modes::RecordedModes;
 pub(crate) use modes::{ANSWERED, FALLBACKS, ModeSettings};

@@ -16,7 +16,6 @@ use serde_json::{Map, Value as Json, json};
 
 use crate::cause::{Cause, CauseLine};
 use crate::content::plain_text;
-use crate::number::wilson;
 use crate::walkthrough::{CandidateOrder, CandidateOrders, WalkthroughStep};
 
 mod event;
@@ -460,45 +459,6 @@ fn merge_fields(mut fields: Json, extra: Json) -> Json {
         extra.into_iter().for_each(|(name, value)| fields[name] = value);
     }
     fields
-}
-
-/// The result of running one variant with a range of seeds.
-#[derive(Clone, Copy, Debug)]
-pub struct Sweep<'a> {
-    /// The scenario's ID.
-    pub scenario: &'a str,
-    /// The variant's name.
-    pub variant: &'a str,
-    /// The range of seeds, with an exclusive end.
-    pub seeds: (u64, u64),
-    /// The number of runs checked, which is less than the number of seeds if the sweep was interrupted.
-    pub judged: u64,
-    /// The number of runs with a violation.
-    pub violations: u64,
-    /// The number of undecided runs.
-    pub undecided: u64,
-    /// The first seed with a violation.
-    pub first_violation: Option<u64>,
-}
-
-/// Formats a `sweep` record, with the violation rate among decided runs and its 95% Wilson interval.
-/// It adds the fields of `extra`, replacing any with the same name.
-pub fn sweep_with_fields(sweep: &Sweep<'_>, extra: Json) -> String {
-    let rate = wilson(sweep.violations, sweep.judged - sweep.undecided);
-    let fields = json!({
-        "scenario": sweep.scenario,
-        "variant": sweep.variant,
-        "first_seed": sweep.seeds.0,
-        "end_seed": sweep.seeds.1,
-        "judged": sweep.judged,
-        "violations": sweep.violations,
-        "undecided": sweep.undecided,
-        "rate": rate.estimate,
-        "rate_low": rate.low,
-        "rate_high": rate.high,
-        "first_violation": sweep.first_violation,
-    });
-    line("sweep", merge_fields(fields, extra))
 }
 
 /// Formats a `progress` record.

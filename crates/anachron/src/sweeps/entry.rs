@@ -20,8 +20,11 @@ use anachron_experiment::sweep::{SameRun, Summary};
 use anachron_trace::Fingerprint;
 
 use super::provenance::{FileHashes, RunIdentity};
-use super::tally::{EMPTY_RUN, FALSE_STATEMENT, STEP_LIMIT, SavedCase};
+use super::tally::{BROKEN_GUARANTEE, EMPTY_RUN, FALSE_STATEMENT, STEP_LIMIT, SavedCase};
 use crate::records::ModeRun;
+
+/// The [`Entry::counts`] that have a column of their own. A chaos sweep lists all others among the states that it has reached.
+pub(super) const COLUMN_COUNTS: &[&str] = &[BROKEN_GUARANTEE];
 
 /// One run of a sweep.
 #[derive(Debug)]

@@ -5,24 +5,19 @@
 //! {"v":1,"kind":"sweep","scenario":"…","variant":"raft","judged":1000,…}
 //! ```
 //!
-//! A CSV file holds only one kind of record: individual runs if `every_run` is set, and otherwise summaries.
+//! A CSV file holds only one kind of record: individual runs if `every_run` is set, and otherwise summaries. The [tables of
+//! fields](super::fields) say what each has.
 
 use anachron_checker::VerdictKind;
-use anachron_checker::explain::AnomalyKind;
-use anachron_experiment::assess::{Severity, UNANSWERED};
+use anachron_experiment::assess::Severity;
 use anachron_report::jsonl;
-use anachron_report::number::wilson;
-use serde_json::{Value as Json, json};
+use serde_json::Value as Json;
 
+use super::fields::{self, Column, Field};
 use super::header::{Case, Header};
-use super::metrics::{self, Statistic, Unit};
+use super::metrics::{self, Statistic};
 use super::{Criterion, Entry, Row};
-use crate::records::failures_json;
 use crate::scenarios::Number;
-
-const RUN_COLUMNS: &str = "seed verdict anomaly core converged progressed troubles fingerprint";
-const SUMMARY_COLUMNS: &str = "seeds violations undecided rate rate_low rate_high first_violation \
-                               no_pass_without_violation nothing_observed diverged stuck";
 
 /// One run of a sweep.
 #[derive(Clone, Copy, Debug)]
@@ -40,7 +35,11 @@ impl<'a> RunRecord<'a> {
 
     /// Returns the name of the variant.
     pub fn variant(self) -> &'a str {
-        &self.header.cases[self.row].variant
+        &self.case().variant
+    }
+
+    pub(super) fn case(self) -> &'a Case {
+        &self.header.cases[self.row]
     }
 
     /// Returns whether the history is not linearizable.
@@ -63,184 +62,100 @@ impl<'a> RunRecord<'a> {
 
     /// Returns the run as a JSON Lines record of kind `seed`.
     pub fn to_json(self) -> String {
-        jsonl::line("seed", self.fields())
+        jsonl::line("seed", record(self, fields::of_run()))
     }
 
     pub(super) fn to_csv(self) -> String {
-        run_csv(self.header, &self.header.cases[self.row], &self.fields())
-    }
-
-    fn fields(self) -> Json {
-        let Self { header, entry, .. } = self;
-        let case = &header.cases[self.row];
-        let mut fields = json!({ "variant": case.variant });
-        if !case.parameters.is_empty() {
-            fields["point"] = case.parameters.clone().into();
-        }
-        fields["seed"] = entry.seed.into();
-        fields["verdict"] =
-            if entry.ending.is_empty { "nothing-observed" } else { entry.verdict_kind().name() }.into();
-        fields["anomaly"] = entry.anomaly().map(AnomalyKind::name).into();
-        fields["core"] = (entry.counterexample_size > 0).then_some(entry.counterexample_size).into();
-        fields["converged"] = entry.ending.has_converged.into();
-        fields["progressed"] = entry.ending.has_progressed.into();
-        fields["troubles"] = failures_json(&entry.failures).into();
-        if let Some(cause) = &entry.cause {
-            fields["cause"] = cause.as_str().into();
-        }
-        if self.entry.is_unanswered() {
-            fields["warnings"] = json!([UNANSWERED]);
-        }
-        fields["result"] = json!(entry.severity);
-        fields["fingerprint"] = entry.fingerprint.to_string().into();
-        fields["engine"] = case.parameters.get("engine").cloned().unwrap_or(header.engine.into());
-        if !header.metrics.is_empty() {
-            fields["measures"] = metrics::to_json(&metrics::statistics(&entry.metrics, &header.metrics));
-        }
-        fields
+        run_csv(self.header, self.case(), &record(self, fields::of_run()))
     }
 }
 
-/// Converts the JSON record of a run to CSV.
-pub(super) fn run_csv(header: &Header, case: &Case, record: &Json) -> String {
-    let cells = RUN_COLUMNS.split(' ').map(|column| match &record[column] {
-        Json::Null => String::new(),
-        Json::Array(failures) => {
-            failures.iter().filter_map(|failure| failure["trouble"].as_str()).collect::<Vec<_>>().join(" ")
-        }
-        value => unquoted(value),
-    });
-    let values = header.statistics.iter().map(|name| cell(record["measures"][name].as_f64()));
-    csv_line(case_cells(header, case).chain(cells).chain(values))
+/// Returns a JSON object with those of the `fields` that `source` has.
+fn record<T: Copy>(source: T, fields: impl IntoIterator<Item = Field<T>>) -> Json {
+    fields.into_iter().filter_map(|field| Some((field.name, (field.value)(source)?))).collect()
+}
+
+/// Returns the fields that the JSON record of a row has.
+fn json_fields(row: Row<'_>) -> impl Iterator<Item = Field<Row<'_>>> {
+    let has_coverage = row.coverage().runs() > 0;
+    fields::of_row().into_iter().filter(move |field| has_coverage || !field.needs_coverage)
+}
+
+/// Returns the record of kind `sweep`.
+pub(super) fn row_json(row: Row<'_>) -> String {
+    jsonl::line("sweep", record(row, json_fields(row)))
 }
 
 /// Returns the record of kind `sweep` without its `notices`, for a command that has further ones.
 pub fn summary_json(row: Row<'_>) -> String {
-    let (header, summary) = (row.header(), row.summary());
-    let sweep = jsonl::Sweep {
-        scenario: &header.scenario,
-        variant: row.variant(),
-        seeds: (header.first_seed, header.end_seed),
-        judged: summary.seeds,
-        violations: summary.violations,
-        undecided: summary.undecided,
-        first_violation: row.first_violation(),
-    };
-    // Identical runs are not a random sample, so their rate has no confidence interval.
-    let mut extra_fields =
-        if summary.all_runs_identical() { json!({ "rate_low": null, "rate_high": null }) } else { json!({}) };
-    if !row.parameters().is_empty() {
-        extra_fields["point"] = row.parameters().clone().into();
-    }
-    if !header.metrics.is_empty() {
-        let entry = |statistic: Statistic| {
-            let [value, low, high] = metrics::export_values(&statistic);
-            let unit = match statistic.unit {
-                Unit::Share => "share",
-                Unit::Time => "ms",
-                Unit::Count => "count",
-            };
-            (statistic.name, json!({ "value": value, "low": low, "high": high, "unit": unit }))
-        };
-        let statistics = row.statistics();
-        extra_fields["measures"] = statistics.iter().cloned().map(entry).collect();
-        if let Some(baseline) = row.baseline() {
-            let difference = |statistic: Statistic| {
-                Some(Statistic { estimate: row.difference(&statistic.name)?, ..statistic })
-            };
-            extra_fields["baseline"] = baseline.label().into();
-            extra_fields["differences"] = statistics.into_iter().filter_map(difference).map(entry).collect();
-        }
-    }
-    if let Some(version) = header.chaos {
-        extra_fields["chaos"] = version.into();
-    }
-    if let Some(broken) = row.broken_guarantees() {
-        extra_fields["broken_guarantees"] = broken.into();
-    }
-    if header.chaos.is_some() {
-        extra_fields["states"] = row.states().collect();
-    }
-    if header.stated_criterion.is_some() {
-        extra_fields["result"] = json!(row.severity());
-    }
-    if let Some(max_wait) = row.max_wait() {
-        extra_fields["max_wait_ns"] = max_wait.0.into();
-    }
-    if header.is_partial || row.unfinished_note().is_some() {
-        extra_fields["unfinished"] = true.into();
-    }
-    if !row.caveats().is_empty() {
-        extra_fields["caveats"] = row.caveats().into();
-    }
-    if !row.causes().is_empty() {
-        let to_json = |(cause, runs, seed)| json!({ "cause": cause, "runs": runs, "first_seed": seed });
-        extra_fields["causes"] = row.causes().into_iter().map(to_json).collect();
-    }
-    if !row.first_seeds().is_empty() {
-        extra_fields["first_seeds"] = json!(row.first_seeds());
-    }
-    if row.excused().next().is_some() {
-        extra_fields["excused"] = row.excused().collect();
-    }
-    // Totals without coverage may not have counted these either.
-    if row.coverage().runs() > 0 {
-        extra_fields["failed"] = row.failed().into();
-        extra_fields["no_pass_without_violation"] = summary.unsound.into();
-        extra_fields["nothing_observed"] = summary.nothing_observed.into();
-        extra_fields["diverged"] = summary.diverged.into();
-        extra_fields["stuck"] = summary.stuck.into();
-        extra_fields["anomalies"] = metrics::anomalies::to_json(row);
-        extra_fields["coverage"] = row.coverage().to_json();
-    }
-    jsonl::sweep_with_fields(&sweep, extra_fields)
+    jsonl::line("sweep", record(row, json_fields(row).filter(|field| field.name != "notices")))
 }
 
-pub(super) fn summary_csv(row: Row<'_>) -> String {
-    let summary = row.summary();
-    let rate = wilson(summary.violations, summary.seeds - summary.undecided);
-    let interval_end = |end: f64| cell((!summary.all_runs_identical()).then_some(end));
-    let cells = [
-        summary.seeds.to_string(),
-        summary.violations.to_string(),
-        summary.undecided.to_string(),
-        rate.estimate.to_string(),
-        interval_end(rate.low),
-        interval_end(rate.high),
-        cell(row.first_violation()),
-        summary.unsound.to_string(),
-        summary.nothing_observed.to_string(),
-        summary.diverged.to_string(),
-        summary.stuck.to_string(),
-    ];
-    let values =
-        statistic_values(&row.header().statistics, &row.statistics()).into_iter().flatten().map(cell);
-    let anomalies: Vec<String> =
-        summary.kinds.iter().map(|(kind, (runs, _))| format!("{}={runs}", kind.name())).collect();
-    let notices = (row.results.saved_notes().len() + row.subject().notices.len()).to_string();
-    let broken = row.broken_guarantees().map(|runs| runs.to_string());
-    csv_line(
-        case_cells(row.header(), row.case())
-            .chain(cells)
-            .chain(values)
-            .chain(broken)
-            .chain([anomalies.join(" "), notices]),
-    )
+/// Returns the fields that the CSV file of a sweep has, in the order of its columns.
+fn columns<T>(mut fields: Vec<Field<T>>, header: &Header) -> Vec<Field<T>> {
+    fields.retain(|field| field.column.is_some() && (field.has_column)(header));
+    anachron_sorted::by_key(&mut fields, |field| field.column);
+    fields
 }
 
 pub(super) fn csv_header_row(header: &Header) -> String {
-    let (fixed, columns_per_statistic) =
-        if header.every_run { (RUN_COLUMNS, 1) } else { (SUMMARY_COLUMNS, 3) };
-    let names = ["variant"].into_iter().chain(header.parameters()).chain(fixed.split(' '));
-    let statistics =
-        header.statistics.iter().flat_map(|name| value_columns(name).into_iter().take(columns_per_statistic));
-    let mut names = with_metric_columns(names.map(str::to_owned).collect(), statistics);
-    // These come last, because scripts may select the other columns by position.
-    if !header.every_run {
-        names.extend(header.checks_guarantees().then(|| "broken_guarantees".to_owned()));
-        names.extend(["anomalies", "notices"].map(str::to_owned));
+    if header.every_run {
+        csv_line(headings(fields::of_run(), header, header.statistics.iter().cloned()))
+    } else {
+        csv_line(headings(
+            fields::of_row(),
+            header,
+            header.statistics.iter().flat_map(|name| value_columns(name)),
+        ))
     }
-    csv_line(names)
+}
+
+fn headings<T>(
+    fields: Vec<Field<T>>,
+    header: &Header,
+    mut metrics: impl Iterator<Item = String>,
+) -> Vec<String> {
+    let mut names = Vec::new();
+    for field in columns(fields, header) {
+        match field.column {
+            Some(Column::Parameters) => names.extend(header.parameters().map(str::to_owned)),
+            Some(Column::Metrics) => names = with_metric_columns(names, &mut metrics),
+            _ => names.push(field.heading.to_owned()),
+        }
+    }
+    names
+}
+
+/// Converts the JSON record of a run to CSV.
+pub(super) fn run_csv(header: &Header, case: &Case, record: &Json) -> String {
+    let metrics = header.statistics.iter().map(|name| record["measures"][name].as_f64());
+    csv_row(fields::of_run(), header, case, metrics, |field| record[field.name].clone())
+}
+
+pub(super) fn summary_csv(row: Row<'_>) -> String {
+    let metrics = statistic_values(&row.header().statistics, &row.statistics()).into_iter().flatten();
+    csv_row(fields::of_row(), row.header(), row.case(), metrics, |field| {
+        (field.value)(row).unwrap_or_default()
+    })
+}
+
+/// Formats a line of a CSV file, given the values of the `metrics` and the `value` of each other field.
+fn csv_row<T>(
+    fields: Vec<Field<T>>,
+    header: &Header,
+    case: &Case,
+    mut metrics: impl Iterator<Item = Option<f64>>,
+    value: impl Fn(&Field<T>) -> Json,
+) -> String {
+    let mut cells = Vec::new();
+    for field in columns(fields, header) {
+        match field.column {
+            Some(Column::Parameters) => cells.extend(parameter_cells(header, case)),
+            Some(Column::Metrics) => cells.extend(metrics.by_ref().map(cell)),
+            _ => cells.push((field.cell)(&value(&field))),
+        }
+    }
+    csv_line(cells)
 }
 
 /// Appends the columns of metrics to a header row. One whose name is taken, such as `violations`, gets the prefix `metric.`.
@@ -267,14 +182,16 @@ pub(super) fn statistic_values(names: &[String], statistics: &[Statistic]) -> Ve
 
 /// Returns the variant and the parameter values of a row.
 pub(super) fn case_cells<'a>(header: &'a Header, case: &'a Case) -> impl Iterator<Item = String> + 'a {
-    let parameters =
-        case.parameters.iter().map(|(path, value)| match parameter_number(header, path, value) {
-            // A program's argument `1.10` is not `1.1`.
-            Some(_) if header.program.is_some() && unquoted(value).parse::<f64>().is_ok() => unquoted(value),
-            Some(number) if value.is_string() => number.value.to_string(),
-            _ => unquoted(value),
-        });
-    [case.variant.clone()].into_iter().chain(parameters)
+    [case.variant.clone()].into_iter().chain(parameter_cells(header, case))
+}
+
+fn parameter_cells<'a>(header: &'a Header, case: &'a Case) -> impl Iterator<Item = String> + 'a {
+    case.parameters.iter().map(|(path, value)| match parameter_number(header, path, value) {
+        // A program's argument `1.10` is not `1.1`.
+        Some(_) if header.program.is_some() && unquoted(value).parse::<f64>().is_ok() => unquoted(value),
+        Some(number) if value.is_string() => number.value.to_string(),
+        _ => unquoted(value),
+    })
 }
 
 /// Returns a parameter's value as a number, provided that all its values are durations or all are plain numbers.

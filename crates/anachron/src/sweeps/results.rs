@@ -4,11 +4,11 @@ use std::ops::Range;
 use std::path::Path;
 
 use anachron_experiment::assess::{DETERMINISM, Severity, TEST_ERROR};
-use anachron_report::jsonl;
 use anachron_trace::Fingerprint;
 use anachron_vocabulary::VirtualDuration;
 use serde_json::{Map, Value as Json};
 
+use super::entry::COLUMN_COUNTS;
 use super::file::StoredSweep;
 use super::header::{Case, Header};
 use super::metrics::{Estimate, Statistic, anomalies};
@@ -302,7 +302,7 @@ impl<'a> Row<'a> {
     /// Returns the states of interest that the runs of a chaos sweep reached, each with its number of runs.
     pub(super) fn states(self) -> impl Iterator<Item = (&'a str, u64)> {
         let counts = self.tally().counts.iter().map(|(name, &runs)| (name.as_str(), runs));
-        counts.filter(move |&(name, _)| self.header().chaos.is_some() && name != BROKEN_GUARANTEE)
+        counts.filter(move |&(name, _)| self.header().chaos.is_some() && !COLUMN_COUNTS.contains(&name))
     }
 
     /// Returns the first seed of a scenario with which no operation succeeded.
@@ -433,6 +433,6 @@ impl<'a> Row<'a> {
 
     /// Returns the row as a JSON Lines record of kind `sweep`.
     pub fn to_json(self) -> String {
-        jsonl::with_field(&records::summary_json(self), "notices", &self.notices_json())
+        records::row_json(self)
     }
 }

@@ -91,18 +91,6 @@ fn records_are_escaped_and_match_golden() {
             None,
         ),
         jsonl::run(&run_summary(), Json::Null),
-        jsonl::sweep_with_fields(
-            &jsonl::Sweep {
-                scenario: "s",
-                variant: "v",
-                seeds: (0, 1000),
-                judged: 1000,
-                violations: 500,
-                undecided: 0,
-                first_violation: Some(3),
-            },
-            Json::Null,
-        ),
         jsonl::progress(5, 10, 1),
         jsonl::error("h.jsonl", Some((812, 1)), "process 4 has no open operation"),
         jsonl::error("h.jsonl", None, "no such file"),

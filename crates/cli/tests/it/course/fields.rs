@@ -10,6 +10,7 @@
 //! those fields, in the order in which they are written, and `UPDATE_EXPECT=1` rewrites them.
 
 mod sample;
+mod sweeps;
 
 use std::collections::BTreeSet;
 use std::fmt::Write as _;
@@ -38,8 +39,7 @@ struct Meanings(Json);
 
 impl Meanings {
     fn load() -> Self {
-        let text = fs::read_to_string(root().join("docs/output-fields.json")).expect("the list of fields");
-        Self(serde_json::from_str(&text).expect("JSON"))
+        Self(sweeps::current_meanings())
     }
 
     fn of(&self, kind: &str, field: &str) -> Option<&str> {
