@@ -13,29 +13,42 @@ use super::metrics::{self, Statistic, Unit};
 use super::{Row, RunRecord};
 use crate::records::failures_json;
 
-/// The meaning of a field that many commands write, and that `docs/output-fields.json` describes under `common`.
-const COMMON: &str = "";
-
 /// Returns the fields of a record of kind `seed`.
 pub(super) fn of_run<'a>() -> Vec<Field<RunRecord<'a>>> {
     let field = Field::<RunRecord<'a>>::new;
     vec![
-        field("variant", COMMON, |run| some(run.variant())).csv(Column::First),
-        field("point", "A map of the varied fields, with their values in this row.", |run| point(run.case())).csv(Column::Parameters),
-        field("seed", COMMON, |run| some(run.seed())).csv(Column::Plain),
-        field("verdict", "`linearizable`, `not-linearizable` or `undecided`.", |run| some(if run.entry.ending.is_empty { "nothing-observed" } else { run.entry.verdict_kind().name() })).csv(Column::Plain),
-        field("anomaly", COMMON, |run| some(run.entry.anomaly().map(AnomalyKind::name))).csv(Column::Plain),
-        field("core", "The number of operations in the counterexample.", |run| some(Some(run.entry.counterexample_size).filter(|&size| size > 0))).csv(Column::Plain),
-        field("converged", COMMON, |run| some(run.entry.ending.has_converged)).csv(Column::Plain),
-        field("progressed", COMMON, |run| some(run.entry.ending.has_progressed)).csv(Column::Plain),
-        field("troubles", "The run failures. In JSON, each has its name in `trouble` and a `text`, and a violated `invariant` has \
-             `at_ns` and the number of `times`.", |run| some(failures_json(&run.entry.failures))).csv(Column::Plain).cell(failure_names),
-        field("cause", "The name by which the failure is grouped.", |run| run.entry.cause.as_deref().map(Json::from)),
-        field("warnings", "The names of the run's warnings.", |run| run.entry.is_unanswered().then(|| json!([UNANSWERED]))),
-        field("result", "`pass`, `empty`, `undecided`, `failure` or `violation`.", |run| Some(json!(run.entry.severity))),
-        field("fingerprint", COMMON, |run| some(run.entry.fingerprint.to_string())).csv(Column::Plain),
-        field("engine", COMMON, |run| run.case().parameters.get("engine").cloned().or(some(run.header.engine))),
-        field("measures", "A map of the metrics, with their values.", run_metrics).csv(Column::Metrics),
+        field("variant", |run| some(run.variant())).csv(Column::First),
+        field("point", |run| point(run.case()))
+            .csv(Column::Parameters)
+            .meaning("A map of the varied fields, with their values in this row."),
+        field("seed", |run| some(run.seed())).csv(Column::Plain),
+        field("verdict", |run| some(verdict_name(run)))
+            .csv(Column::Plain)
+            .meaning("`linearizable`, `not-linearizable` or `undecided`."),
+        field("anomaly", |run| some(run.entry.anomaly().map(AnomalyKind::name))).csv(Column::Plain),
+        field("core", |run| some(Some(run.entry.counterexample_size).filter(|&size| size > 0)))
+            .csv(Column::Plain)
+            .meaning("The number of operations in the counterexample."),
+        field("converged", |run| some(run.entry.ending.has_converged)).csv(Column::Plain),
+        field("progressed", |run| some(run.entry.ending.has_progressed)).csv(Column::Plain),
+        field("troubles", |run| some(failures_json(&run.entry.failures)))
+            .csv(Column::Plain)
+            .cell(failure_names)
+            .meaning(
+                "The run failures. In JSON, each has its name in `trouble` and a `text`, and a violated \
+             `invariant` has `at_ns` and the number of `times`.",
+            ),
+        field("cause", |run| run.entry.cause.as_deref().map(Json::from))
+            .meaning("The name by which the failure is grouped."),
+        field("warnings", |run| run.entry.is_unanswered().then(|| json!([UNANSWERED])))
+            .meaning("The names of the run's warnings."),
+        field("result", |run| Some(json!(run.entry.severity)))
+            .meaning("`pass`, `empty`, `undecided`, `failure` or `violation`."),
+        field("fingerprint", |run| some(run.entry.fingerprint.to_string())).csv(Column::Plain),
+        field("engine", |run| run.case().parameters.get("engine").cloned().or(some(run.header.engine))),
+        field("measures", run_metrics)
+            .csv(Column::Metrics)
+            .meaning("A map of the metrics, with their values."),
     ]
 }
 
@@ -44,42 +57,104 @@ pub(super) fn of_run<'a>() -> Vec<Field<RunRecord<'a>>> {
 pub(super) fn of_row<'a>() -> Vec<Field<Row<'a>>> {
     let field = Field::<Row<'a>>::new;
     vec![
-        field("scenario", COMMON, |row| some(&*row.header().scenario)),
-        field("variant", COMMON, |row| some(row.variant())).csv(Column::First),
-        field("first_seed", "The first seed of the range.", |row| some(row.header().first_seed)),
-        field("end_seed", "The seed after its last.", |row| some(row.header().end_seed)),
-        field("judged", "The number of seeds that ran.", |row| some(row.summary().seeds)).csv(Column::Plain).heading("seeds"),
-        field("violations", "The number of runs that were not linearizable, even if their mode permits that.", |row| some(row.summary().violations)).csv(Column::Plain),
-        field("undecided", "The number of runs without a verdict.", |row| some(row.summary().undecided)).csv(Column::Plain),
-        field("rate", "The share of the decided runs that were not linearizable.", |row| some(rate(row).estimate)).csv(Column::Plain),
-        field("rate_low", "The lower end of its 95% interval. It is empty if all runs were identical.", |row| some(interval(row).map(|rate| rate.low))).csv(Column::Plain),
-        field("rate_high", "The upper end of that interval.", |row| some(interval(row).map(|rate| rate.high))).csv(Column::Plain),
-        field("first_violation", "The first seed with a violation, if there is one.", |row| some(row.first_violation())).csv(Column::Plain),
-        field("point", "A map of the varied fields, with their values in this row.", |row| point(row.case())).csv(Column::Parameters),
-        field("measures", "A map of the metrics. Each has a `value`, the `low` and `high` ends of its interval, and a `unit`.", row_metrics).csv(Column::Metrics),
-        field("baseline", "The row with which this one is compared.", |row| compared_row(row).map(|baseline| baseline.label().into())),
-        field("differences", "A map of the differences from that row, in the form of `measures`.", differences),
-        field("chaos", "The version of `--chaos`.", |row| row.header().chaos.map(Json::from)),
-        field("broken_guarantees", "For a campaign or `--chaos`, the number of runs that broke a guarantee.", |row| row.broken_guarantees().map(Json::from)).csv(Column::Appended).csv_if(Header::checks_guarantees),
-        field("states", "A map of the rare states, with the number of runs that reached each.", |row| row.header().chaos.map(|_| row.states().collect())),
-        field("result", "The result of the row, which is at least as severe as that of each run: `pass`, `empty`, `undecided`, \
-             `failure` or `violation`.", |row| row.header().stated_criterion.map(|_| json!(row.severity()))),
-        field("max_wait_ns", "The threshold of the metric `available`.", |row| row.max_wait().map(|wait| wait.0.into())),
-        field("unfinished", "True if the search has not run all its seeds.", |row| (row.header().is_partial || row.unfinished_note().is_some()).then_some(Json::Bool(true))),
-        field("caveats", "Reasons to doubt the figures.", |row| unless_empty(row.caveats().into())),
-        field("causes", "Each `cause` of failures, with its number of `runs` and its `first_seed`.", |row| unless_empty(row.causes().into_iter().map(cause_json).collect())),
-        field("first_seeds", "A map of what the runs have reached, such as the step limit, a false statement, or a cluster's assertions \
-             and known failures, with the first seed of each.", |row| unless_empty(json!(row.first_seeds()))),
-        field("excused", "A map of the failures that did not recur with longer to recover, with their numbers of runs.", |row| unless_empty(row.excused().collect())),
-        field("failed", "The number of runs that had a run failure or were empty.", |row| some(row.failed())).only_with_coverage(),
-        field("no_pass_without_violation", "The number of runs that failed for a reason other than their verdict, such as a violated invariant.", |row| some(row.summary().unsound)).csv(Column::Plain).only_with_coverage(),
-        field("nothing_observed", "The number of runs in which no operation succeeded.", |row| some(row.summary().nothing_observed)).csv(Column::Plain).only_with_coverage(),
-        field("diverged", "The number of runs whose replicas did not converge.", |row| some(row.summary().diverged)).csv(Column::Plain).only_with_coverage(),
-        field("stuck", "The number of runs in which no operation completed after the faults had healed.", |row| some(row.summary().stuck)).csv(Column::Plain).only_with_coverage(),
-        field("anomalies", "A map of the anomalies that were reported. CSV has their numbers of runs, as in `stale-read=51 flip-flop=2`. \
-             JSON has `runs`, `first_seed`, and the share of the decided runs in `value`, `low` and `high`.", |row| Some(metrics::anomalies::to_json(row))).csv(Column::Appended).cell(anomaly_counts).only_with_coverage(),
-        field("coverage", COMMON, |row| Some(row.coverage().to_json())).only_with_coverage(),
-        field("notices", COMMON, |row| Some(row.notices_json())).csv(Column::Appended).cell(length),
+        field("scenario", |row| some(&*row.header().scenario)),
+        field("variant", |row| some(row.variant())).csv(Column::First),
+        field("first_seed", |row| some(row.header().first_seed)).meaning("The first seed of the range."),
+        field("end_seed", |row| some(row.header().end_seed)).meaning("The seed after its last."),
+        field("judged", |row| some(row.summary().seeds))
+            .csv(Column::Plain)
+            .heading("seeds")
+            .meaning("The number of seeds that ran."),
+        field("violations", |row| some(row.summary().violations))
+            .csv(Column::Plain)
+            .meaning("The number of runs that were not linearizable, even if their mode permits that."),
+        field("undecided", |row| some(row.summary().undecided))
+            .csv(Column::Plain)
+            .meaning("The number of runs without a verdict."),
+        field("rate", |row| some(rate(row).estimate))
+            .csv(Column::Plain)
+            .meaning("The share of the decided runs that were not linearizable."),
+        field("rate_low", |row| some(interval(row).map(|rate| rate.low)))
+            .csv(Column::Plain)
+            .meaning("The lower end of its 95% interval. It is empty if all runs were identical."),
+        field("rate_high", |row| some(interval(row).map(|rate| rate.high)))
+            .csv(Column::Plain)
+            .meaning("The upper end of that interval."),
+        field("first_violation", |row| some(row.first_violation()))
+            .csv(Column::Plain)
+            .meaning("The first seed with a violation, if there is one."),
+        field("point", |row| point(row.case()))
+            .csv(Column::Parameters)
+            .meaning("A map of the varied fields, with their values in this row."),
+        field("measures", row_metrics).csv(Column::Metrics).meaning(
+            "A map of the metrics. Each has a `value`, the `low` and `high` ends of its interval, and \
+             a `unit`.",
+        ),
+        field("baseline", |row| compared_row(row).map(|baseline| baseline.label().into()))
+            .meaning("The row with which this one is compared."),
+        field("differences", differences)
+            .meaning("A map of the differences from that row, in the form of `measures`."),
+        field("chaos", |row| row.header().chaos.map(Json::from)).meaning("The version of `--chaos`."),
+        field("broken_guarantees", |row| row.broken_guarantees().map(Json::from))
+            .csv(Column::Appended)
+            .csv_if(Header::checks_guarantees)
+            .meaning("For a campaign or `--chaos`, the number of runs that broke a guarantee."),
+        field("states", |row| row.header().chaos.map(|_| row.states().collect()))
+            .meaning("A map of the rare states, with the number of runs that reached each."),
+        field("result", |row| row.header().stated_criterion.map(|_| json!(row.severity()))).meaning(
+            "The result of the row, which is at least as severe as that of each run: `pass`, `empty`, \
+             `undecided`, `failure` or `violation`.",
+        ),
+        field("max_wait_ns", |row| row.max_wait().map(|wait| wait.0.into()))
+            .meaning("The threshold of the metric `available`."),
+        field("unfinished", |row| {
+            (row.header().is_partial || row.unfinished_note().is_some()).then_some(Json::Bool(true))
+        })
+        .meaning("True if the search has not run all its seeds."),
+        field("caveats", |row| unless_empty(row.caveats().into())).meaning("Reasons to doubt the figures."),
+        field("causes", |row| unless_empty(row.causes().into_iter().map(cause_json).collect()))
+            .meaning("Each `cause` of failures, with its number of `runs` and its `first_seed`."),
+        field("first_seeds", |row| unless_empty(json!(row.first_seeds()))).meaning(
+            "A map of what the runs have reached, such as the step limit, a false statement, or a \
+             cluster's assertions and known failures, with the first seed of each.",
+        ),
+        field("excused", |row| unless_empty(row.excused().collect())).meaning(
+            "A map of the failures that did not recur with longer to recover, with their numbers of \
+             runs.",
+        ),
+        field("failed", |row| some(row.failed()))
+            .only_with_coverage()
+            .meaning("The number of runs that had a run failure or were empty."),
+        field("no_pass_without_violation", |row| some(row.summary().unsound))
+            .csv(Column::Plain)
+            .only_with_coverage()
+            .meaning(
+                "The number of runs that failed for a reason other than their verdict, such as a violated \
+             invariant.",
+            ),
+        field("nothing_observed", |row| some(row.summary().nothing_observed))
+            .csv(Column::Plain)
+            .only_with_coverage()
+            .meaning("The number of runs in which no operation succeeded."),
+        field("diverged", |row| some(row.summary().diverged))
+            .csv(Column::Plain)
+            .only_with_coverage()
+            .meaning("The number of runs whose replicas did not converge."),
+        field("stuck", |row| some(row.summary().stuck))
+            .csv(Column::Plain)
+            .only_with_coverage()
+            .meaning("The number of runs in which no operation completed after the faults had healed."),
+        field("anomalies", |row| Some(metrics::anomalies::to_json(row)))
+            .csv(Column::Appended)
+            .cell(anomaly_counts)
+            .only_with_coverage()
+            .meaning(
+                "A map of the anomalies that were reported. CSV has their numbers of runs, as in \
+             `stale-read=51 flip-flop=2`. JSON has `runs`, `first_seed`, and the share of the decided \
+             runs in `value`, `low` and `high`.",
+            ),
+        field("coverage", |row| Some(row.coverage().to_json())).only_with_coverage(),
+        field("notices", |row| Some(row.notices_json())).csv(Column::Appended).cell(length),
     ]
 }
 
@@ -87,8 +162,8 @@ pub(super) fn of_row<'a>() -> Vec<Field<Row<'a>>> {
 /// commands write too has no meaning of its own.
 pub fn field_meanings(kind: &str) -> Vec<(&'static str, Option<&'static str>)> {
     match kind {
-        "seed" => of_run().iter().map(Field::documentation).collect(),
-        "sweep" => of_row().iter().map(Field::documentation).collect(),
+        "seed" => of_run().iter().map(|field| (field.name, field.meaning)).collect(),
+        "sweep" => of_row().iter().map(|field| (field.name, field.meaning)).collect(),
         _ => Vec::new(),
     }
 }
@@ -96,7 +171,8 @@ pub fn field_meanings(kind: &str) -> Vec<(&'static str, Option<&'static str>)> {
 /// One field of the record of a `T`.
 pub(super) struct Field<T> {
     pub name: &'static str,
-    meaning: &'static str,
+    /// The meaning, unless many commands write the field and `docs/output-fields.json` describes it under `common`.
+    meaning: Option<&'static str>,
     /// Returns the value, or `None` to leave the field out of the JSON record.
     pub value: fn(T) -> Option<Json>,
     /// Whether the JSON record omits the field if the totals have no coverage. Those are from a release that may not have counted it.
@@ -128,10 +204,10 @@ pub(super) enum Column {
 
 impl<T> Field<T> {
     /// Creates a field that only JSON has.
-    fn new(name: &'static str, meaning: &'static str, value: fn(T) -> Option<Json>) -> Self {
+    fn new(name: &'static str, value: fn(T) -> Option<Json>) -> Self {
         Self {
             name,
-            meaning,
+            meaning: None,
             value,
             needs_coverage: false,
             column: None,
@@ -139,6 +215,10 @@ impl<T> Field<T> {
             has_column: |_| true,
             cell: plain_cell,
         }
+    }
+
+    fn meaning(self, meaning: &'static str) -> Self {
+        Self { meaning: Some(meaning), ..self }
     }
 
     fn only_with_coverage(self) -> Self {
@@ -160,10 +240,6 @@ impl<T> Field<T> {
     fn cell(self, cell: fn(&Json) -> String) -> Self {
         Self { cell, ..self }
     }
-
-    fn documentation(&self) -> (&'static str, Option<&'static str>) {
-        (self.name, (self.meaning != COMMON).then_some(self.meaning))
-    }
 }
 
 /// Returns the value of a field that every record has. `None` becomes null.
@@ -178,6 +254,10 @@ fn unless_empty(value: Json) -> Option<Json> {
 
 fn point(case: &Case) -> Option<Json> {
     unless_empty(case.parameters.clone().into())
+}
+
+fn verdict_name(run: RunRecord<'_>) -> &'static str {
+    if run.entry.ending.is_empty { "nothing-observed" } else { run.entry.verdict_kind().name() }
 }
 
 fn rate(row: Row<'_>) -> Rate {
