@@ -36,7 +36,7 @@ pub(super) fn of_run<'a>() -> Vec<Field<RunRecord<'a>>> {
             .cell(failure_names)
             .meaning(
                 "The run failures. In JSON, each has its name in `trouble` and a `text`, and a violated \
-             `invariant` has `at_ns` and the number of `times`.",
+                 `invariant` has `at_ns` and the number of `times`.",
             ),
         field("cause", |run| run.entry.cause.as_deref().map(Json::from))
             .meaning("The name by which the failure is grouped."),
@@ -130,7 +130,7 @@ pub(super) fn of_row<'a>() -> Vec<Field<Row<'a>>> {
             .only_with_coverage()
             .meaning(
                 "The number of runs that failed for a reason other than their verdict, such as a violated \
-             invariant.",
+                 invariant.",
             ),
         field("nothing_observed", |row| some(row.summary().nothing_observed))
             .csv(Column::Plain)
@@ -150,8 +150,8 @@ pub(super) fn of_row<'a>() -> Vec<Field<Row<'a>>> {
             .only_with_coverage()
             .meaning(
                 "A map of the anomalies that were reported. CSV has their numbers of runs, as in \
-             `stale-read=51 flip-flop=2`. JSON has `runs`, `first_seed`, and the share of the decided \
-             runs in `value`, `low` and `high`.",
+                 `stale-read=51 flip-flop=2`. JSON has `runs`, `first_seed`, and the share of the decided \
+                 runs in `value`, `low` and `high`.",
             ),
         field("coverage", |row| Some(row.coverage().to_json())).only_with_coverage(),
         field("notices", |row| Some(row.notices_json())).csv(Column::Appended).cell(length),
