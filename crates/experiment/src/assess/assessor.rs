@@ -83,7 +83,8 @@ pub struct AssessedRun {
 
 impl AssessedRun {
     /// Wraps a run to which the `requirements` have not been applied yet.
-    pub(crate) fn new(result: RunResult, observed: Observed, requirements: Option<Requirements>) -> Self {
+    pub(crate) fn new(result: RunResult, observed: Observed, requirements: Option<&Requirements>) -> Self {
+        let requirements = requirements.copied();
         let unanswered = Unanswered::default();
         Self { result, requirements, anomaly: None, explanation: None, level: None, unanswered, observed }
     }
@@ -158,7 +159,8 @@ impl<'a> Assessor<'a> {
             }
             None => (None, experiment.classify(&result)),
         };
-        let run = AssessedRun { anomaly, explanation, ..AssessedRun::new(result, observed, requirements) };
+        let run =
+            AssessedRun { anomaly, explanation, ..AssessedRun::new(result, observed, requirements.as_ref()) };
         let mut run = experiment.assess(run, self.limits, self.interrupted);
 
         if is_whole {

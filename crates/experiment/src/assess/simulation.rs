@@ -200,7 +200,7 @@ impl Subject for Simulation<'_> {
     fn execute(&self, environment: Environment) -> Result<AssessedRun, Infallible> {
         let (result, observed) =
             self.experiment.run_counting_states(&environment, self.limits, self.interrupted);
-        Ok(self.check(AssessedRun::new(result, observed, self.requirements), Some(environment)))
+        Ok(self.check(AssessedRun::new(result, observed, self.requirements.as_ref()), Some(environment)))
     }
 
     fn assess(&self, AssessedRun { result, anomaly, level, .. }: &AssessedRun) -> Assessment {

@@ -198,7 +198,7 @@ impl Shrinker<'_> {
         let assess = |requirements: Option<Requirements>| {
             let run = AssessedRun {
                 anomaly,
-                ..AssessedRun::new(result.clone(), Observed::default(), requirements)
+                ..AssessedRun::new(result.clone(), Observed::default(), requirements.as_ref())
             };
             experiment.assess(run, settings.limits, interrupted).result.assessment
         };
