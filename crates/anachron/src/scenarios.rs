@@ -13,7 +13,8 @@
 //! # Ok::<(), anachron::scenarios::Error>(())
 //! ```
 //!
-//! A [`Source`] is a parsed scenario together with its text (used to locate errors) and the strategies that it may name.
+//! A [`Source`] is a scenario together with the fields of its file and the strategies that it may name. The file is parsed once.
+//! A change by path edits those fields, from which the scenario is resolved again, and an injected bug edits only the scenario.
 //! The built-in scenarios are compiled into the library, so they need no files at run time.
 
 mod built_in;
@@ -33,14 +34,14 @@ mod program;
 pub(crate) mod scripts;
 mod shell;
 mod source;
-mod text_cache;
 
 use anachron_scenario::{Scenario, ScenarioErrors};
 
 pub use anachron_experiment::campaign::CHAOS_VERSION;
-pub use anachron_scenario::canonical_json;
+#[doc(hidden)] // only for `anachron-cli`
+pub use anachron_scenario::counts;
 pub use anachron_scenario::{Change, ExpectedVerdict, ScenarioError, parse_duration};
-pub(crate) use built_in::{LECTURE_THEME, built_in_sources_with};
+pub(crate) use built_in::{LECTURE_THEME, built_in_sources_matching};
 pub use built_in::{built_in_ids, built_in_sources};
 pub use chaos::MissingGenerator;
 pub(crate) use chaos::undrawable;

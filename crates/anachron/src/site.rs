@@ -167,7 +167,7 @@ impl Site {
         files.insert("scenarios/schema.json".into(), SCHEMA.into());
         files.extend(DOWNLOADS.iter().chain(DIAGRAMS).map(|&(path, text)| (path.into(), text.into())));
         for source in self.scenarios() {
-            files.insert(format!("scenarios/{}", file_name(source)), source.text.clone().into());
+            files.insert(format!("scenarios/{}", file_name(source)), source.text().to_owned().into());
         }
 
         let exercises = Exercises::for_chapters(&self.chapters);
@@ -240,7 +240,8 @@ fn with_run<T>(
 
 /// Returns the name under which a scenario can be downloaded.
 fn file_name(source: &Source) -> String {
-    let extension = if strip_comments(&source.text).trim_start().starts_with('{') { "json" } else { "steps" };
+    let extension =
+        if strip_comments(source.text()).trim_start().starts_with('{') { "json" } else { "steps" };
     format!("{}.{extension}", source.scenario.id)
 }
 

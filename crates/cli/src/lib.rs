@@ -114,6 +114,10 @@ pub fn main_with(custom: &[StrategyEntry]) -> ExitCode {
         }
         exit
     });
+    if std::env::var_os("ANACHRON_TEST_COUNT_PARSES").is_some() {
+        use anachron::scenarios::counts::{PARSED, RESOLVED};
+        output::status(&format!("scenarios parsed and resolved: {} {}", PARSED.get(), RESOLVED.get()));
+    }
     match exit {
         Exit::Interrupted => {
             Requested::of_process().remove_stale_junit();

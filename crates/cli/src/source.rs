@@ -48,7 +48,7 @@ fn open_with(name: &OsStr, table: &'static [StrategyEntry], output: &Output) -> 
             && source.file == name.to_string_lossy()
             && !is_readable_again(name.as_ref())
         {
-            source.name = quote(on_one_line(&scenarios::canonical_json(&source.text)).as_ref(), style);
+            source.name = quote(on_one_line(&source.canonical_text()).as_ref(), style);
         }
     }
     let is_built_in_script = source.scenario.has_steps() && !Path::new(name).exists();

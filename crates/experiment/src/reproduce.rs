@@ -11,7 +11,7 @@
 use std::fmt;
 use std::sync::atomic::AtomicBool;
 
-use anachron_scenario::{Change, Scenario};
+use anachron_scenario::{Change, Document};
 use anachron_statistics::Estimate;
 use serde::Deserialize;
 use serde_json::{Map, Value as Json};
@@ -148,17 +148,18 @@ impl Figure {
     pub fn run(
         &self,
         strategies: &'static [StrategyEntry],
-        scenario: &str,
+        scenario: &Document,
         seeds: u64,
         limits: Limits,
         interrupted: &AtomicBool,
         on_run: &(dyn Fn() + Sync),
     ) -> Result<Sums, String> {
-        let mut text = scenario.to_owned();
+        let mut file = scenario.fields().clone();
         for (path, value) in &self.set {
-            text = Change { path: path.clone(), value: value.clone() }.apply_to_text(&text)?;
+            Change { path: path.clone(), value: value.clone() }.apply(&mut file)?;
         }
-        let scenario = Scenario::parse(&text).map_err(|errors| errors.to_string())?;
+        let scenario =
+            Document::from_json(file).resolve(&self.scenario).map_err(|errors| errors.to_string())?;
         let mut experiment = Experiment::with_strategies(strategies, &scenario, &scenario.variants[0])
             .map_err(|error| error.to_string())?;
         experiment.prepare_for([&*self.metric]);

@@ -10,7 +10,7 @@
 //! Captions describe a single run, so they apply only if the fingerprint matches.
 
 use anachron_report::walkthrough::NamedStep;
-use anachron_scenario::{canonical_json, parse_duration};
+use anachron_scenario::parse_duration;
 use anachron_trace::Fingerprint;
 use anachron_vocabulary::VirtualTime;
 use serde::Deserialize;
@@ -52,8 +52,12 @@ struct RawSignal {
 /// Returns the captions for a run of `variant`, or `None` if the scenario file has none for that run.
 ///
 /// Parsing the scenario has already reported any malformed field, with its location.
-pub(crate) fn read_captions(text: &str, variant: &str, fingerprint: Fingerprint) -> Option<Captions> {
-    let file: ScenarioFile = serde_json::from_str(&canonical_json(text)).ok()?;
+pub(crate) fn read_captions(
+    fields: &serde_json::Value,
+    variant: &str,
+    fingerprint: Fingerprint,
+) -> Option<Captions> {
+    let file = ScenarioFile::deserialize(fields).ok()?;
     let walkthrough = file.variants.into_iter().find(|entry| entry.name == variant)?.walkthrough?;
     if walkthrough.fingerprint.parse() != Ok(fingerprint) {
         return None;

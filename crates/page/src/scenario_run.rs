@@ -240,10 +240,10 @@ impl<'a> ScenarioRun<'a> {
     }
 
     /// Returns what the walkthrough needs from the scenario: its clock drifts and any captions for this run.
-    /// `text` is the contents of the scenario file.
-    pub fn coverage(&self, text: &str) -> Coverage {
+    /// `fields` are those of the scenario file, in canonical form.
+    pub fn coverage(&self, fields: &serde_json::Value) -> Coverage {
         Coverage {
-            captions: read_captions(text, &self.variant.name, self.trial.run.fingerprint),
+            captions: read_captions(fields, &self.variant.name, self.trial.run.fingerprint),
             ..self.coverage_without_captions()
         }
     }

@@ -5,6 +5,8 @@
 
 use std::collections::BTreeSet;
 
+use serde_json::Value as Json;
+
 use crate::json::{self, Kind, Member, Node, strip_comments};
 use crate::migrate;
 use crate::resolve::is_kebab_case;
@@ -26,11 +28,17 @@ const DEFAULT_VARIANT: &str = "default";
 /// assert_eq!(json, r#"{"fix":"Run Raft.","variants":[{"name":"default","strategy":{"name":"abd"}}]}"#);
 /// ```
 pub fn canonical_json(text: &str) -> String {
-    let rewritten = json::parse(text).ok().and_then(|mut tree| {
-        canonicalize(&mut tree);
-        tree.is_rewritten().then(|| json::decode::<serde_json::Value>(&tree).ok())?
-    });
-    rewritten.map_or_else(|| strip_comments(text), |json| json.to_string())
+    json::parse(text).ok().and_then(rewritten).map_or_else(|| strip_comments(text), |json| json.to_string())
+}
+
+/// Returns the canonical form of a file's fields, or `None` if they already have it.
+pub(crate) fn canonical_form(file: &Json) -> Option<Json> {
+    rewritten(json::from_value(file)?)
+}
+
+fn rewritten(mut tree: Node) -> Option<Json> {
+    canonicalize(&mut tree);
+    if tree.is_rewritten() { json::decode(&tree).ok() } else { None }
 }
 
 /// Rewrites a path, split into segments, so that it applies to the canonical form.

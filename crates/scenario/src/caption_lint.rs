@@ -10,11 +10,12 @@ use std::ops::Range;
 use anachron_sorted::SortedSet;
 use anachron_vocabulary::{CaptionSegment, Value};
 use anachron_world::Workload;
+use serde_json::Value as Json;
 
 use crate::caption::split_caption;
+use crate::error::MAX_ERRORS;
 use crate::json::{self, Node};
-
-use crate::{Scenario, ScenarioError, parse_duration};
+use crate::{Document, Scenario, ScenarioError, parse_duration};
 
 /// Verbs that introduce the result of an operation.
 const RESULT_VERBS: [&str; 12] =
@@ -22,38 +23,39 @@ const RESULT_VERBS: [&str; 12] =
 /// Words that may appear between such a verb and the value.
 const FILLER_WORDS: [&str; 6] = ["again", "back", "only", "still", "then", "="];
 
-/// Returns an error for each run-dependent value that a caption hard-codes. `text` is the source of
+/// Returns an error for each run-dependent value that a caption hard-codes. `document` is the source of
 /// `scenario`.
-pub(crate) fn lint(text: &str, scenario: &Scenario) -> Vec<ScenarioError> {
-    let Ok(mut tree) = json::parse(text) else { return Vec::new() };
-    crate::canonical::canonicalize(&mut tree);
-    let linter = Linter::new(&tree, scenario);
-
-    let mut errors = Vec::new();
+pub(crate) fn lint(document: &Document, scenario: &Scenario) -> Vec<ScenarioError> {
+    let Some(linter) = Linter::new(document.fields(), scenario) else { return Vec::new() };
+    let mut found = Vec::new();
     for (path, caption) in scenario.captions() {
-        let (start, path) = tree.locate(&path);
-        for (range, _) in split_caption(caption, scenario)
-            .iter()
-            .filter(|(_, segment)| matches!(segment, Ok(CaptionSegment::Text(_))))
-        {
-            for (span, message) in linter.lint_text(&caption[range.clone()]) {
-                if errors.len() == crate::error::MAX_ERRORS {
-                    return errors;
-                }
-                let offset = json::offset_in_string(text, start, range.start + span.start);
-                errors.push(ScenarioError::at(text, offset, &path, message));
+        for (range, segment) in split_caption(caption, scenario) {
+            if matches!(segment, Ok(CaptionSegment::Text(_))) {
+                let problems =
+                    linter.lint_text(&caption[range.clone()]).into_iter().take(MAX_ERRORS - found.len());
+                found.extend(
+                    problems.map(|(span, message)| (path.clone(), range.start + span.start, message)),
+                );
             }
         }
     }
-    errors
+    if found.is_empty() {
+        return Vec::new();
+    }
+
+    let text = document.text();
+    let Ok(mut tree) = json::parse(text) else { return Vec::new() };
+    crate::canonical::canonicalize(&mut tree);
+    let locate = |(path, at, message)| {
+        let (start, path) = tree.locate(&path);
+        ScenarioError::at(text, json::offset_in_string(text, start, at), &path, message)
+    };
+    found.into_iter().map(locate).collect()
 }
 
 /// Returns a test of whether a text without placeholders would pass [`lint`] as a caption of `scenario`.
 pub(crate) fn text_validator(scenario: &Scenario) -> impl Fn(&str) -> bool + use<> {
-    let linter = json::parse(&scenario.to_json().unwrap_or_default()).ok().map(|mut tree| {
-        crate::canonical::canonicalize(&mut tree);
-        Linter::new(&tree, scenario)
-    });
+    let linter = crate::serialize::write(scenario).ok().and_then(|file| Linter::new(&file, scenario));
     move |text| {
         !text.contains(['{', '}']) && linter.as_ref().is_none_or(|linter| linter.lint_text(text).is_empty())
     }
@@ -67,9 +69,11 @@ struct Linter {
 }
 
 impl Linter {
-    fn new(tree: &Node, scenario: &Scenario) -> Self {
+    /// Returns `None` if the scenario has no `file`.
+    fn new(file: &Json, scenario: &Scenario) -> Option<Self> {
+        file.as_object()?;
         let mut durations = BTreeSet::new();
-        collect_durations(tree, &mut durations);
+        collect_durations(&json::from_value(file)?, &mut durations);
         let strings = scenario.clients.iter().filter_map(|client| match &client.workload {
             Workload::Script(operations) => Some(operations),
             Workload::Generated(_) => None,
@@ -80,7 +84,7 @@ impl Linter {
             Value::Text(text) if text.chars().count() > 1 => Some(text.to_string()),
             _ => None,
         });
-        Self { durations, keys: scenario.keys.clone(), strings: strings.collect() }
+        Some(Self { durations, keys: scenario.keys.clone(), strings: strings.collect() })
     }
 
     fn lint_text(&self, text: &str) -> Vec<(Range<usize>, String)> {

@@ -2,24 +2,28 @@
 //!
 //! ```
 //! use anachron_scenario::Change;
+//! use serde_json::json;
 //!
-//! let scenario = r#"{"cluster": {"nodes": 3}, "clients": [{"name": "A", "timeout": "1s"}]}"#;
-//! let change = |path: &str, value: &str| Change::new(path, value).apply_to_text(scenario).unwrap();
-//! assert!(change("cluster.network.latency", "5ms").contains(r#""network":{"latency":"5ms"}"#));
-//! assert!(change("clients.A.timeout", "2s").contains(r#""timeout":"2s""#));
-//! assert!(change("clients[0].timeout", "2s").contains(r#""timeout":"2s""#));
-//! assert!(change("clients.*.timeout", "2s").contains(r#""timeout":"2s""#));
+//! let change = |path: &str, value: &str| {
+//!     let mut scenario = json!({"cluster": {"nodes": 3}, "clients": [{"name": "A", "timeout": "1s"}]});
+//!     Change::new(path, value).apply(&mut scenario).unwrap();
+//!     scenario
+//! };
+//! assert_eq!(change("cluster.network.latency", "5ms")["cluster"]["network"], json!({"latency": "5ms"}));
+//! assert_eq!(change("clients.A.timeout", "2s")["clients"][0]["timeout"], "2s");
+//! assert_eq!(change("clients[0].timeout", "2s")["clients"][0]["timeout"], "2s");
+//! assert_eq!(change("clients.*.timeout", "2s")["clients"][0]["timeout"], "2s");
 //! ```
 //!
-//! Missing fields are created. The result is not validated; use [`Scenario::parse`](crate::Scenario::parse)
+//! Missing fields are created. The result is not validated; use [`Document::resolve`](crate::Document::resolve)
 //! for that.
 
 use std::fmt;
 
 use serde_json::{Map, Value as Json};
 
-use crate::canonical::{canonical_json, canonicalize_path};
-use crate::json::{excerpt, strip_comments};
+use crate::canonical::{canonical_form, canonicalize_path};
+use crate::json::excerpt;
 use crate::suggest::join_or;
 
 /// An assignment of a value to a scenario field.
@@ -43,22 +47,6 @@ impl Change {
         Self { path: path.to_owned(), value }
     }
 
-    /// Applies the change to the text of a scenario file and returns the result as compact JSON, without
-    /// comments.
-    ///
-    /// # Errors
-    /// Returns a message if the text is not valid JSON, or if the path or setting cannot be resolved.
-    pub fn apply_to_text(&self, scenario: &str) -> Result<String, String> {
-        let json = if crate::steps::is_script(scenario) {
-            canonical_json(scenario)
-        } else {
-            strip_comments(scenario)
-        };
-        let mut root: Json = serde_json::from_str(&json).map_err(|error| error.to_string())?;
-        self.apply(&mut root)?;
-        Ok(root.to_string())
-    }
-
     /// Applies the change to a scenario in JSON form, converting the scenario to canonical form first.
     ///
     /// # Errors
@@ -80,8 +68,9 @@ impl Change {
     }
 
     fn set_field(&self, scenario: &mut Json) -> Result<(), String> {
-        *scenario = serde_json::from_str(&canonical_json(&scenario.to_string()))
-            .map_err(|error| error.to_string())?;
+        if let Some(canonical) = canonical_form(scenario) {
+            *scenario = canonical;
+        }
         self.apply_to_canonical(scenario)
     }
 
@@ -157,7 +146,13 @@ mod tests {
     const SCENARIO: &str = r#"{"cluster":{"latency":"1ms"},"variants":[{"name":"a","strategy":{"name":"raft"}},{"name":"b","strategy":{"name":"abd"}}]}"#;
 
     fn changed(path: &str, value: &str) -> Result<String, String> {
-        Change::new(path, value).apply_to_text(SCENARIO)
+        applied(SCENARIO, path, value)
+    }
+
+    fn applied(scenario: &str, path: &str, value: &str) -> Result<String, String> {
+        let mut file: Json = serde_json::from_str(scenario).expect("JSON");
+        Change::new(path, value).apply(&mut file)?;
+        Ok(file.to_string())
     }
 
     #[test]
@@ -182,7 +177,7 @@ mod tests {
     #[test]
     fn named_setting_changes_all_its_fields() {
         let scenario = r#"{"a":1,"b":2,"settings":{"pace":{"slow":{"a":10,"b":20},"fast":{"a":0}}}}"#;
-        let with = |value: &str| Change::new("pace", value).apply_to_text(scenario);
+        let with = |value: &str| applied(scenario, "pace", value);
         assert!(with("slow").is_ok_and(|text| text.starts_with(r#"{"a":10,"b":20,"#)));
         assert!(with("fast").is_ok_and(|text| text.starts_with(r#"{"a":0,"b":2,"#)));
         let message = "unknown setting \"odd\" for `pace`\nhint: expected `slow` or `fast`";

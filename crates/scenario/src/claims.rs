@@ -5,7 +5,7 @@ use serde::Deserialize;
 use crate::json::{self, excerpt};
 use crate::path::Path;
 use crate::suggest::suggestion_or_all;
-use crate::{Scenario, ScenarioError, canonical_json};
+use crate::{Document, Scenario, ScenarioError};
 
 /// The variants that a scenario presents as fixes, and the faults that it presents as causes.
 ///
@@ -14,7 +14,8 @@ use crate::{Scenario, ScenarioError, canonical_json};
 /// variant is removed from it.
 ///
 /// ```
-/// let claims = anachron_scenario::Claims::parse(r#"{"claims": {"fixes": ["raft"]}}"#).unwrap();
+/// let document = anachron_scenario::Document::from_json(serde_json::json!({"claims": {"fixes": ["raft"]}}));
+/// let claims = document.claims().unwrap();
 /// assert_eq!(claims.fixes, ["raft"]);
 /// assert!(claims.causes.is_empty());
 /// ```
@@ -30,36 +31,32 @@ pub struct Claims {
     pub causes: Vec<String>,
 }
 
-impl Claims {
-    /// Returns the `claims` field of a valid scenario file, if it has one.
-    pub fn parse(text: &str) -> Option<Self> {
-        let file: serde_json::Value = serde_json::from_str(&canonical_json(text)).ok()?;
-        Self::deserialize(file.get("claims")?).ok()
-    }
+/// Returns an error for each claim in `document` that names no variant or fault of its `scenario`.
+pub(crate) fn find_unknown_names(document: &Document, scenario: &Scenario) -> Vec<ScenarioError> {
+    let Some(claims) = document.claims() else { return Vec::new() };
+    let variants: Vec<&str> = scenario.variants.iter().map(|variant| &*variant.name).collect();
+    let faults: Vec<&str> = scenario.faults.iter().map(|fault| &*fault.label).collect();
 
-    /// Returns an error for each claim in `text` that names no variant or fault of `scenario`, which was parsed from it.
-    pub fn find_unknown_names(text: &str, scenario: &Scenario) -> Vec<ScenarioError> {
-        let (Some(claims), Ok(tree)) = (Self::parse(text), json::parse(text)) else { return Vec::new() };
-        let variants: Vec<&str> = scenario.variants.iter().map(|variant| &*variant.name).collect();
-        let faults: Vec<&str> = scenario.faults.iter().map(|fault| &*fault.label).collect();
-
-        let mut errors = Vec::new();
-        for (field, names, known, problem) in [
-            ("fixes", claims.fixes, variants, "no variant has the name"),
-            ("causes", claims.causes, faults, "no fault has the label"),
-        ] {
-            for (index, name) in names.iter().enumerate().filter(|(_, name)| !known.contains(&name.as_str()))
-            {
-                let (offset, path) = tree.locate(&Path::default().field("claims").field(field).index(index));
-                let hint = suggestion_or_all(name, known.iter().copied());
-                errors.push(ScenarioError::at(
-                    text,
-                    offset,
-                    &path,
-                    format!("{problem} `{}`{hint}", excerpt(name)),
-                ));
-            }
+    let mut unknown = Vec::new();
+    for (field, names, known, problem) in [
+        ("fixes", claims.fixes, variants, "no variant has the name"),
+        ("causes", claims.causes, faults, "no fault has the label"),
+    ] {
+        for (index, name) in names.iter().enumerate().filter(|(_, name)| !known.contains(&name.as_str())) {
+            let path = Path::default().field("claims").field(field).index(index);
+            let hint = suggestion_or_all(name, known.iter().copied());
+            unknown.push((path, format!("{problem} `{}`{hint}", excerpt(name))));
         }
-        errors
     }
+    if unknown.is_empty() {
+        return Vec::new();
+    }
+
+    let text = document.text();
+    let Ok(tree) = json::parse(text) else { return Vec::new() };
+    let locate = |(path, message)| {
+        let (offset, path) = tree.locate(&path);
+        ScenarioError::at(text, offset, &path, message)
+    };
+    unknown.into_iter().map(locate).collect()
 }

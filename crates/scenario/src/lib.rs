@@ -17,6 +17,7 @@
 //! - A [`Scenario`] is complete and consistent: names are resolved, defaults are applied, and all times are in order and within
 //!   the run.
 //! - [`Scenario::to_json`] produces a file that parses to the same scenario.
+//! - A [`Document`] keeps the fields as they were written, so that they can be changed by path without parsing the text again.
 //! - Quantities are exact: durations are integer nanoseconds, and probabilities are ratios of integers.
 //!
 //! This crate does not depend on the simulator, the strategies or the checker. Strategy options are kept as raw JSON and validated
@@ -35,6 +36,8 @@ mod change;
 mod checks;
 mod claims;
 mod cluster;
+pub mod counts;
+mod document;
 mod error;
 mod json;
 pub mod migrate;
@@ -58,6 +61,7 @@ pub use change::Change;
 pub use checks::{Against, Check, Checks};
 pub use claims::Claims;
 pub use cluster::{Cluster, LinkChange, Network};
+pub use document::Document;
 pub use error::{ScenarioError, ScenarioErrors};
 pub use json::strip_comments;
 pub use model::Model;

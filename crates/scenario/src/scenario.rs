@@ -11,8 +11,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::caption::split_caption;
 use crate::{
-    Checks, Cluster, Measurement, Model, ScenarioError, ScenarioErrors, SimulationOverrides, Strategy,
-    Variant, WriteError,
+    Checks, Cluster, Measurement, Model, ScenarioErrors, SimulationOverrides, Strategy, Variant, WriteError,
 };
 
 /// The maximum number of steps in a run. It is far more than any scenario needs, and takes minutes to reach.
@@ -228,7 +227,13 @@ impl Scenario {
     /// # Errors
     /// The same as for [`parse`](Self::parse).
     pub fn parse_named(text: &str, name: &str) -> Result<Self, ScenarioErrors> {
-        crate::resolve::parse(text, name)
+        crate::resolve::parse(text, name, None)
+    }
+
+    /// Validates the fields of a scenario file. Returns `None` if they are invalid; [`Document::resolve`](crate::Document::resolve)
+    /// also says why.
+    pub fn from_json(file: &serde_json::Value) -> Option<Self> {
+        crate::resolve::from_json(file, crate::resolve::DEFAULT_ID)
     }
 
     /// Serializes the scenario as formatted JSON, omitting defaults. Passing the result to
@@ -238,7 +243,7 @@ impl Scenario {
     /// Returns an error if the file format cannot represent the scenario. This never happens for a scenario
     /// parsed from a file.
     pub fn to_json(&self) -> Result<String, WriteError> {
-        crate::serialize::write(self)
+        crate::serialize::write(self).map(|file| crate::format_file(&file))
     }
 
     /// Returns the variant with this name.
@@ -252,12 +257,6 @@ impl Scenario {
         pieces
             .map(|(range, piece)| piece.unwrap_or_else(|_| CaptionSegment::Text(text[range].to_owned())))
             .collect()
-    }
-
-    /// Returns an error for each seed-dependent value that is hard-coded in a caption. `text` is the contents
-    /// of the file that this scenario was parsed from.
-    pub fn lint_captions(&self, text: &str) -> Vec<ScenarioError> {
-        crate::caption_lint::lint(text, self)
     }
 
     /// Returns a test of whether a text is a caption without placeholders that seems to hard-code no result. Creating the test

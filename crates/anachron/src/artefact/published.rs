@@ -98,7 +98,7 @@ impl Reproducer {
             _ => {
                 let source = Source::load_with(&figure.scenario, self.strategies)?;
                 let sums =
-                    figure.run(self.strategies, &source.text, seeds, self.limits, interrupted, &on_run);
+                    figure.run(self.strategies, &source.document, seeds, self.limits, interrupted, &on_run);
                 sums.map_err(|reason| Error::Invalid { figure: figure.of.clone(), reason })?
             }
         };

@@ -187,7 +187,7 @@ impl TestRun<'_> {
     }
 
     pub(super) fn source(&self) -> Source {
-        let mut source = Source::new(self.scenario().clone(), String::new());
+        let mut source = Source::of_scenario(self.scenario().clone());
         source.original = None;
         source.program = Some(self.test.program.info(Style::default()));
         source

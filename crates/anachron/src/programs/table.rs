@@ -7,7 +7,7 @@ use anachron_experiment::strategy::{
 };
 use anachron_program::{NOTICE, Recording};
 use anachron_report::Style;
-use anachron_scenario::{Model, Scenario, Variant, canonical_json};
+use anachron_scenario::{Model, Scenario, Variant};
 use anachron_vocabulary::Operation;
 use serde_json::{Value as Json, json};
 
@@ -57,7 +57,7 @@ impl Program {
         if own.is_some() && !source.is_from_flags() {
             return Ok(());
         }
-        let file: Json = serde_json::from_str(&canonical_json(&source.text)).unwrap_or_default();
+        let file = source.document.fields();
         let mut variants = file["variants"].as_array().cloned().unwrap_or_default();
         let mut variant = json!({
             "name": PROGRAM_STRATEGY, "title": self.title(), "result": NOTICE, "seed": source.scenario.variants[0].seed,

@@ -81,7 +81,7 @@ impl Report<'_> {
             .cause()
             .filter(|cause| cause.rule == DRILL && cause.at == VirtualTime::ZERO)?;
         let shrunk = self.runner.shrink(Some(1), self.interrupt, &|_| {}).ok()?;
-        let mut source = Source::new(shrunk.scenario, String::new());
+        let mut source = Source::of_scenario(shrunk.scenario);
         source.strategies = self.source().strategies;
         let report = Runner::new(&source, &source.scenario.variants[0]).ok()?.run(self.interrupt).ok()?;
         report.run.trial.assessment.cause().filter(|cause| cause.at > VirtualTime::ZERO)?;
@@ -122,7 +122,7 @@ impl Runner<'_> {
     }
 
     fn describe(&self, Reduction { shrunk, change }: Reduction, label: &str, style: Style) -> Option<String> {
-        let mut source = Source::new(shrunk.scenario, String::new());
+        let mut source = Source::of_scenario(shrunk.scenario);
         source.strategies = self.source.strategies;
         let interrupt = AtomicBool::new(false);
         let runner = Runner::new(&source, &source.scenario.variants[0]).ok()?.full_trace(false);

@@ -114,7 +114,7 @@ impl Html<'_> {
         reports.insert(selected_index, self.selected);
         let views = reports.iter().map(|report| report.view(report.replay_command())).collect();
         let coverage = reports.iter().map(|report| {
-            let mut coverage = report.scenario_run().coverage(&source.text);
+            let mut coverage = report.scenario_run().coverage(source.document.fields());
             coverage.cause = report.tested_cause(anachron_report::Style::default());
             coverage.script = report.experiment().simulation_settings().script.as_ref().map(|script| {
                 let accounts = report.step_accounts(script, anachron_report::Style::default());

@@ -9,7 +9,7 @@ use anachron_experiment::{Coverage, Experiment};
 use anachron_history::write_json_lines;
 use anachron_page::{ScenarioRun, node_names};
 use anachron_report::{Cause, Failure, NodeName, ReportInput, jsonl};
-use anachron_scenario::{Claims, ExpectedVerdict, Variant};
+use anachron_scenario::{ExpectedVerdict, Variant};
 use anachron_trace::{Investigation, NoopObserver};
 use anachron_vocabulary::VirtualTime;
 
@@ -133,8 +133,8 @@ impl<'a> Report<'a> {
 
     /// Returns the variants that the scenario lists as fixing its anomaly, or `None` if it has no `claims` field.
     pub(crate) fn claimed_fixes(&self) -> Option<Vec<&'a Variant>> {
-        let Source { scenario, text, .. } = self.source();
-        let fixes = Claims::parse(text)?.fixes;
+        let Source { scenario, document, .. } = self.source();
+        let fixes = document.claims()?.fixes;
         Some(scenario.variants.iter().filter(|variant| fixes.contains(&variant.name)).collect())
     }
 
@@ -327,7 +327,7 @@ impl<'a> Report<'a> {
             trial: &self.run.trial,
             events: self.run.trace(),
             explanation: self.run.explanation(),
-            original: self.source().original.as_ref(),
+            original: self.source().original.as_deref(),
         }
     }
 

@@ -35,14 +35,21 @@ pub fn built_in_ids() -> Vec<&'static str> {
 /// # Errors
 /// Fails only if the library was built with an invalid scenario.
 pub fn built_in_sources() -> Result<Vec<Source>, Error> {
-    built_in_sources_with(built_in_strategies())
+    built_in_sources_matching(built_in_strategies(), &[])
 }
 
-/// Like [`built_in_sources`], but looks up each variant's strategy in `strategies`.
-pub(crate) fn built_in_sources_with(strategies: &'static [StrategyEntry]) -> Result<Vec<Source>, Error> {
+/// Like [`built_in_sources`], but looks up each variant's strategy in `strategies`. If there are any `filters`, it does not
+/// parse the scenarios that none of them can select, by describing the scenario or as a part of `SCENARIO/VARIANT`.
+pub(crate) fn built_in_sources_matching(
+    strategies: &'static [StrategyEntry],
+    filters: &[&str],
+) -> Result<Vec<Source>, Error> {
     let mut sources = Vec::new();
     for (files, theme) in GROUPS {
         for file in files {
+            if !filters.is_empty() && !filters.iter().any(|filter| may_match(file, theme, filter)) {
+                continue;
+            }
             // Loading a script by name would prefer a file in the working directory.
             let is_script = scripts::all().any(|script| script == file);
             let mut source = if is_script { Source::of_script(file)? } else { Source::load(file.id)? };
@@ -58,6 +65,19 @@ pub(crate) fn built_in_sources_with(strategies: &'static [StrategyEntry]) -> Res
     Ok(sources)
 }
 
+/// Returns whether each part of a filter occurs in a file's ID, in the `theme` of its group, or in a line that can hold a title,
+/// a theme or a name. A test checks that these lines spell out everything that a filter is compared with.
+fn may_match(file: &BuiltIn, theme: Option<&str>, filter: &str) -> bool {
+    let filter = filter.to_lowercase();
+    let has_label =
+        |line: &&str| ["#", "\"title\"", "\"theme\"", "\"name\""].iter().any(|start| line.contains(start));
+    // A file with a single strategy does not name its variant.
+    let mut labels = vec![file.id, theme.unwrap_or_default(), "default"];
+    labels.extend(file.text.lines().filter(has_label));
+    let labels = labels.join("\n").to_lowercase();
+    filter == "course" || filter.split('/').all(|part| labels.contains(part))
+}
+
 impl Source {
     /// Returns whether the scenario's ID, title or theme contains a word, in any case. The word `course` instead describes
     /// the scenarios that the course uses.
@@ -69,5 +89,23 @@ impl Source {
         }
         let mut texts = [&scenario.id, &scenario.title].into_iter().chain(&scenario.theme);
         texts.any(|text| text.to_lowercase().contains(&word))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_filter_skips_no_scenario_that_it_selects() {
+        let files = GROUPS.iter().flat_map(|&(files, theme)| files.iter().map(move |file| (file, theme)));
+        for ((file, theme), source) in files.zip(built_in_sources().expect("valid scenarios")) {
+            let scenario = source.scenario;
+            let variants =
+                scenario.variants.iter().map(|variant| format!("{}/{}", scenario.id, variant.name));
+            for filter in variants.chain([scenario.title.clone()]).chain(scenario.theme.clone()) {
+                assert!(may_match(file, theme, &filter), "{}: {filter}", file.id);
+            }
+        }
     }
 }

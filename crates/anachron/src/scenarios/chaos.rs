@@ -2,17 +2,16 @@
 
 use std::collections::BTreeSet;
 use std::fmt::Display;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 
 use anachron_experiment::campaign::{CHAOS_VERSION, Generator, Runner, find_mode, with_stated_checks};
 use anachron_report::{Style, text};
-use anachron_scenario::{Change, Variant, canonical_json};
+use anachron_scenario::{Change, Document, Variant};
 use anachron_sorted::SortedMap;
 use anachron_trace::Fingerprint;
 use anachron_world::Workload;
 use serde_json::Value as Json;
 
-use super::text_cache::TextCache;
 use super::{Error, Flags, Source};
 
 /// A generator that a command or a file names, but that this build does not have. Its seeds are refused, because any other
@@ -77,32 +76,33 @@ impl MissingGenerator {
 #[derive(Clone, Default)]
 pub(super) struct Named {
     paths: BTreeSet<String>,
-    /// Whether flags generated the text, so that its other fields are only defaults.
-    ignores_text: bool,
-    in_text: TextCache<Arc<PathsByVariant>>,
+    /// Whether flags generated the document, so that its other fields are only defaults.
+    ignores_document: bool,
+    /// The fields of the document, which would otherwise be listed once per variant.
+    in_document: Arc<OnceLock<PathsByVariant>>,
 }
 
 /// The paths of a file's fields, by the selector of their variant. Those that apply to every variant have an empty one.
 type PathsByVariant = SortedMap<String, Vec<String>>;
 
-fn paths_in(text: &str) -> Arc<PathsByVariant> {
+fn paths_in(document: &Document) -> PathsByVariant {
     let mut named = Named::default();
-    if let Ok(Json::Object(fields)) = serde_json::from_str(&canonical_json(text)) {
-        for (name, value) in fields {
-            named.add_value(name, &value);
-        }
+    for (name, value) in document.fields().as_object().into_iter().flatten() {
+        named.add_value(name.clone(), value);
     }
     let selector = |path: &str| Some(path.strip_prefix("variants.")?.split_once('.')?.0.to_owned());
-    Arc::new(SortedMap::grouped(
-        named.paths.into_iter().map(|path| (selector(&path).unwrap_or_default(), path)),
-    ))
+    SortedMap::grouped(named.paths.into_iter().map(|path| (selector(&path).unwrap_or_default(), path)))
 }
 
 impl Named {
     pub(super) fn only_flags(flags: &Flags) -> Self {
-        let mut named = Self { ignores_text: true, ..Self::default() };
+        let mut named = Self { ignores_document: true, ..Self::default() };
         named.add_flags(flags);
         named
+    }
+
+    pub(super) fn forget_document(&mut self) {
+        self.in_document = Arc::default();
     }
 
     pub(super) fn add_flags(&mut self, flags: &Flags) {
@@ -157,7 +157,10 @@ impl Source {
         let case = runner.generated_case(seed).map_err(|error| undrawable(seed, &error))?;
         let mut drawn = self.clone();
         drawn.options = self.options_with_chaos();
-        drawn.text = case.scenario.to_json().map_err(|error| undrawable(seed, &error))?;
+        drawn.set_document(
+            Document::of_scenario(&case.scenario).map_err(|error| undrawable(seed, &error))?,
+            None,
+        );
         drawn.scenario.clone_from(&case.scenario);
         drawn.original = None;
         drawn.named = Named::default();
@@ -208,7 +211,7 @@ impl Source {
     }
 
     pub(crate) fn is_from_flags(&self) -> bool {
-        self.named.ignores_text
+        self.named.ignores_document
     }
 
     pub(crate) fn overridden_paths(&self) -> &BTreeSet<String> {
@@ -219,10 +222,10 @@ impl Source {
     pub(super) fn named_paths(&self, variant: &Variant) -> Vec<String> {
         let index = self.variant_index(variant).to_string();
         let mut named = self.named.paths.clone();
-        if !self.named.ignores_text {
-            let in_text = self.named.in_text.get(&self.text, paths_in);
+        if !self.named.ignores_document {
+            let in_document = self.named.in_document.get_or_init(|| paths_in(&self.document));
             for selector in ["", &index, &variant.name] {
-                named.extend(in_text.get(selector).into_iter().flatten().cloned());
+                named.extend(in_document.get(selector).into_iter().flatten().cloned());
             }
         }
         let paths = named.iter().filter_map(|path| match path.splitn(3, '.').collect::<Vec<_>>()[..] {

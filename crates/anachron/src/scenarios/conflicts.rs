@@ -6,7 +6,7 @@
 use anachron_report::Style;
 use anachron_report::notice::Notice;
 use anachron_report::number::thousands;
-use anachron_scenario::{Change, canonical_json};
+use anachron_scenario::Change;
 use serde_json::{Value as Json, json};
 
 use super::{Error, Flags, Source, quote};
@@ -67,7 +67,7 @@ impl Source {
             count => count,
         });
         let rows = counts.fold(variants, usize::saturating_mul);
-        let limit = MAX_ROWS.min(MAX_TOTAL_BYTES.div_ceil(self.text.len().max(1)).saturating_mul(variants));
+        let limit = MAX_ROWS.min(MAX_TOTAL_BYTES.div_ceil(self.text().len().max(1)).saturating_mul(variants));
         if rows <= limit {
             return Ok(());
         }
@@ -138,7 +138,7 @@ impl Source {
             })
         };
 
-        let mut scenario: Json = serde_json::from_str(&canonical_json(&self.text)).unwrap_or_default();
+        let mut scenario = self.document.fields().clone();
         let mut markers =
             paths.iter().map(|&path| Change { path: path.to_owned(), value: json!({ MARKER: true }) });
         markers.all(|marker| marker.apply_to_canonical(&mut scenario).is_ok())

@@ -2,7 +2,7 @@
 
 use anachron_experiment::strategy;
 use anachron_page::grid::{Grid, ReplayTemplate, Subject};
-use anachron_scenario::{Scenario, Variant, canonical_json};
+use anachron_scenario::{Scenario, Variant};
 use anachron_trace::Fingerprint;
 
 use super::Source;
@@ -66,11 +66,13 @@ impl Source {
 
     /// Returns this scenario, or one with fewer variants, as strict JSON.
     pub(crate) fn embedded_text(&self, scenario: &Scenario) -> String {
-        // Injected bugs are not in the source text, so serialize the scenario again if it differs.
-        let is_current =
-            Scenario::parse_named(&self.text, &scenario.id).is_ok_and(|parsed| parsed == *scenario);
+        // Injected bugs are not in the document, so serialize the scenario again if it differs.
+        let is_current = match &self.stated {
+            Some(stated) if stated.id == scenario.id => **stated == *scenario,
+            _ => self.document.resolve(&scenario.id).is_ok_and(|stated| stated == *scenario),
+        };
         let rewritten = if is_current { None } else { scenario.to_json().ok() };
-        rewritten.unwrap_or_else(|| canonical_json(&self.text))
+        rewritten.unwrap_or_else(|| self.canonical_text())
     }
 }
 

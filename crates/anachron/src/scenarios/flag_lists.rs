@@ -125,10 +125,10 @@ impl Source {
         };
 
         // The varied scenario need not be valid.
-        let mut varied = Json::Object(base.fields());
+        let mut varied = base.document.fields().clone();
         base.in_file_syntax(&change).ok()?.apply_to_canonical(&mut varied).ok()?;
         let mut paths = Vec::new();
-        collect_differences("", &Json::Object(flagged.fields()), &varied, &mut paths);
+        collect_differences("", flagged.document.fields(), &varied, &mut paths);
         (!paths.is_empty()).then_some((flag, paths))
     }
 }

@@ -13,7 +13,7 @@ use anachron_experiment::strategy::description::Purpose;
 use anachron_experiment::strategy::mode::{Cluster, Crashes};
 use anachron_experiment::strategy::names::mode_size;
 use anachron_report::Style;
-use anachron_scenario::{Change, LATEST_ENGINE, canonical_json, format_file, parse_duration};
+use anachron_scenario::{Change, Document, LATEST_ENGINE, format_file, parse_duration};
 use anachron_world::Workload;
 use serde_json::{Value as Json, json};
 
@@ -114,7 +114,7 @@ impl Flags {
         let time_scale = timeouts::time_scale(self.longest_latency(), has_short_leases);
         let work_scale = if has_short_leases { time_scale } else { 1 };
         let defaults = [self.cluster(&choices), self.timing(first.mode.cluster, work_scale)].concat();
-        let mut source = Source::parse(minimal.to_string())?;
+        let mut source = Source::from_json(minimal)?;
         source.strategies = table;
         source.use_saved_delays(self);
         source = source.with_changes(&defaults, &[])?.with_scaled_flags(&remaining, &[], time_scale)?;
@@ -360,9 +360,9 @@ impl Source {
         }
         let kinds = faults::names(&flags.faults)?;
         if kinds.iter().any(|kind| kind == faults::NONE) {
-            let mut file = self.fields();
+            let mut file = self.document.fields().as_object().cloned().unwrap_or_default();
             file.retain(|field, _| field != "faults" && field != "fault_plan");
-            base.text = Json::Object(file).to_string();
+            base.set_document(Document::from_json(file.into()), None);
         }
         let mut target =
             faults::Target { duration, time_scale, nodes: nodes.len(), modes: Vec::new(), minority: 0 };
@@ -391,11 +391,7 @@ impl Source {
 
     /// Returns the text as a formatted file, without comments.
     pub fn formatted_text(&self) -> String {
-        format_file(&self.fields().into())
-    }
-
-    pub(super) fn fields(&self) -> serde_json::Map<String, Json> {
-        serde_json::from_str(&canonical_json(&self.text)).unwrap_or_default()
+        format_file(self.document.fields())
     }
 }
 

@@ -15,7 +15,7 @@ use std::fmt;
 
 use anachron_experiment::strategy::ManualFailover;
 use anachron_report::Style;
-use anachron_scenario::{Change, Scenario, Variant};
+use anachron_scenario::{Change, Document, Variant};
 use anachron_world::Workload;
 use serde_json::{Value as Json, json};
 
@@ -118,7 +118,7 @@ impl Source {
                 self.added_promotions.push(promotion.name());
             }
         }
-        if changes.is_empty() { Ok(()) } else { self.set_text(self.changed_text(&changes)?) }
+        if changes.is_empty() { Ok(()) } else { self.apply(&changes) }
     }
 
     /// Returns a copy to which `changes` can be applied. The operator of the flags is removed, unless they edit it.
@@ -138,7 +138,7 @@ impl Source {
         if self.added_promotions.is_empty() {
             return Cow::Borrowed(self);
         }
-        let mut fields = self.fields();
+        let mut fields = self.document.fields().as_object().cloned().unwrap_or_default();
         let variants = fields.get_mut("variants").and_then(Json::as_array_mut).into_iter().flatten();
         for variant in variants.filter_map(Json::as_object_mut) {
             variant.retain(|field, _| field != "operator");
@@ -150,14 +150,11 @@ impl Source {
 
         let mut source = self.clone();
         source.added_promotions.clear();
-        source.text = Json::Object(fields).to_string();
-        let parsed = Scenario::parse_named(&source.text, &self.scenario.id);
-        let mut scenario = parsed.expect("a scenario is valid without its commands");
-
-        // Injected bugs and resolved names are not in the text.
-        scenario.variants = std::mem::take(&mut source.scenario.variants);
-        scenario.variants.iter_mut().for_each(|variant| variant.operator = None);
-        source.scenario = scenario;
+        source.set_document(Document::from_json(fields.into()), None);
+        source.scenario.allow_idle.retain(|name, _| !self.added_promotions.contains(name));
+        for variant in &mut source.scenario.variants {
+            variant.operator = None;
+        }
         Cow::Owned(source)
     }
 }

@@ -1,8 +1,8 @@
-//! Applies overrides to a scenario's text, explains those that fail, and lists the paths that can be overridden.
+//! Applies overrides to a scenario's document, explains those that fail, and lists the paths that can be overridden.
 
 use std::fmt::Write as _;
 
-use anachron_scenario::{Change, Scenario, ScenarioError, Variant, canonical_json};
+use anachron_scenario::{Change, Document, Scenario, ScenarioError, Variant};
 use serde_json::{Value as Json, json};
 
 use super::flags::{drift_ppm, without_percent};
@@ -21,7 +21,7 @@ impl Source {
     /// Returns the scenario's times and other quantities and the variant's strategy options, each with its path and current value.
     /// Fields that the file omits are not listed.
     pub fn parameters(&self, variant: &Variant) -> Vec<Change> {
-        let scenario: Json = serde_json::from_str(&canonical_json(&self.text)).unwrap_or_default();
+        let scenario = self.document.fields();
         let (own, prefix) =
             (&scenario["variants"][self.variant_index(variant)], format!("variants.{}", variant.name));
         let mut found = Vec::new();
@@ -41,26 +41,34 @@ impl Source {
         found
     }
 
-    /// Returns the text with every change applied. Only the final text must be valid, so fields that depend on each
-    /// other can be changed in any order.
-    pub(super) fn changed_text(&self, changes: &[Change]) -> Result<String, Error> {
-        let mut texts = vec![self.text.clone()];
-        for (index, change) in changes.iter().enumerate() {
-            let edited = self.in_file_syntax(change)?.apply_to_text(&texts[index]);
-            texts.push(edited.map_err(|reason| Error::Change { change: change.to_string(), reason })?);
-        }
-        let text = texts.pop().expect("the list starts with the original text");
-        let Some(errors) = (!changes.is_empty()).then(|| Scenario::parse(&text).err()).flatten() else {
-            return Ok(text);
+    /// Returns the document with every change applied, and its scenario. Only the final document must be valid, so fields that
+    /// depend on each other can be changed in any order.
+    pub(super) fn changed_document(&self, changes: &[Change]) -> Result<(Document, Scenario), Error> {
+        let failed = |index: usize, reason| Error::Change { change: changes[index].to_string(), reason };
+        let mut converted = Vec::new();
+        let conversion = changes
+            .iter()
+            .try_for_each(|change| self.in_file_syntax(change).map(|change| converted.push(change)));
+        // The earliest change that fails is reported, whether its path or its value is wrong.
+        let document =
+            self.document.with_changes(&converted).map_err(|(index, reason)| failed(index, reason))?;
+        conversion?;
+
+        let id = &self.scenario.id;
+        let errors = match document.resolve(id) {
+            Ok(scenario) => return Ok((document, scenario)),
+            Err(errors) => errors,
         };
         let error = errors.first();
-        let lacks_error = |text: &String| {
-            let is_same =
-                |other: &ScenarioError| (&other.path, &other.message) == (&error.path, &error.message);
-            Scenario::parse(text).err().is_none_or(|errors| !errors.iter().any(is_same))
+        let is_same = |other: &ScenarioError| (&other.path, &other.message) == (&error.path, &error.message);
+        let lacks_error = |&count: &usize| {
+            let earlier = self.document.with_changes(&converted[..count]).ok();
+            earlier
+                .and_then(|earlier| earlier.resolve(id).err())
+                .is_none_or(|errors| !errors.iter().any(is_same))
         };
-        let culprit = &changes[texts.iter().rposition(lacks_error).unwrap_or(0)];
-        Err(Error::Change { change: culprit.to_string(), reason: self.explain(culprit, error) })
+        let culprit = (1..changes.len()).rfind(lacks_error).unwrap_or(0);
+        Err(failed(culprit, self.explain(&changes[culprit], error)))
     }
 
     /// Converts the values that only an override may have: files of delays, percentages and rates of drift.
@@ -170,7 +178,7 @@ impl Source {
     /// Returns the number of the script's line that a path such as `steps[3]` refers to.
     fn script_line(&self, path: &str) -> Option<usize> {
         let index = dotted(path).strip_prefix("steps.")?.parse().ok()?;
-        Some(ScenarioError::in_steps(self.script_text.as_deref()?, index, String::new()).line)
+        Some(ScenarioError::in_steps(self.script.as_ref()?.text(), index, String::new()).line)
     }
 
     /// Returns a longer path with which the change is valid: a listed one with the same ending, or one with a node
@@ -190,8 +198,11 @@ impl Source {
 
     /// Returns whether a change's value is valid at another path.
     fn accepts(&self, path: &str, change: &Change) -> bool {
-        let text = Change { path: path.to_owned(), value: change.value.clone() }.apply_to_text(&self.text);
-        text.is_ok_and(|text| text != self.text && Scenario::parse(&text).is_ok())
+        let moved = Change { path: path.to_owned(), value: change.value.clone() };
+        let changed = self.document.with_changes(&[moved]);
+        changed.is_ok_and(|changed| {
+            changed.text() != self.text() && Scenario::from_json(changed.fields()).is_some()
+        })
     }
 }
 

@@ -1,7 +1,6 @@
 //! Loads and modifies a scenario, prepares its variants to run, and builds their replay commands.
 
 use std::ffi::OsStr;
-use std::hash::Hasher as _;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::{fmt, fs};
@@ -12,14 +11,14 @@ use anachron_experiment::strategy::{Declared, StrategyEntry, built_in_strategies
 use anachron_experiment::{ENGINE, Experiment, ExperimentError, campaign, matrix};
 use anachron_report::Style;
 use anachron_scenario::{
-    CaptionSegment, Change, Scenario, ScenarioError, ScenarioErrors, Strategy, Variant, canonical_json,
+    CaptionSegment, Change, Document, Scenario, ScenarioError, ScenarioErrors, Strategy, Variant,
 };
-use anachron_trace::{Fingerprint, FingerprintHasher};
+use anachron_trace::Fingerprint;
+use serde_json::Value as Json;
 
 use super::delays::DelayFiles;
 use super::error::format_error;
 use super::flag_lists::FlagLists;
-use super::text_cache::TextCache;
 use super::{
     BuiltIn, Error, PROGRAM_STRATEGY, ProgramInfo, Suggestion, built_in, catalogue_ids, closest, delays,
     quote, quote_path, related, scripts,
@@ -28,7 +27,10 @@ use super::{
 /// The estimated memory that a run and its check need per operation.
 const BYTES_PER_OPERATION: usize = 256;
 
-/// A parsed scenario, its text, and the strategies that it may name.
+/// The ID of a scenario that has neither an `id` nor a file, and its name in errors.
+const UNNAMED: &str = "scenario";
+
+/// A scenario, the document that it comes from, and the strategies that it may name.
 #[derive(Clone)]
 pub struct Source {
     /// The scenario, with all changes applied.
@@ -39,19 +41,22 @@ pub struct Source {
     /// The ID or path that loads the scenario, quoted for a shell.
     pub name: String,
     /// The built-in scenario with the same ID, if this is a modified copy of it.
-    pub original: Option<Scenario>,
-    /// The JSON text, with all changes applied except injected bugs.
-    pub text: String,
+    pub original: Option<Arc<Scenario>>,
+    /// The fields of the file, with all changes applied except injected bugs.
+    pub(crate) document: Arc<Document>,
+    /// The scenario that `document` resolves to, without injected bugs, and with the strategies' names as they are written.
+    /// It is `None` if the document has not been resolved.
+    pub(super) stated: Option<Arc<Scenario>>,
     /// The strategies that variants may name.
     pub strategies: &'static [StrategyEntry],
     /// The executable name used in replay commands. The default is `anachron`.
     pub executable: String,
     /// The file that the scenario was read from. Unlike `file`, it need not be UTF-8.
     pub(crate) path: Option<PathBuf>,
-    /// The text of that file before any change, with its delays inlined.
-    pub(crate) file_text: Option<Arc<str>>,
-    /// The text of a script as it was written. Any change turns `text` into JSON, whose lines the user has never seen.
-    pub(super) script_text: Option<Arc<str>>,
+    /// That file before any change, with its delays inlined.
+    pub(crate) file_document: Option<Arc<Document>>,
+    /// A script as it was written. The text of a changed document is JSON, whose lines the user has never seen.
+    pub(super) script: Option<Arc<Document>>,
     /// The options that a replay command needs, each with a leading space.
     pub(crate) options: String,
     /// The node program that the strategy `program` refers to.
@@ -66,7 +71,6 @@ pub struct Source {
     /// The names of the [commands](super::operator) that flags have added for manual failover.
     pub(super) added_promotions: Vec<String>,
     injected_bugs: Vec<String>,
-    has_duration: TextCache<bool>,
 }
 
 impl Source {
@@ -139,39 +143,57 @@ impl Source {
     /// # Errors
     /// Fails if the scenario is invalid.
     pub fn parse(text: impl Into<String>) -> Result<Self, Error> {
-        let text = text.into();
-        let scenario = Scenario::parse(&text).map_err(|errors| invalid("scenario", &errors))?;
-        refuse_ignored_lines("scenario", &scenario, &text)?;
-        Ok(Self::new(scenario, text))
+        Self::from_text(text.into(), UNNAMED, UNNAMED)
+    }
+
+    /// Parses a text that errors call `name`.
+    fn from_text(text: String, name: &str, default_id: &str) -> Result<Self, Error> {
+        let (document, scenario) =
+            Document::parse(text, default_id).map_err(|errors| invalid(name, &errors))?;
+        let errors = document.ignored_lines();
+        if !errors.is_empty() {
+            return Err(Error::Invalid { name: name.to_owned(), errors });
+        }
+        Ok(Self { stated: Some(Arc::new(scenario.clone())), ..Self::new(scenario, document) })
+    }
+
+    /// Resolves fields that were built in code.
+    pub(super) fn from_json(fields: Json) -> Result<Self, Error> {
+        let document = Document::from_json(fields);
+        let scenario = document.resolve(UNNAMED).map_err(|errors| invalid(UNNAMED, &errors))?;
+        Ok(Self { stated: Some(Arc::new(scenario.clone())), ..Self::new(scenario, document) })
     }
 
     pub(crate) fn of_script(script: &BuiltIn) -> Result<Self, Error> {
-        let scenario =
-            Scenario::parse_named(script.text, script.id).map_err(|errors| invalid(script.id, &errors))?;
         let file = format!("scenarios/steps/{}.steps", script.id);
-        Ok(Self { file, ..Self::new(scenario, script.text.to_owned()) })
+        Ok(Self { file, ..Self::from_text(script.text.to_owned(), script.id, script.id)? })
     }
 
-    /// Wraps a scenario. If `text` is not its JSON form, error locations are meaningless.
-    pub(crate) fn new(scenario: Scenario, text: String) -> Self {
+    /// Wraps a scenario that has no document. It cannot be changed by path, and its errors have no location.
+    pub(crate) fn of_scenario(scenario: Scenario) -> Self {
+        Self::new(scenario, Document::default())
+    }
+
+    fn new(scenario: Scenario, document: Document) -> Self {
+        let document = Arc::new(document);
         Self {
             file: scenario.id.clone(),
             name: scenario.id.clone(),
-            original: original_if_modified(&scenario, &text),
+            original: original_if_modified(&scenario.id, &document, None),
             first_strategy: scenario.variants[0].strategy.clone(),
-            script_text: (scenario.has_steps() && scenario.variants.len() == 1).then(|| text.as_str().into()),
+            script: (scenario.has_steps() && scenario.variants.len() == 1).then(|| Arc::clone(&document)),
             scenario,
-            text,
+            document,
+            stated: None,
             strategies: built_in_strategies(),
             executable: "anachron".to_owned(),
             path: None,
-            file_text: None,
+            file_document: None,
             options: String::new(),
             program: None,
             named: super::chaos::Named::default(),
             delay_files: Arc::default(),
             flag_lists: Arc::default(),
-            has_duration: TextCache::default(),
             added_promotions: Vec::new(),
             injected_bugs: Vec::new(),
         }
@@ -214,15 +236,24 @@ impl Source {
 
     fn from_file(path: &Path, text: String, default_id: &str) -> Result<Self, Error> {
         let name = quote_path(path, Style::default());
-        let scenario = Scenario::parse_named(&text, default_id).map_err(|errors| invalid(&name, &errors))?;
-        refuse_ignored_lines(&name, &scenario, &text)?;
+        let source = Self::from_text(text, &name, default_id)?;
         Ok(Self {
             file: path.display().to_string(),
             path: Some(path.to_owned()),
-            file_text: Some(text.as_str().into()),
+            file_document: Some(Arc::clone(&source.document)),
             name,
-            ..Self::new(scenario, text)
+            ..source
         })
+    }
+
+    /// Returns the text of the file. After a change by path, it is compact JSON. It never has the injected bugs.
+    pub fn text(&self) -> &str {
+        self.document.text()
+    }
+
+    /// Returns the same text as strict JSON in canonical form.
+    pub fn canonical_text(&self) -> String {
+        self.document.canonical_text()
     }
 
     /// Returns a copy with some fields changed, and with `bugs` injected into every variant.
@@ -231,16 +262,16 @@ impl Source {
     /// Fails if a change does not apply, or if the scenario is invalid after the last one. [`experiment`](Self::experiment) validates the bugs.
     pub fn with_changes(&self, changes: &[Change], bugs: &[String]) -> Result<Self, Error> {
         let mut new = self.before_changes(changes);
-        new.set_text(new.changed_text(changes)?)?;
+        new.apply(changes)?;
         new.record_changes(changes);
         if changes.iter().any(|change| change.path.starts_with("steps")) {
-            new.script_text = None;
+            new.script = None;
         }
         new.add_operator_of_flags()?;
         for bug in bugs {
             new.options = format!("{} --inject-bug {}", new.options, quote(bug.as_ref(), Style::default()));
         }
-        // Bugs injected by earlier calls are not in the text, so parsing it has dropped them. Inject them all again.
+        // Bugs injected by earlier calls are not in the document, so they are all injected here.
         new.injected_bugs.extend_from_slice(bugs);
         for bug in &new.injected_bugs {
             for variant in new.scenario.variants.iter_mut().filter(|v| !v.strategy.weakenings.contains(bug)) {
@@ -251,25 +282,46 @@ impl Source {
                 ));
             }
         }
-        new.original = original_if_modified(&new.scenario, &new.text);
         Ok(new)
     }
 
-    /// Replaces the text and parses it, which drops any injected bugs.
-    pub(super) fn set_text(&mut self, text: String) -> Result<(), Error> {
-        self.scenario =
-            Scenario::parse_named(&text, &self.scenario.id).map_err(|errors| invalid(&self.name, &errors))?;
-        self.text = text;
+    /// Applies changes to the document, and replaces the scenario with the one that it states, which has no injected bugs.
+    /// A document is resolved again only if it has changed, or if the ID has, from which a title may follow.
+    pub(super) fn apply(&mut self, changes: &[Change]) -> Result<(), Error> {
+        if !changes.is_empty() {
+            let (document, stated) = self.changed_document(changes)?;
+            self.set_document(document, Some(stated));
+        } else if self.stated.as_ref().is_none_or(|stated| stated.id != self.scenario.id) {
+            let stated =
+                self.document.resolve(&self.scenario.id).map_err(|errors| invalid(&self.name, &errors))?;
+            self.stated = Some(Arc::new(stated));
+        }
+        if let Some(stated) = &self.stated {
+            self.scenario = Scenario::clone(stated);
+        }
+        self.original = original_if_modified(&self.scenario.id, &self.document, self.original.take());
         self.resolve_strategy_names();
         Ok(())
     }
 
+    /// Replaces the document, and what it resolves to if that is known. The scenario stays as it is.
+    pub(super) fn set_document(&mut self, document: Document, stated: Option<Scenario>) {
+        if built_in(&self.scenario.id).is_some_and(|file| file.text == self.text()) {
+            self.original = self.stated.take();
+        }
+        self.document = Arc::new(document);
+        self.stated = stated.map(Arc::new);
+        self.named.forget_document();
+    }
+
     /// Replaces the variants without adding to the replay commands.
     #[cfg(feature = "programs")]
-    pub(crate) fn replace_variants(&mut self, variants: Vec<serde_json::Value>) -> Result<(), Error> {
+    pub(crate) fn replace_variants(&mut self, variants: Vec<Json>) -> Result<(), Error> {
         let new =
             self.with_changes(&[Change { path: "variants".to_owned(), value: variants.into() }], &[])?;
-        self.text = new.text;
+        self.document = new.document;
+        self.stated = new.stated;
+        self.named.forget_document();
         self.added_promotions = new.added_promotions;
         self.scenario.variants = new.scenario.variants;
         Ok(())
@@ -323,7 +375,7 @@ impl Source {
         if variant.strategy != self.first_strategy {
             experiment.waive_stated_outcomes();
         }
-        if !self.has_duration() {
+        if self.document.omits_duration() {
             experiment.ignore_duration();
         }
         ensure_memory(&experiment, 1)?;
@@ -332,12 +384,12 @@ impl Source {
 
     /// Locates the reason why a variant cannot run.
     fn invalid_variant(&self, variant: &Variant, error: &ExperimentError) -> Error {
-        let written = self.script_text.as_deref().unwrap_or(&self.text);
+        let written = self.script.as_ref().unwrap_or(&self.document).text();
         let at_step =
             Declared::locate_string_list(&self.scenario, written).filter(|_| error.fields().is_empty());
 
         // No line of a script is to blame for a strategy that replaces its own.
-        if at_step.is_none() && written != self.text && variant.strategy != self.first_strategy {
+        if at_step.is_none() && written != self.text() && variant.strategy != self.first_strategy {
             return Error::Flag(error.message());
         }
         let located = at_step.unwrap_or_else(|| self.locate(variant, &error.fields(), error.message()));
@@ -357,18 +409,6 @@ impl Source {
             "{command} cannot use a script of steps, because {reason}\n\
              hint: run the script with `{executable} run {name}`, or create a timed scenario with `{executable} new`"
         )))
-    }
-
-    /// Returns whether the scenario states its duration.
-    fn has_duration(&self) -> bool {
-        #[derive(serde::Deserialize)]
-        struct File {
-            duration: Option<serde::de::IgnoredAny>,
-        }
-        self.has_duration.get(&self.text, |text| {
-            let text = anachron_scenario::strip_comments(text.trim_start_matches('\u{feff}'));
-            !matches!(serde_json::from_str(&text), Ok(File { duration: None }))
-        })
     }
 
     /// Returns whether a variant's strategy has every injected bug, so that the variant can run.
@@ -418,20 +458,11 @@ impl Source {
         ))
     }
 
-    /// Returns a hash of the text that ignores whitespace and comments.
-    pub fn digest(&self) -> Fingerprint {
-        let json: serde_json::Value =
-            serde_json::from_str(&canonical_json(&self.text)).expect("a valid scenario is JSON");
-        let mut hasher = FingerprintHasher::default();
-        hasher.write(json.to_string().as_bytes());
-        hasher.fingerprint()
-    }
-
     /// Lists the captions that hard-code a result instead of using a placeholder, each with its file, line
     /// and column.
     pub fn lint_captions(&self) -> Vec<String> {
-        self.scenario
-            .lint_captions(&self.text)
+        self.document
+            .lint_captions(&self.scenario)
             .iter()
             .map(|warning| format_error(&self.file, warning))
             .collect()
@@ -449,9 +480,9 @@ impl Source {
 
     /// Creates an error located at a field of a variant. `fields` is the path to it, such as `["expect", "anomaly"]`.
     pub fn locate(&self, variant: &Variant, fields: &[&str], message: String) -> ScenarioError {
-        match &self.script_text {
-            Some(script) => ScenarioError::in_variant(script, 0, fields, message),
-            None => ScenarioError::in_variant(&self.text, self.variant_index(variant), fields, message),
+        match &self.script {
+            Some(script) => ScenarioError::in_variant(script.text(), 0, fields, message),
+            None => ScenarioError::in_variant(self.text(), self.variant_index(variant), fields, message),
         }
     }
 
@@ -523,17 +554,17 @@ fn suggest(path: &Path, name: &str, strategies: &[StrategyEntry]) -> Option<Sugg
 /// Returns whether a text starts with the header of a sweep file.
 fn is_sweep_text(text: &str) -> bool {
     let first_line = text.trim_start_matches(['\u{feff}', '#']).lines().next().unwrap_or_default();
-    serde_json::from_str::<serde_json::Value>(first_line).is_ok_and(|record| record["kind"] == "header")
+    serde_json::from_str::<Json>(first_line).is_ok_and(|record| record["kind"] == "header")
 }
 
-/// Returns the built-in scenario with the same ID, if `text` differs from it.
-fn original_if_modified(scenario: &Scenario, text: &str) -> Option<Scenario> {
-    built_in(&scenario.id).filter(|original| original.text != text)?.scenario().ok()
-}
-
-fn refuse_ignored_lines(name: &str, scenario: &Scenario, text: &str) -> Result<(), Error> {
-    let errors = if scenario.has_steps() { ScenarioError::of_ignored_lines(text) } else { Vec::new() };
-    if errors.is_empty() { Ok(()) } else { Err(Error::Invalid { name: name.to_owned(), errors }) }
+/// Returns the built-in scenario with this ID, if `document` differs from it. It is parsed only if it is not the `known` one.
+fn original_if_modified(
+    id: &str,
+    document: &Document,
+    known: Option<Arc<Scenario>>,
+) -> Option<Arc<Scenario>> {
+    let file = built_in(id).filter(|file| file.text != document.text())?;
+    known.filter(|known| known.id == id).or_else(|| file.scenario().ok().map(Arc::new))
 }
 
 fn invalid(name: &str, errors: &ScenarioErrors) -> Error {

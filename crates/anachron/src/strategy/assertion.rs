@@ -147,7 +147,8 @@ impl Campaign {
             original: None,
         };
         // The browser build of the simulator does not contain this replica, so the report cannot rerun the scenario.
-        let (mut view, mut coverage) = (run.view(&nodes, replay.to_owned()), run.coverage(""));
+        let (mut view, mut coverage) =
+            (run.view(&nodes, replay.to_owned()), run.coverage(&serde_json::Value::Null));
         let failure = run.failure().filter(|failure| explanation.is_none() || failure.time().is_some());
         let failure =
             failure.or_else(|| run.counterexample()).map(|failure| run.with_evidence(failure, experiment));

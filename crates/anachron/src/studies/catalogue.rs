@@ -17,7 +17,7 @@ use anachron_report::notice::{Failure, Level, Location, Notice, Shown};
 use anachron_scenario::Variant;
 
 use super::{Error, Evaluator, Event, Status};
-use crate::scenarios::{self, Source, built_in_sources_with, check_extension, is_path, scenario_files};
+use crate::scenarios::{self, Source, built_in_sources_matching, check_extension, is_path, scenario_files};
 pub use baseline::Baseline;
 use baseline::{Comparison, Difference};
 use claims::ClaimResult;
@@ -206,7 +206,7 @@ impl Evaluator<'_> {
     fn select_built_in(&self, filters: &[&str]) -> Result<Selection, Error> {
         let mut selection = Selection::default();
         selection.scope.has_all_built_in = filters.is_empty();
-        for mut source in built_in_sources_with(self.strategies)? {
+        for mut source in built_in_sources_matching(self.strategies, filters)? {
             self.executable.clone_into(&mut source.executable);
             let variants = &source.scenario.variants;
             let is_selected = |&index: &usize| {
@@ -333,7 +333,7 @@ impl Evaluator<'_> {
         }
         let messages = source.lint_captions();
         if source.has_placeholders() {
-            let places = source.scenario.lint_captions(&source.text);
+            let places = source.document.lint_captions(&source.scenario);
             let errors = messages.into_iter().zip(places).map(|(message, place)| HardCodedResult {
                 source,
                 message,

@@ -5,7 +5,6 @@
 
 use std::hash::Hasher as _;
 
-use anachron_scenario::canonical_json;
 use anachron_trace::FingerprintHasher;
 use serde_json::Value as Json;
 
@@ -56,8 +55,7 @@ pub(super) fn delay_hash(source: &Source, cases: &[Case]) -> Result<Option<Strin
 
 /// Returns the scenario without its walkthroughs, which no sweep depends on.
 fn to_json(source: &Source) -> Json {
-    let mut scenario: Json =
-        serde_json::from_str(&canonical_json(&source.text)).expect("a valid scenario is JSON");
+    let mut scenario = source.document.fields().clone();
     for variant in scenario.get_mut("variants").and_then(Json::as_array_mut).into_iter().flatten() {
         remove(variant, &["walkthrough"]);
     }

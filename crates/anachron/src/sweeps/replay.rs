@@ -5,7 +5,6 @@ use std::sync::Arc;
 
 use anachron_experiment::strategy::StrategyEntry;
 use anachron_report::Style;
-use anachron_scenario::canonical_json;
 use serde::{Deserialize, Serialize};
 
 use super::drawn::DrawnRow;
@@ -79,7 +78,7 @@ impl Replay {
                 engine: row.scenario.engine_version(),
             })
         });
-        let text = source.file_text.as_deref().map(|text| canonical_json(text).replace('\r', ""));
+        let text = source.file_document.as_ref().map(|file| file.canonical_text().replace('\r', ""));
         Some(Self { scenario, rows: rows.collect::<Option<_>>()?, text, delays })
     }
 

@@ -1,7 +1,7 @@
 //! `anachron catalogue`: testing the fixes and causes that scenarios claim.
 
 use anachron::scenarios::CATALOGUE;
-use anachron_scenario::{Claims, Scenario, Variant};
+use anachron_scenario::{Claims, Document, Scenario, Variant};
 use serde_json::{Value as Json, json};
 
 use crate::harness::{TestDir, anachron};
@@ -28,8 +28,8 @@ fn test_claims(dir: &TestDir, code: i32) -> Vec<Json> {
 
 fn catalogue() -> impl Iterator<Item = (Scenario, Claims)> {
     CATALOGUE.iter().map(|built_in| {
-        let claims = Claims::parse(built_in.text).unwrap_or_else(|| panic!("{} has no claims", built_in.id));
-        (built_in.scenario().expect("a valid scenario"), claims)
+        let (document, scenario) = Document::parse(built_in.text, built_in.id).expect("a valid scenario");
+        (scenario, document.claims().unwrap_or_else(|| panic!("{} has no claims", built_in.id)))
     })
 }
 

@@ -106,7 +106,7 @@ fn smallest_scenario(mode: &Mode, size: u16) -> Option<Scenario> {
         "strategy": {"name": "any", "options": mode::options(mode, size)},
         "clients": [{"name": "c", "workload": {"operations": 1}}],
     });
-    Scenario::parse(&file.to_string()).ok()
+    Scenario::from_json(&file)
 }
 
 impl StrategyEntry {

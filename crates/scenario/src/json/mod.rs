@@ -11,7 +11,7 @@ pub(crate) mod union;
 
 pub use comments::strip_comments;
 pub(crate) use decode::{DecodeError, decode};
-pub(crate) use parse::parse;
+pub(crate) use parse::{convert_whole_floats, from_value, parse, parse_as_written};
 pub(crate) use recover::decode_all;
 
 use crate::path::{Path, Segment};
@@ -215,7 +215,7 @@ pub(crate) fn offset_in_string(text: &str, start: usize, at: usize) -> usize {
     let mut offset = start + 1;
     let mut decoded = 0;
     while decoded < at {
-        let rest = &text[offset..];
+        let rest = text.get(offset..).unwrap_or_default();
         let Some(first) = rest.chars().next() else { break };
         let (source_len, decoded_len) = match rest.as_bytes() {
             // A surrogate pair decodes to four bytes, so each half counts as two.

@@ -7,6 +7,7 @@ use std::cell::{Cell, RefCell};
 use std::{fmt, io};
 
 use serde::de::{self, DeserializeSeed, MapAccess, SeqAccess, Visitor};
+use serde_json::Value as Json;
 
 use super::comments::string_length;
 use super::{Kind, MAX_DEPTH, Member, Node, Origin, excerpt, strip_comments};
@@ -25,6 +26,46 @@ const WHITESPACE: [char; 4] = [' ', '\t', '\n', '\r'];
 
 /// Parses an entire file, which may also be a script.
 pub(crate) fn parse(text: &str) -> Result<Node, SyntaxError> {
+    let mut tree = parse_as_written(text)?;
+    convert_whole_floats(&mut tree);
+    Ok(tree)
+}
+
+/// Returns the tree that parsing a value's text would give, without positions. Returns `None` if it is nested too deeply.
+pub(crate) fn from_value(value: &Json) -> Option<Node> {
+    let mut tree = to_node(value, 0)?;
+    convert_whole_floats(&mut tree);
+    Some(tree)
+}
+
+fn to_node(value: &Json, depth: usize) -> Option<Node> {
+    if depth > MAX_DEPTH {
+        return None;
+    }
+    let member = |(key, value): (&String, &Json)| {
+        Some(Member {
+            key: key.clone(),
+            key_start: 0,
+            value: to_node(value, depth + 1)?,
+            origin: Origin::Written,
+        })
+    };
+    let kind = match value {
+        Json::Null => Kind::Null,
+        Json::Bool(flag) => Kind::Boolean(*flag),
+        Json::Number(number) => Kind::Number(number.clone()),
+        Json::String(text) => Kind::String(text.clone()),
+        Json::Array(items) => {
+            Kind::Array(items.iter().map(|item| to_node(item, depth + 1)).collect::<Option<_>>()?)
+        }
+        Json::Object(fields) => Kind::Object(fields.iter().map(member).collect::<Option<_>>()?),
+    };
+    Some(Node::new(0, kind))
+}
+
+/// Like [`parse`], but a number such as `3.0` stays a float. The hash of a file depends on that difference.
+pub(crate) fn parse_as_written(text: &str) -> Result<Node, SyntaxError> {
+    crate::counts::PARSED.increment();
     if crate::steps::is_script(text) {
         return Ok(crate::steps::to_tree(text));
     }
@@ -209,8 +250,7 @@ impl<'de> Visitor<'de> for NodeSeed<'_> {
     }
 
     fn visit_f64<E>(self, value: f64) -> Result<Kind, E> {
-        let number = serde_json::Number::from_f64(value).expect("JSON numbers are finite");
-        Ok(Kind::Number(float_to_integer(&number).unwrap_or(number)))
+        Ok(Kind::Number(serde_json::Number::from_f64(value).expect("JSON numbers are finite")))
     }
 
     fn visit_str<E>(self, value: &str) -> Result<Kind, E> {
@@ -267,8 +307,23 @@ impl<'de> Visitor<'de> for NodeSeed<'_> {
     }
 }
 
-/// Converts a float with an integer value, such as `3.0` or `3e0`, to an integer. Some tools write integers
+/// Converts each float with an integer value, such as `3.0` or `3e0`, to an integer. Some tools write integers
 /// that way.
+pub(crate) fn convert_whole_floats(node: &mut Node) {
+    match &mut node.kind {
+        Kind::Number(number) => {
+            if let Some(integer) = float_to_integer(number) {
+                *number = integer;
+            }
+        }
+        Kind::Array(items) => items.iter_mut().for_each(convert_whole_floats),
+        Kind::Object(members) => {
+            members.iter_mut().for_each(|member| convert_whole_floats(&mut member.value))
+        }
+        Kind::Null | Kind::Boolean(_) | Kind::String(_) => {}
+    }
+}
+
 fn float_to_integer(number: &serde_json::Number) -> Option<serde_json::Number> {
     /// 2^53: an `f64` represents every integer up to this value exactly.
     const MAX_EXACT: f64 = 9_007_199_254_740_992.0;

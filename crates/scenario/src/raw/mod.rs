@@ -54,7 +54,7 @@ pub(crate) struct File {
     pub(crate) why: Option<String>,
     pub(crate) rule: Option<String>,
     pub(crate) fix: Option<String>,
-    /// Decoded here only to validate it. [`Claims::parse`] reads the value.
+    /// Decoded here only to validate it. [`Document::claims`](crate::Document::claims) reads the value.
     #[serde(rename = "claims", default)]
     pub(crate) _claims: Claims,
     #[serde(default)]

@@ -22,6 +22,7 @@ use std::borrow::Cow;
 use std::collections::BTreeMap;
 
 use anachron_vocabulary::{Key, Value, VirtualDuration};
+use serde_json::Value as Json;
 
 use self::client::Keys;
 pub(crate) use self::cluster::is_link;
@@ -41,23 +42,43 @@ use crate::{
     InPractice, LATEST_ENGINE, Measurement, Model, Recovery, Scenario, ScenarioError, ScenarioErrors,
 };
 
-/// Parses and validates the text of a scenario file. `name` is the file stem, which provides the default ID.
-pub(crate) fn parse(text: &str, name: &str) -> Result<Scenario, ScenarioErrors> {
-    parse_with_diagnostics(text, name).map_err(|diagnostics| {
+/// Parses and validates the text of a scenario file. `name` is the file stem, which provides the default ID. `written`
+/// receives the file's fields.
+pub(crate) fn parse(text: &str, name: &str, written: Option<&mut Json>) -> Result<Scenario, ScenarioErrors> {
+    parse_with_diagnostics(text, name, written).map_err(|diagnostics| {
         ScenarioErrors::new(diagnostics.into_iter().map(|(error, _is_schema_error)| error).collect())
     })
 }
 
 /// Like [`parse`], but also reports for each error whether the JSON schema detects it.
-pub(crate) fn parse_with_diagnostics(text: &str, name: &str) -> Result<Scenario, Vec<Diagnostic>> {
+pub(crate) fn parse_with_diagnostics(
+    text: &str,
+    name: &str,
+    written: Option<&mut Json>,
+) -> Result<Scenario, Vec<Diagnostic>> {
     // Some editors start a file with a byte order mark.
     let text = text.strip_prefix('\u{feff}').unwrap_or(text);
     // Positions count line feeds, but a script may have only carriage returns.
     let has_only_returns = crate::steps::is_script(text) && !text.contains('\n');
     let text = &*if has_only_returns { Cow::Owned(text.replace('\r', "\n")) } else { Cow::Borrowed(text) };
+    let mut tree = json::parse_as_written(text)
+        .map_err(|error| vec![(ScenarioError::at(text, error.offset, &error.path, error.message), true)])?;
+    if let Some(written) = written {
+        *written = json::decode(&tree).unwrap_or_default();
+    }
+    json::convert_whole_floats(&mut tree);
+    resolve_tree(tree, text, name)
+}
+
+/// Validates the fields of a scenario file. Without a text, errors have no position, so none is returned.
+pub(crate) fn from_json(file: &Json, name: &str) -> Option<Scenario> {
+    resolve_tree(json::from_value(file)?, "", name).ok()
+}
+
+/// Resolves a tree whose positions refer to `text`, which is empty if the tree has none.
+fn resolve_tree(mut tree: Node, text: &str, name: &str) -> Result<Scenario, Vec<Diagnostic>> {
+    crate::counts::RESOLVED.increment();
     let diagnostic = |(offset, path, message)| (ScenarioError::at(text, offset, &path, message), true);
-    let mut tree =
-        json::parse(text).map_err(|error| vec![diagnostic((error.offset, error.path, error.message))])?;
     let step_errors = crate::steps::expand(&mut tree, text);
     if !step_errors.is_empty() {
         return Err(step_errors
@@ -224,7 +245,7 @@ fn resolve_scenario(cx: &mut Context<'_>, file: File, name: &str) -> Scenario {
         source: file.source.unwrap_or_default(),
         model,
         initial,
-        initial_by_key: initial_by_key,
+        initial_by_key,
         keys: keys.into_names(),
         cluster,
         clients,

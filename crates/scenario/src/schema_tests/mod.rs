@@ -272,10 +272,10 @@ fn schema_and_parser_agree_on_mutated_samples() {
         split_sample(sample).into_iter().map(move |(part, subtree)| (String::clone(&path), part, subtree))
     };
     for (path, value, subtree) in samples(&schema).into_iter().flat_map(parts) {
-        let errors = parse_with_diagnostics(&value.to_string(), "sample").err();
+        let errors = parse_with_diagnostics(&value.to_string(), "sample", None).err();
         assert_eq!(errors, None, "{path}: the part with {subtree}");
         for_each_mutation(&value, &subtree, |mutated, mutation| {
-            let errors = match parse_with_diagnostics(&mutated.to_string(), "sample") {
+            let errors = match parse_with_diagnostics(&mutated.to_string(), "sample", None) {
                 Ok(scenario) => {
                     // Any scenario that parses must be runnable.
                     for variant in &scenario.variants {

@@ -10,7 +10,7 @@
 //! assert_eq!(Scenario::parse(&json).as_ref(), Ok(&scenario));
 //! ```
 //!
-//! Defaults are omitted and identical clients are grouped, as in a handwritten file. The output is parsed
+//! Defaults are omitted and identical clients are grouped, as in a handwritten file. The output is resolved
 //! again and compared with the input, so a scenario that the format cannot represent causes an error instead
 //! of silently changing.
 
@@ -78,16 +78,16 @@ impl From<Object> for Json {
     }
 }
 
-/// Serializes the scenario, and checks that the text parses back to an equal scenario.
-pub(crate) fn write(scenario: &Scenario) -> Result<String, WriteError> {
+/// Returns the fields of the scenario's file, and checks that they resolve to an equal scenario.
+pub(crate) fn write(scenario: &Scenario) -> Result<Json, WriteError> {
     let scenario = &normalize(scenario);
     // Keys are numbered in order of first use by default. Write a `keys` field only if that order does not
     // round-trip.
     let mut error = WriteError::new("the scenario file format cannot represent this scenario");
     for with_keys in [false, true] {
-        let text = layout::format_file(&to_json(scenario, with_keys)?);
-        match Scenario::parse(&text) {
-            Ok(parsed) if parsed == *scenario => return Ok(text),
+        let file = to_json(scenario, with_keys)?;
+        match Scenario::from_json(&file).map_or_else(|| Scenario::parse(&layout::format_file(&file)), Ok) {
+            Ok(parsed) if parsed == *scenario => return Ok(file),
             Ok(parsed) => {
                 error = WriteError(format!(
                     "the scenario file format cannot represent this scenario's {}",

@@ -33,6 +33,7 @@ use anachron_world::{Fault, OperationKind};
 use serde_json::{Value as Json, json};
 
 use self::compile::{Compiler, Element};
+pub(crate) use self::overrides::find_ignored_lines;
 use self::words::Words;
 use crate::json::{self, Kind, Member, Node};
 use crate::path::{Path, Segment};
@@ -178,7 +179,8 @@ pub(crate) fn expand(tree: &mut Node, text: &str) -> Vec<(usize, Path, String)> 
         } else {
             start + error.offset
         };
-        let message = if (position + 1) * text.len() <= MAX_REREAD {
+        // Nobody reads the errors of a tree that has no text.
+        let message = if !text.is_empty() && (position + 1) * text.len() <= MAX_REREAD {
             repairs::message(&texts, &nodes, *index, error)
         } else {
             error.text(None)

@@ -16,24 +16,22 @@ impl ScenarioError {
         let (offset, path) = json::parse(text).map_or((0, path.clone()), |tree| tree.locate(&path));
         Self::at(text, offset, &path, message)
     }
+}
 
-    /// Returns an error for each line in the `steps` of a valid scenario that no variant follows.
-    ///
-    /// Parsing cannot refuse such a line, because `--strategy` and `--set` override lines in the same way.
-    pub fn of_ignored_lines(text: &str) -> Vec<Self> {
-        let Ok(mut tree) = json::parse(text.trim_start_matches('\u{feff}')) else { return Vec::new() };
-        let Some(lines) = Lines::of(&tree).filter(|lines| lines.is_json) else { return Vec::new() };
-        crate::canonical::canonicalize(&mut tree);
-        lines.set_fields(&mut tree, &["cluster", "model"]);
+/// Returns an error for each line in the `steps` of a valid `file` that no variant follows, located in its `text`.
+pub(crate) fn find_ignored_lines(file: &Json, text: &str) -> Vec<ScenarioError> {
+    let Some(mut tree) = json::from_value(file) else { return Vec::new() };
+    let Some(lines) = Lines::of(&tree) else { return Vec::new() };
+    crate::canonical::canonicalize(&mut tree);
+    lines.set_fields(&mut tree, &["cluster", "model"]);
 
-        let error = |(line, field): (usize, String)| {
-            let message = format!(
-                "this line would be ignored, because the scenario's `{field}` overrides it\nhint: move it into `{field}`, or remove it"
-            );
-            Self::in_steps(text, line, message)
-        };
-        ignored_lines(&lines, &tree).into_iter().map(error).collect()
-    }
+    let error = |(line, field): (usize, String)| {
+        let message = format!(
+            "this line would be ignored, because the scenario's `{field}` overrides it\nhint: move it into `{field}`, or remove it"
+        );
+        ScenarioError::in_steps(text, line, message)
+    };
+    ignored_lines(&lines, &tree).into_iter().map(error).collect()
 }
 
 /// Returns the index of each ignored line, and the field that overrides it.

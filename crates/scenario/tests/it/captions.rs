@@ -1,6 +1,6 @@
 //! Caption placeholders: parsing, error messages and the lint for hard-coded values.
 
-use anachron_scenario::{CaptionSegment, OperationFact, Placeholder, Scenario};
+use anachron_scenario::{CaptionSegment, Document, OperationFact, Placeholder, Scenario};
 use anachron_vocabulary::{ClientId, NodeId, VirtualTime};
 
 /// Returns the text of a small scenario with this result caption.
@@ -82,9 +82,9 @@ fn invalid_placeholder_reports_position() {
 #[test]
 fn lint_finds_run_dependent_values() {
     let lint_columns = |caption: &str| {
-        let text = scenario_text(caption);
-        let scenario = Scenario::parse(&text).expect("a valid scenario");
-        scenario.lint_captions(&text).into_iter().map(|error| error.column).collect::<Vec<_>>()
+        let (document, scenario) =
+            Document::parse(scenario_text(caption), "scenario").expect("a valid scenario");
+        document.lint_captions(&scenario).into_iter().map(|error| error.column).collect::<Vec<_>>()
     };
     assert_eq!(
         lint_columns("P writes x = 1 at 10 ms. n3 is down for 35 ms. Q gets {Q#1}, then 2 more follow."),

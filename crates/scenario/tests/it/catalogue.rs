@@ -3,7 +3,7 @@
 use std::fs;
 use std::path::PathBuf;
 
-use anachron_scenario::{ExpectedVerdict, NodeChoice, Scenario};
+use anachron_scenario::{Document, ExpectedVerdict, NodeChoice, Scenario};
 use anachron_vocabulary::{ClientId, Key, NodeId, Operation, OperatorCommand, Value, VirtualTime};
 use anachron_world::Workload;
 
@@ -77,7 +77,9 @@ fn every_scenario_has_complete_descriptions() {
         for variant in &scenario.variants[1..] {
             assert!(variant.result.is_some(), "{stem}: {} has no `result`", variant.name);
         }
-        let warnings: Vec<String> = scenario.lint_captions(&text).iter().map(ToString::to_string).collect();
+        let (document, _) = Document::parse(&*text, "scenario").expect("a valid scenario");
+        let warnings: Vec<String> =
+            document.lint_captions(&scenario).iter().map(ToString::to_string).collect();
         assert!(warnings.is_empty(), "{stem}.json:{}", warnings.join("\n"));
     }
 }

@@ -1,7 +1,7 @@
 //! Optional fields, shorthands, field aliases, comments, and reporting of several errors.
 
 use anachron_scenario::{
-    Change, Expectation, ExpectedVerdict, Model, Scenario, ScenarioError, canonical_json,
+    Change, Document, Expectation, ExpectedVerdict, Model, Scenario, ScenarioError, canonical_json,
 };
 use anachron_vocabulary::VirtualDuration;
 
@@ -99,7 +99,9 @@ fn documented_and_stored_field_names_are_equivalent() {
 #[test]
 fn changes_apply_to_shorthands_and_under_either_name() {
     let changed = |text: &str, path: &str, value: &str| {
-        parse(&Change::new(path, value).apply_to_text(text).expect("the path is valid"))
+        let (document, _) = Document::parse(text, "scenario").expect("the scenario is valid");
+        let changed = document.with_changes(&[Change::new(path, value)]).expect("the path is valid");
+        changed.resolve("scenario").expect("the scenario is valid")
     };
     assert_eq!(changed(MINIMAL, "strategy.options.n", "2").variants[0].strategy.options["n"], 2);
     assert_eq!(

@@ -5,7 +5,7 @@ use std::rc::Rc;
 use std::sync::atomic::Ordering;
 
 use anachron_experiment::{Coverage, CoverageWarning, RunResult};
-use anachron_scenario::{Scenario, Variant, canonical_json};
+use anachron_scenario::{Scenario, Variant};
 use anachron_sorted::{SortedMap, SortedSet};
 use anachron_world::Workload;
 use serde_json::Value as Json;
@@ -17,7 +17,7 @@ use crate::runs::{Report, Runner, invariant_title};
 /// The steps that all searches around a run may take.
 const MAX_STEPS: u64 = 280_000;
 
-/// The least cost of parsing and preparing a script, and the further cost of each operation, in steps.
+/// The least cost of resolving and preparing a script, and the further cost of each operation, in steps.
 const STEPS_PER_SCRIPT: u64 = 400;
 const STEPS_PER_OPERATION: u64 = 30;
 
@@ -37,7 +37,7 @@ const MAX_SCRIPTED_EVENTS: usize = 100;
 /// The number of single edits that are combined with a second one.
 const MAX_FIRST_EDITS: usize = 12;
 
-/// The fields that are costly to parse, and do not affect a run.
+/// The fields that are costly to resolve, and do not affect a run.
 const TEXTS: [&str; 11] = [
     "setup",
     "result",
@@ -172,7 +172,7 @@ impl<'r, 'a> Search<'r, 'a> {
         {
             return None;
         }
-        let mut file: Json = serde_json::from_str(&canonical_json(&source.text)).ok()?;
+        let mut file = source.document.fields().clone();
         let mut variant = file.get_mut("variants")?.get_mut(source.variant_index(report.variant()))?.take();
         for object in [&mut file, &mut variant] {
             object.as_object_mut()?.retain(|field, _| !TEXTS.contains(&field.as_str()));
@@ -320,7 +320,7 @@ impl<'r, 'a> Search<'r, 'a> {
         self.steps_left = self.steps_left.saturating_sub(self.steps_per_script);
         let mut file = self.origin.script.file.clone();
         edit.changes.iter().try_for_each(|change| change.apply_to_canonical(&mut file)).ok()?;
-        let mut scenario = Scenario::parse(&file.to_string()).ok()?;
+        let mut scenario = Scenario::from_json(&file)?;
         scenario.variants[0].strategy.weakenings.clone_from(&self.report.variant().strategy.weakenings);
         let mut experiment = self.report.source().prepare(&scenario, &scenario.variants[0]).ok()?;
         experiment.world.step_limit = 2 * MAX_STEPS_PER_RUN;

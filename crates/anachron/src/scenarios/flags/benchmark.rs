@@ -42,7 +42,7 @@ pub(super) fn pace(cluster: Cluster) -> u64 {
 /// Returns the changes that make a scenario of `duration` microseconds a benchmark. They include `--operations`, and precede
 /// those of the other flags.
 pub(super) fn changes(source: &Source, flags: &Flags, duration: u64) -> Result<Vec<Change>, Error> {
-    let file = Json::Object(source.fields());
+    let file = source.document.fields();
     let groups = file["clients"].as_array().into_iter().flatten().enumerate();
     let groups: Vec<_> = groups.filter(|(_, group)| group["workload"].is_object()).collect();
     if groups.is_empty() {

@@ -101,7 +101,7 @@ fn variant_naming<'a>(source: &Source, file: &'a Json, name: &str) -> Option<&'a
 /// A strategy that the scenario already names keeps the options, routing, commands and seed of that variant. Any other gets the last
 /// three from the first variant.
 pub(super) fn variants(source: &Source, typed: &[String], nodes: &[String]) -> Result<Json, Error> {
-    let file = Json::Object(source.fields());
+    let file = source.document.fields();
     let mut variants = Vec::new();
     for name in &expand(source.strategies, typed) {
         let mut variant = json!({});
@@ -109,7 +109,7 @@ pub(super) fn variants(source: &Source, typed: &[String], nodes: &[String]) -> R
             variant.clone_from(&file["variants"][source.variant_index(existing)]);
         } else {
             let choice = choose(source.strategies, std::slice::from_ref(name))?.remove(0);
-            let own = variant_naming(source, &file, name);
+            let own = variant_naming(source, file, name);
             let first = own.unwrap_or(&file["variants"][0]);
             let option = choice.entry.declared().option_for(Purpose::LockServers);
             let lock_servers = option.and_then(|name| first["strategy"]["options"].get(name));
@@ -147,9 +147,9 @@ impl Source {
             return Vec::new();
         }
         let selected = expand(self.strategies, typed);
-        let file = Json::Object(self.fields());
+        let file = self.document.fields();
         let is_new = |name: &&String| {
-            self.scenario.variant(name).is_none() && variant_naming(self, &file, name).is_none()
+            self.scenario.variant(name).is_none() && variant_naming(self, file, name).is_none()
         };
         let notes = selected.iter().filter(is_new).filter_map(|name| {
             let choice = choose(self.strategies, std::slice::from_ref(name)).ok()?.pop()?;

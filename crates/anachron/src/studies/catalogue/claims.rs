@@ -92,7 +92,7 @@ impl Source {
     /// # Errors
     /// Fails with the location of each unknown name.
     pub fn validate_names(&self) -> Result<(), scenarios::Error> {
-        let errors = Claims::find_unknown_names(&self.text, &self.scenario);
+        let errors = self.document.unknown_claims(&self.scenario);
         if !errors.is_empty() {
             return Err(scenarios::Error::Invalid { name: self.name.clone(), errors });
         }
@@ -133,7 +133,7 @@ impl Evaluator<'_> {
         {
             let (source, label) = (selected[0].source, selected[0].label);
             let (scenario, Claims { fixes, causes, .. }) =
-                (&source.scenario, Claims::parse(&source.text).unwrap_or_default());
+                (&source.scenario, source.document.claims().unwrap_or_default());
             let causes = causes.into_iter().map(|fault| (ClaimKind::Cause, None, fault));
             let fixes = fixes.into_iter().map(|name| (ClaimKind::Fix, scenario.variant(&name), name));
             for (kind, variant, name) in causes.chain(fixes) {

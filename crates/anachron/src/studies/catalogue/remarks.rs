@@ -104,7 +104,7 @@ impl VariantResult<'_> {
 
     /// Returns a failure for each line of a script whose statement does not hold, or whose step has an unstated outcome.
     fn step_remarks(&self) -> Vec<Remark> {
-        let Source { file, text, .. } = self.source;
+        let (file, text) = (&self.source.file, self.source.text());
         let remarks = self.verification.coverage.step_warnings().map(|step| {
             let ScenarioError { line, column, .. } = ScenarioError::in_steps(text, step.line, String::new());
             let mut notice = match step.difference {

@@ -152,7 +152,7 @@ impl Render for VariantResult<'_> {
             Some(json!({
                 "field": STEPS_FIELD, "expected": expected, "found": found, "undecided": false, "seed": seed,
                 "replay": self.source.run_command(self.variant, seed),
-                "line": ScenarioError::in_steps(&self.source.text, step.line, String::new()).line,
+                "line": ScenarioError::in_steps(self.source.text(), step.line, String::new()).line,
             }))
         });
         let warnings = verification.warnings.iter().map(|warning| {

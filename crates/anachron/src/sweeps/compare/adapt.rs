@@ -5,7 +5,7 @@ use anachron_experiment::strategy::description::{Purpose, Routing};
 use anachron_experiment::strategy::mode::Retries;
 use anachron_experiment::strategy::names::rename_nodes;
 use anachron_experiment::strategy::{Mode, StrategyEntry};
-use anachron_scenario::{AfterTimeout, Change, NodeChoice, Variant, canonical_json, parse_duration};
+use anachron_scenario::{AfterTimeout, Change, NodeChoice, Variant, parse_duration};
 use serde_json::{Value as Json, json};
 
 use crate::scenarios::{PROGRAM_STRATEGY, Source};
@@ -25,7 +25,7 @@ pub(super) fn adapt(source: &Source, strategy: &StrategyEntry, mode: &Mode) -> A
     let mut variant = mode_variant(source, strategy, mode);
     let closest = closest_variant(&scenario.variants, strategy, &variant["strategy"]["options"]);
     let base = closest.unwrap_or(&scenario.variants[0]);
-    let file: Json = serde_json::from_str(&canonical_json(&source.text)).expect("a valid scenario is JSON");
+    let file = source.document.fields();
     for field in ["client_nodes", "operator"] {
         if let Some(value) = file["variants"][source.variant_index(base)].get(field) {
             variant[field] = value.clone();

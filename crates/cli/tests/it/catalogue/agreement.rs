@@ -31,7 +31,7 @@ fn id_alone_does_not_make_a_campaign_case() {
 #[test]
 fn saved_case_keeps_its_guarantee_until_its_expectation_is_edited() {
     let mut case: Json =
-        serde_json::from_str(&Source::load("full-multi-leader-causal-1").unwrap().text).unwrap();
+        serde_json::from_str(Source::load("full-multi-leader-causal-1").unwrap().text()).unwrap();
     assert_exit_code(&case, 0);
     case["variants"][0]["expect"] = json!({"verdict": "linearizable"});
     assert_exit_code(&case, 1);

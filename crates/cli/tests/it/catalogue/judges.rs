@@ -5,8 +5,9 @@
 
 use std::collections::BTreeMap;
 
-use anachron::scenarios::{Source, built_in, canonical_json};
+use anachron::scenarios::{Source, built_in};
 use anachron::studies::Evaluator;
+use anachron_scenario::canonical_json;
 use serde_json::{Value as Json, json};
 
 use super::random::Random;
@@ -38,7 +39,7 @@ fn scenarios_with_bugs() -> Vec<(&'static str, Json)> {
             }
 
             let id = format!("swarm-{}-{}", random.choose(entry.campaign_modes()).name, random.below(1000));
-            let mut case = first_variant_of(&Source::load(id).expect("a generated case").text);
+            let mut case = first_variant_of(Source::load(id).expect("a generated case").text());
             case["variants"][0]["strategy"]["weakenings"] = json!([bug.name]);
             // The case of a weak mode expects an anomaly, which is an expectation that only `catalogue` reads.
             if case["variants"][0]["expect"]["verdict"] == "not-linearizable" {

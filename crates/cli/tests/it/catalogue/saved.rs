@@ -1,6 +1,7 @@
 //! The law of saved scenarios: whatever `new`, `shrink` or the page saves passes `catalogue`, and keeps its run.
 
-use anachron::scenarios::{CATALOGUE, canonical_json};
+use anachron::scenarios::CATALOGUE;
+use anachron_scenario::canonical_json;
 use serde_json::{Value as Json, json};
 
 use super::random::Random;

@@ -9,7 +9,7 @@ use std::path::Path;
 use std::sync::atomic::AtomicBool;
 
 use anachron_experiment::campaign::with_stated_checks;
-use anachron_scenario::{Claims, Script, canonical_json, parse_duration};
+use anachron_scenario::{Claims, Script, parse_duration};
 use anachron_sorted::SortedSet;
 use anachron_trace::{Event, EventKind};
 use anachron_vocabulary::{Endpoint, NodeId};
@@ -39,7 +39,7 @@ pub(super) fn entry(results: &[VariantResult<'_>], baseline: &Path) -> Entry {
     };
 
     // A scenario that code has changed may have no file format. Its text then describes it best.
-    let text = source.scenario.to_json().unwrap_or_else(|_| canonical_json(&source.text));
+    let text = source.scenario.to_json().unwrap_or_else(|_| source.canonical_text());
     let mut file: Json = serde_json::from_str(&text).expect("a valid scenario is JSON");
     let definitions = take(&mut file, "variants");
 
@@ -196,7 +196,7 @@ fn add_statements(
         lines.add_text("stated outcomes", "not checked under this strategy");
     }
 
-    let Claims { fixes, mut causes, .. } = Claims::parse(&source.text).unwrap_or_default();
+    let Claims { fixes, mut causes, .. } = source.document.claims().unwrap_or_default();
     if fixes.contains(&variant.name) {
         lines.add_text("claim", "is a fix");
     }
