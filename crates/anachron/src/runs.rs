@@ -61,6 +61,7 @@ pub use anachron_experiment::watch::invariant_title;
 pub use anachron_experiment::{Coverage, CoverageWarning};
 pub use anachron_page::strategy_line;
 pub use anachron_trace::Fingerprint;
+pub(crate) use coverage::differs;
 pub use html::Html;
 pub use report::{Report, Status};
 pub use shrink::{Reduction, ShrinkOptions};

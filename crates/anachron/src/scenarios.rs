@@ -44,19 +44,24 @@ pub use anachron_scenario::{Change, ExpectedVerdict, ScenarioError, parse_durati
 pub(crate) use built_in::{LECTURE_THEME, built_in_sources_matching};
 pub use built_in::{built_in_ids, built_in_sources};
 pub use chaos::MissingGenerator;
-pub(crate) use chaos::undrawable;
+pub(crate) use chaos::{chaos_runner, held_fixed, named_assumptions, undrawable};
+pub(crate) use conflicts::ensure_independent;
+pub use conflicts::overridden_flags;
 pub use delays::Delays;
 pub use delays::delay_files;
 pub use directory::scenario_files;
 pub use directory::{check_extension, is_path};
 pub use error::{Error, Suggestion};
-pub use flag_lists::FlagList;
-pub use flags::Flags;
+pub use flag_lists::{FlagList, is_list_overridden, side_effects_of_flag, source_of_flag_lists};
 pub(crate) use flags::possible_modes;
+pub use flags::{Flags, replaced_options};
 pub use names::{closest, did_you_mean, name_after_file, related};
 pub use number::Number;
+pub(crate) use operator::{failover_hint, missing_promotion, without_operator_of_flags};
 #[cfg(feature = "programs")]
 pub(crate) use overrides::PROGRAM_ARGUMENT;
+pub use overrides::{changeable_fields, varies_program_argument};
+pub(crate) use overrides::{inline_delays, varied_change};
 pub(crate) use program::{PROGRAM_STRATEGY, ProgramInfo};
 pub use shell::{quote, quote_path};
 pub(crate) use shell::{split_quoted, split_words};

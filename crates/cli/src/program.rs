@@ -6,7 +6,7 @@ use std::sync::OnceLock;
 use anachron::Scenario;
 use anachron::programs::{self, Error, Program, Workload};
 use anachron::runs::Size;
-use anachron::scenarios::{self, Change, Flags, Source, built_in, closest};
+use anachron::scenarios::{self, Change, Flags, Source, built_in, closest, overridden_flags};
 use anachron::sweeps::Criterion;
 use anachron_report::Style;
 use anachron_report::notice::{Failure, Notice};
@@ -115,7 +115,7 @@ impl Request<'_> {
     pub(crate) fn load(self, output: &Output) -> Result<Loaded, CliError> {
         let (flags, changes) = (self.flags.clone(), self.changes);
         let loaded = self.open(output)?;
-        output.notify_all(loaded.source.overridden_flags(&flags, changes));
+        output.notify_all(overridden_flags(&loaded.source, &flags, changes));
         Ok(loaded)
     }
 

@@ -4,7 +4,7 @@ use std::ffi::OsStr;
 use std::path::{Path, PathBuf};
 
 use anachron::Variant;
-use anachron::scenarios::{self, Error, Flags, Source, Suggestion};
+use anachron::scenarios::{self, Error, Flags, Source, Suggestion, replaced_options};
 pub(crate) use anachron::scenarios::{quote, quote_path};
 use anachron::strategy::StrategyEntry;
 use anachron::sweeps::Results;
@@ -98,7 +98,7 @@ pub(crate) fn open_or_build(
     if let Some(name) = name {
         let mut source = open_with(name, table, output)?;
         source.use_saved_delays(flags);
-        output.notify_all(source.replaced_options(&flags.strategies));
+        output.notify_all(replaced_options(&source, &flags.strategies));
         return Ok((source, flags.clone()));
     }
     let mut source = flags.to_source(table)?;

@@ -14,20 +14,18 @@ use super::notes::notes_text;
 use super::{Report, Status};
 use crate::scenarios::Source;
 
-impl Source {
-    /// Returns whether `control` gives another run than `result` with the same seed, or `None` if it cannot run.
-    pub(crate) fn differs(
-        &self,
-        control: &Variant,
-        result: &RunResult,
-        interrupt: &AtomicBool,
-    ) -> Option<bool> {
-        let mut experiment = self.prepare(&self.scenario, control).ok()?;
-        // A longer run differs, however it goes on.
-        experiment.world.step_limit = result.run.statistics.steps + 1;
-        let run = experiment.run_unobserved(result.seed, interrupt);
-        (run.ending != Ending::Interrupted).then_some(run.fingerprint != result.run.fingerprint)
-    }
+/// Returns whether `control` gives another run than `result` with the same seed, or `None` if it cannot run.
+pub(crate) fn differs(
+    source: &Source,
+    control: &Variant,
+    result: &RunResult,
+    interrupt: &AtomicBool,
+) -> Option<bool> {
+    let mut experiment = source.prepare(&source.scenario, control).ok()?;
+    // A longer run differs, however it goes on.
+    experiment.world.step_limit = result.run.statistics.steps + 1;
+    let run = experiment.run_unobserved(result.seed, interrupt);
+    (run.ending != Ending::Interrupted).then_some(run.fingerprint != result.run.fingerprint)
 }
 
 impl Report<'_> {
@@ -47,7 +45,7 @@ impl Report<'_> {
         let result = &self.run.trial;
         if result.run.statistics.steps <= MAX_STEPS {
             coverage.run_controls(self.variant(), includes_options, &|control| {
-                self.source().differs(control, result, self.interrupt)
+                differs(self.source(), control, result, self.interrupt)
             });
         }
         coverage

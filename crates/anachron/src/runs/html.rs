@@ -9,6 +9,7 @@ use anachron_report::notice::Account;
 use super::{Error, Layout, Report, Runner};
 use crate::check::analysis::Wording;
 use crate::scenarios::built_in;
+use crate::scenarios::embedded::embedded_text;
 
 /// The maximum total number of events in a report's other variants, assuming that each has as many as the selected run.
 /// Above it, the report omits them, unless the scenario is built in or a full trace was requested.
@@ -148,7 +149,7 @@ impl Html<'_> {
             }
             coverage
         });
-        let text = source.embedded_text(&scenario);
+        let text = embedded_text(source, &scenario);
         let editable_source = anachron_page::Source::Story { text: &text, name: &source.name };
         let page = Page {
             title: scenario.title.clone(),

@@ -78,20 +78,6 @@ fn may_match(file: &BuiltIn, theme: Option<&str>, filter: &str) -> bool {
     filter == "course" || filter.split('/').all(|part| labels.contains(part))
 }
 
-impl Source {
-    /// Returns whether the scenario's ID, title or theme contains a word, in any case. The word `course` instead describes
-    /// the scenarios that the course uses.
-    pub fn is_described_by(&self, word: &str) -> bool {
-        let scenario = &self.scenario;
-        let word = word.to_lowercase();
-        if word == "course" {
-            return scenario.course;
-        }
-        let mut texts = [&scenario.id, &scenario.title].into_iter().chain(&scenario.theme);
-        texts.any(|text| text.to_lowercase().contains(&word))
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;

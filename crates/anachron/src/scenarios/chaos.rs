@@ -4,15 +4,14 @@ use std::collections::BTreeSet;
 use std::fmt::Display;
 use std::sync::{Arc, OnceLock};
 
-use anachron_experiment::campaign::{CHAOS_VERSION, Generator, Runner, find_mode, with_stated_checks};
+use anachron_experiment::campaign::{Generator, Runner, with_stated_checks};
 use anachron_report::{Style, text};
 use anachron_scenario::{Change, Document, Variant};
 use anachron_sorted::SortedMap;
-use anachron_trace::Fingerprint;
 use anachron_world::Workload;
 use serde_json::Value as Json;
 
-use super::{Error, Flags, Source};
+use super::{Error, Flags, Source, without_operator_of_flags};
 
 /// A generator that a command or a file names, but that this build does not have. Its seeds are refused, because any other
 /// generator would give them other runs.
@@ -75,9 +74,9 @@ impl MissingGenerator {
 /// The fields that flags and overrides have named.
 #[derive(Clone, Default)]
 pub(super) struct Named {
-    paths: BTreeSet<String>,
+    pub(super) paths: BTreeSet<String>,
     /// Whether flags generated the document, so that its other fields are only defaults.
-    ignores_document: bool,
+    pub(super) ignores_document: bool,
     /// The fields of the document, which would otherwise be listed once per variant.
     in_document: Arc<OnceLock<PathsByVariant>>,
 }
@@ -133,175 +132,92 @@ impl Named {
     }
 }
 
-impl Source {
-    /// Returns the scenario that a seed draws for a variant, as `--chaos` does. Whatever the file, the flags and the changes name is kept.
-    ///
-    /// The result has only that variant, with that seed. It may differ between releases; see [`CHAOS_VERSION`].
-    ///
-    /// ```
-    /// use anachron::scenarios::Flags;
-    ///
-    /// let mut flags = Flags::default();
-    /// flags.strategies = vec!["raft".into()];
-    /// flags.nodes = Some(5);
-    /// let source = flags.to_source(anachron::strategy::built_in_strategies())?;
-    /// let drawn = source.with_chaos(source.variant(None)?, 7)?;
-    /// assert_eq!(drawn.scenario.cluster.nodes.len(), 5);
-    /// # Ok::<(), anachron::scenarios::Error>(())
-    /// ```
-    ///
-    /// # Errors
-    /// Fails if the variant is invalid, or rejects what the seed has drawn.
-    pub fn with_chaos(&self, variant: &Variant, seed: u64) -> Result<Self, Error> {
-        let runner = self.chaos_runner(variant)?;
-        let case = runner.generated_case(seed).map_err(|error| undrawable(seed, &error))?;
-        let mut drawn = self.clone();
-        drawn.options = self.options_with_chaos();
-        drawn.set_document(
-            Document::of_scenario(&case.scenario).map_err(|error| undrawable(seed, &error))?,
-            None,
-        );
-        drawn.scenario.clone_from(&case.scenario);
-        drawn.original = None;
-        drawn.named = Named::default();
-        Ok(drawn)
+pub(crate) fn chaos_runner(source: &Source, variant: &Variant) -> Result<Runner<'static>, Error> {
+    source.refuse_steps("`--chaos`", "it draws its own clients and faults")?;
+    if source.experiment(variant)?.simulation_settings().benchmark {
+        return Err(Error::Flag(
+            "`--chaos` draws its own workload, so it cannot run a benchmark\n\
+             hint: to measure, use `sweep` without `--chaos`; to find bugs, remove `--benchmark`"
+                .to_owned(),
+        ));
     }
+    let entry = source
+        .strategies
+        .iter()
+        .find(|entry| entry.name == variant.strategy.name)
+        .ok_or_else(|| Error::Flag(format!("unknown strategy `{}`", variant.strategy.name)))?;
+    // The seed draws the operator's commands.
+    let bare = without_operator_of_flags(source);
+    let variant =
+        if source.added_promotions.is_empty() { variant } else { bare.variant(Some(&variant.name))? };
+    Runner::around(entry, &bare.scenario, variant, named_paths(source, variant)).map_err(|error| {
+        Error::Flag(format!("`--chaos` cannot run `{}` on this cluster: {error}", entry.name))
+    })
+}
 
-    /// Returns whether only an operator can replace a variant's leader.
-    pub fn has_manual_failover(&self, variant: &Variant) -> bool {
-        let declared = self.experiment(variant).map(|experiment| experiment.strategy.declared());
-        let rules = declared.ok().and_then(|declared| declared.rules(&self.scenario, variant));
-        rules.is_some_and(|rules| rules.has_manual_failover)
-    }
-
-    pub(crate) fn chaos_replay_command(
-        &self,
-        variant: &Variant,
-        seed: u64,
-        fingerprint: Fingerprint,
-    ) -> String {
-        self.replay_command_with(&self.options_with_chaos(), variant, seed, fingerprint)
-    }
-
-    fn options_with_chaos(&self) -> String {
-        format!("{} --chaos={CHAOS_VERSION}", self.options)
-    }
-
-    pub(crate) fn chaos_runner(&self, variant: &Variant) -> Result<Runner<'static>, Error> {
-        self.refuse_steps("`--chaos`", "it draws its own clients and faults")?;
-        if self.experiment(variant)?.simulation_settings().benchmark {
-            return Err(Error::Flag(
-                "`--chaos` draws its own workload, so it cannot run a benchmark\n\
-                 hint: to measure, use `sweep` without `--chaos`; to find bugs, remove `--benchmark`"
-                    .to_owned(),
-            ));
-        }
-        let entry = self
-            .strategies
-            .iter()
-            .find(|entry| entry.name == variant.strategy.name)
-            .ok_or_else(|| Error::Flag(format!("unknown strategy `{}`", variant.strategy.name)))?;
-        // The seed draws the operator's commands.
-        let source = self.without_operator_of_flags();
-        let variant =
-            if self.added_promotions.is_empty() { variant } else { source.variant(Some(&variant.name))? };
-        Runner::around(entry, &source.scenario, variant, self.named_paths(variant)).map_err(|error| {
-            Error::Flag(format!("`--chaos` cannot run `{}` on this cluster: {error}", entry.name))
-        })
-    }
-
-    pub(crate) fn is_from_flags(&self) -> bool {
-        self.named.ignores_document
-    }
-
-    pub(crate) fn overridden_paths(&self) -> &BTreeSet<String> {
-        &self.named.paths
-    }
-
-    /// Returns the named fields that apply to a variant, without the selectors of variants and clients.
-    pub(super) fn named_paths(&self, variant: &Variant) -> Vec<String> {
-        let index = self.variant_index(variant).to_string();
-        let mut named = self.named.paths.clone();
-        if !self.named.ignores_document {
-            let in_document = self.named.in_document.get_or_init(|| paths_in(&self.document));
-            for selector in ["", &index, &variant.name] {
-                named.extend(in_document.get(selector).into_iter().flatten().cloned());
-            }
-        }
-        let paths = named.iter().filter_map(|path| match path.splitn(3, '.').collect::<Vec<_>>()[..] {
-            ["variants", selector, rest] => {
-                ["*", &index, &variant.name].contains(&selector).then(|| rest.to_owned())
-            }
-            ["clients", _, rest] => Some(format!("clients.{rest}")),
-            _ => {
-                let mut segments: Vec<&str> = path.split('.').collect();
-                anachron_scenario::migrate::rename_path(&mut segments);
-                Some(segments.join("."))
-            }
-        });
-        paths.collect()
-    }
-
-    /// Lists what every seed has in common although the user has not named it. Returns `None` unless the workload is random.
-    pub(crate) fn held_fixed(&self) -> Option<String> {
-        let scenario = &self.scenario;
-        let is_random =
-            scenario.clients.iter().any(|client| matches!(client.workload, Workload::Generated(_)));
-        let against = with_stated_checks(None, scenario, &scenario.variants[0]).checked_against();
-        // A benchmark holds its workload fixed on purpose, and `--chaos` would refuse it.
-        if !is_random
-            || against != anachron_scenario::Against::Expect
-            || scenario.simulation_settings().benchmark
-        {
-            return None;
-        }
-        let named = self.named_paths(&scenario.variants[0]);
-        let parts = [
-            ("cluster.network.latency", "delays"),
-            ("fault", "kinds of fault"),
-            ("clients.workload", "workload"),
-            ("clients.retry", "retries"),
-        ];
-        let unnamed =
-            parts.into_iter().filter(|(field, _)| !named.iter().any(|path| path.starts_with(field)));
-        Some(unnamed.map(|(_, part)| part).chain(["strategy options"]).collect::<Vec<_>>().join(", "))
-    }
-
-    /// Lists the named settings that can take a strategy outside its assumptions.
-    pub(crate) fn named_assumptions(&self) -> Vec<&'static str> {
-        let named: Vec<String> =
-            self.scenario.variants.iter().flat_map(|variant| self.named_paths(variant)).collect();
-        let parts = [
-            ("cluster.network", "network"),
-            ("cluster.disk", "disks"),
-            ("cluster.clock", "clocks"),
-            ("fault", "faults"),
-            ("operator", "operator"),
-            ("recovery", "recovery"),
-            ("strategy.options", "strategy options"),
-        ];
-        parts
-            .into_iter()
-            .filter(|(field, _)| named.iter().any(|path| path.starts_with(field)))
-            .map(|(_, part)| part)
-            .collect()
-    }
-
-    /// Returns the shell command that sweeps this scenario with `--chaos`.
-    pub(crate) fn chaos_command(&self) -> String {
-        format!("{} sweep {}{} --chaos", self.executable, self.name, self.options)
-    }
-
-    /// Fails if the scenario's `checks` name an unknown mode, which would leave them unchecked.
-    pub(super) fn validate_checks(&self) -> Result<(), Error> {
-        match self.scenario.checks.clone().filter(|checks| !checks.mode.is_empty()) {
-            Some(checks) if find_mode(self.strategies, &checks.mode).is_none() => Err(Error::Flag(format!(
-                "checks.mode: unknown mode `{}`\nhint: run `anachron list --modes` to see them",
-                checks.mode.escape_debug()
-            ))),
-            _ => Ok(()),
+/// Returns the named fields that apply to a variant, without the selectors of variants and clients.
+pub(super) fn named_paths(source: &Source, variant: &Variant) -> Vec<String> {
+    let index = source.variant_index(variant).to_string();
+    let mut named = source.named.paths.clone();
+    if !source.named.ignores_document {
+        let in_document = source.named.in_document.get_or_init(|| paths_in(&source.document));
+        for selector in ["", &index, &variant.name] {
+            named.extend(in_document.get(selector).into_iter().flatten().cloned());
         }
     }
+    let paths = named.iter().filter_map(|path| match path.splitn(3, '.').collect::<Vec<_>>()[..] {
+        ["variants", selector, rest] => {
+            ["*", &index, &variant.name].contains(&selector).then(|| rest.to_owned())
+        }
+        ["clients", _, rest] => Some(format!("clients.{rest}")),
+        _ => {
+            let mut segments: Vec<&str> = path.split('.').collect();
+            anachron_scenario::migrate::rename_path(&mut segments);
+            Some(segments.join("."))
+        }
+    });
+    paths.collect()
+}
+
+/// Lists what every seed has in common although the user has not named it. Returns `None` unless the workload is random.
+pub(crate) fn held_fixed(source: &Source) -> Option<String> {
+    let scenario = &source.scenario;
+    let is_random = scenario.clients.iter().any(|client| matches!(client.workload, Workload::Generated(_)));
+    let against = with_stated_checks(None, scenario, &scenario.variants[0]).checked_against();
+    // A benchmark holds its workload fixed on purpose, and `--chaos` would refuse it.
+    if !is_random || against != anachron_scenario::Against::Expect || scenario.simulation_settings().benchmark
+    {
+        return None;
+    }
+    let named = named_paths(source, &scenario.variants[0]);
+    let parts = [
+        ("cluster.network.latency", "delays"),
+        ("fault", "kinds of fault"),
+        ("clients.workload", "workload"),
+        ("clients.retry", "retries"),
+    ];
+    let unnamed = parts.into_iter().filter(|(field, _)| !named.iter().any(|path| path.starts_with(field)));
+    Some(unnamed.map(|(_, part)| part).chain(["strategy options"]).collect::<Vec<_>>().join(", "))
+}
+
+/// Lists the named settings that can take a strategy outside its assumptions.
+pub(crate) fn named_assumptions(source: &Source) -> Vec<&'static str> {
+    let named: Vec<String> =
+        source.scenario.variants.iter().flat_map(|variant| named_paths(source, variant)).collect();
+    let parts = [
+        ("cluster.network", "network"),
+        ("cluster.disk", "disks"),
+        ("cluster.clock", "clocks"),
+        ("fault", "faults"),
+        ("operator", "operator"),
+        ("recovery", "recovery"),
+        ("strategy.options", "strategy options"),
+    ];
+    parts
+        .into_iter()
+        .filter(|(field, _)| named.iter().any(|path| path.starts_with(field)))
+        .map(|(_, part)| part)
+        .collect()
 }
 
 pub(crate) fn undrawable(seed: u64, error: &dyn Display) -> Error {

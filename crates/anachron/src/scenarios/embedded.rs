@@ -6,6 +6,7 @@ use anachron_scenario::{Scenario, Variant};
 use anachron_trace::Fingerprint;
 
 use super::Source;
+use super::chaos::named_paths;
 
 /// A seed that no sweep runs, because ranges exclude their end.
 pub(crate) const PLACEHOLDER_SEED: u64 = u64::MAX;
@@ -22,7 +23,7 @@ impl<'a> EmbeddedSources<'a> {
             return index;
         }
 
-        let text = source.embedded_text(&source.scenario);
+        let text = embedded_text(source, &source.scenario);
         let index = grid.scenarios.iter().position(|other| *other == text).unwrap_or(grid.scenarios.len());
         if index == grid.scenarios.len() {
             grid.scenarios.push(text);
@@ -32,48 +33,46 @@ impl<'a> EmbeddedSources<'a> {
     }
 }
 
-impl Source {
-    /// Returns a variant as a subject of `grid`, to which it adds the scenario if the browser can run it.
-    pub(crate) fn subject<'a>(
-        &'a self,
-        variant: &Variant,
-        is_chaos: bool,
-        grid: &mut Grid,
-        embedded: &mut EmbeddedSources<'a>,
-    ) -> Subject {
-        let command = if is_chaos {
-            self.chaos_replay_command(variant, PLACEHOLDER_SEED, PLACEHOLDER_FINGERPRINT)
-        } else {
-            self.replay_command(variant, PLACEHOLDER_SEED, PLACEHOLDER_FINGERPRINT)
-        };
-        let mut subject = Subject {
-            variant: variant.name.clone(),
-            arguments: format!("{}{}", self.name, self.options),
-            chaos: is_chaos.then(|| self.named_paths(variant)),
-            replay: replay_template(&command),
-            ..Subject::default()
-        };
-        if !strategy::is_built_in(&variant.strategy.name) {
-            subject.hint.push_str("This report's simulator has only the built-in strategies.");
-            return subject;
-        }
-        if self.scenario.has_steps() {
-            subject.hint.push_str("The command prints what each step of this script does.");
-            return subject;
-        }
-        Subject { scenario: Some(embedded.find_or_add(self, grid)), ..subject }
+/// Returns a variant as a subject of `grid`, to which it adds the scenario if the browser can run it.
+pub(crate) fn grid_subject<'a>(
+    source: &'a Source,
+    variant: &Variant,
+    is_chaos: bool,
+    grid: &mut Grid,
+    embedded: &mut EmbeddedSources<'a>,
+) -> Subject {
+    let command = if is_chaos {
+        source.chaos_replay_command(variant, PLACEHOLDER_SEED, PLACEHOLDER_FINGERPRINT)
+    } else {
+        source.replay_command(variant, PLACEHOLDER_SEED, PLACEHOLDER_FINGERPRINT)
+    };
+    let mut subject = Subject {
+        variant: variant.name.clone(),
+        arguments: format!("{}{}", source.name, source.options),
+        chaos: is_chaos.then(|| named_paths(source, variant)),
+        replay: replay_template(&command),
+        ..Subject::default()
+    };
+    if !strategy::is_built_in(&variant.strategy.name) {
+        subject.hint.push_str("This report's simulator has only the built-in strategies.");
+        return subject;
     }
+    if source.scenario.has_steps() {
+        subject.hint.push_str("The command prints what each step of this script does.");
+        return subject;
+    }
+    Subject { scenario: Some(embedded.find_or_add(source, grid)), ..subject }
+}
 
-    /// Returns this scenario, or one with fewer variants, as strict JSON.
-    pub(crate) fn embedded_text(&self, scenario: &Scenario) -> String {
-        // Injected bugs are not in the document, so serialize the scenario again if it differs.
-        let is_current = match &self.stated {
-            Some(stated) if stated.id == scenario.id => **stated == *scenario,
-            _ => self.document.resolve(&scenario.id).is_ok_and(|stated| stated == *scenario),
-        };
-        let rewritten = if is_current { None } else { scenario.to_json().ok() };
-        rewritten.unwrap_or_else(|| self.canonical_text())
-    }
+/// Returns this scenario, or one with fewer variants, as strict JSON.
+pub(crate) fn embedded_text(source: &Source, scenario: &Scenario) -> String {
+    // Injected bugs are not in the document, so serialize the scenario again if it differs.
+    let is_current = match &source.stated {
+        Some(stated) if stated.id == scenario.id => **stated == *scenario,
+        _ => source.document.resolve(&scenario.id).is_ok_and(|stated| stated == *scenario),
+    };
+    let rewritten = if is_current { None } else { scenario.to_json().ok() };
+    rewritten.unwrap_or_else(|| source.canonical_text())
 }
 
 /// Generalizes the replay command of [`PLACEHOLDER_SEED`] to any seed.

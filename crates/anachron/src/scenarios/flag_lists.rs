@@ -7,10 +7,11 @@ use std::sync::Arc;
 
 use anachron_report::number::thousands;
 use serde::{Deserialize, Serialize};
-use serde_json::{Map, Value as Json};
+use serde_json::Value as Json;
 
-use super::delays::DelayFiles;
-use super::{Change, Delays, Error, Flags, Source};
+use super::conflicts::erases;
+use super::overrides::{in_file_syntax, varied_change};
+use super::{Change, Error, Flags, Source};
 
 /// The maximum number of combinations, each of which holds a whole scenario.
 const MAX_COMBINATIONS: usize = 1_000;
@@ -26,111 +27,83 @@ pub struct FlagList {
 
 #[derive(Default)]
 pub(super) struct FlagLists {
-    lists: Vec<FlagList>,
+    pub(super) lists: Vec<FlagList>,
     /// The scenario of each combination. The last list varies fastest.
-    sources: Vec<Source>,
+    pub(super) sources: Vec<Source>,
 }
 
 fn set_value(flags: &mut Flags, name: &str, value: &Json) -> Result<(), Error> {
     flags.set(name, &value.as_str().map_or_else(|| value.to_string(), str::to_owned))
 }
 
-impl Source {
-    /// Calls `build` with each combination of values in `flags`. Returns the first scenario, from which a sweep finds the others.
-    ///
-    /// # Errors
-    /// Fails if `build` does, if a value is invalid, or if there are too many combinations.
-    pub fn of_flag_lists<E: From<Error>>(
-        flags: &Flags,
-        lists: &[FlagList],
-        mut build: impl FnMut(&Flags) -> Result<Self, E>,
-    ) -> Result<Self, E> {
-        let total = lists.iter().map(|list| list.values.len()).fold(1, usize::saturating_mul);
-        if !(1..=MAX_COMBINATIONS).contains(&total) {
-            let [total, limit] = [total, MAX_COMBINATIONS].map(|number| thousands(number as u64));
-            let message = format!(
-                "the flags have {total} combinations of values, but the limit is {limit}\n\
-                 hint: split them between several sweeps"
-            );
-            return Err(Error::Flag(message).into());
-        }
+/// Calls `build` with each combination of values in `flags`. Returns the first scenario, from which a sweep finds the others.
+///
+/// # Errors
+/// Fails if `build` does, if a value is invalid, or if there are too many combinations.
+pub fn source_of_flag_lists<E: From<Error>>(
+    flags: &Flags,
+    lists: &[FlagList],
+    mut build: impl FnMut(&Flags) -> Result<Source, E>,
+) -> Result<Source, E> {
+    let total = lists.iter().map(|list| list.values.len()).fold(1, usize::saturating_mul);
+    if !(1..=MAX_COMBINATIONS).contains(&total) {
+        let [total, limit] = [total, MAX_COMBINATIONS].map(|number| thousands(number as u64));
+        let message = format!(
+            "the flags have {total} combinations of values, but the limit is {limit}\n\
+             hint: split them between several sweeps"
+        );
+        return Err(Error::Flag(message).into());
+    }
 
-        let mut combinations = vec![flags.clone()];
-        for list in lists {
-            for mut flags in std::mem::take(&mut combinations) {
-                for value in &list.values {
-                    set_value(&mut flags, &list.flag, value)?;
-                    combinations.push(flags.clone());
-                }
+    let mut combinations = vec![flags.clone()];
+    for list in lists {
+        for mut flags in std::mem::take(&mut combinations) {
+            for value in &list.values {
+                set_value(&mut flags, &list.flag, value)?;
+                combinations.push(flags.clone());
             }
         }
-
-        let sources: Vec<Self> = combinations.iter().map(&mut build).collect::<Result<_, E>>()?;
-        let mut first = sources[0].clone();
-        if !lists.is_empty() {
-            first.flag_lists = Arc::new(FlagLists { lists: lists.to_vec(), sources });
-        }
-        Ok(first)
     }
 
-    /// Stops further overrides from reading delay files. They may name only those already read, and the `copies`.
-    pub(crate) fn restrict_delays(&mut self, copies: &Delays) {
-        let mut delays = copies.clone();
-        delays.extend(self.delay_files.contents());
-        self.delay_files = Arc::new(DelayFiles::Saved(delays));
-
-        let mut sources = self.flag_lists.sources.clone();
-        for source in &mut sources {
-            source.restrict_delays(copies);
-        }
-        self.flag_lists = Arc::new(FlagLists { lists: self.flag_lists.lists.clone(), sources });
+    let sources: Vec<Source> = combinations.iter().map(&mut build).collect::<Result<_, E>>()?;
+    let mut first = sources[0].clone();
+    if !lists.is_empty() {
+        first.flag_lists = Arc::new(FlagLists { lists: lists.to_vec(), sources });
     }
+    Ok(first)
+}
 
-    pub(crate) fn flag_lists(&self) -> &[FlagList] {
-        &self.flag_lists.lists
-    }
+/// Returns whether one of `changes` replaces the field of a flag that has a list.
+pub fn is_list_overridden(source: &Source, list: &FlagList, changes: &[Change]) -> bool {
+    let path = Flags::path_of(&list.flag, &[]);
+    path.is_some_and(|path| erases(source, &[&path], changes, None))
+}
 
-    /// Returns the scenario of the row that has these values, or `self` if they are not in its lists.
-    pub(crate) fn for_flag_values(&self, values: &Map<String, Json>) -> &Self {
-        let index = self.flag_lists().iter().try_fold(0, |index, list| {
-            let position = list.values.iter().position(|value| values.get(&list.flag) == Some(value))?;
-            Some(index * list.values.len() + position)
-        });
-        index.and_then(|index| self.flag_lists.sources.get(index)).unwrap_or(self)
-    }
+/// Returns the flag whose field `--vary NAME=VALUE` changes, and the paths at which the scenario of that flag differs from the
+/// varied one. Returns `None` if there is no difference. `flags` are those with which this scenario was built.
+pub fn side_effects_of_flag(
+    source: &Source,
+    flags: &Flags,
+    name: &str,
+    value: &Json,
+) -> Option<(&'static str, Vec<String>)> {
+    let change = varied_change(source, name, value).ok()?;
+    let (flag, ..) = Flags::default().fields().into_iter().find(|(_, path, _)| *path == change.path)?;
 
-    /// Returns whether one of `changes` replaces the field of a flag that has a list.
-    pub fn is_overridden(&self, list: &FlagList, changes: &[Change]) -> bool {
-        let path = Flags::path_of(&list.flag, &[]);
-        path.is_some_and(|path| self.erases(&[&path], changes, None))
-    }
+    let mut own = if source.is_from_flags() { flags.clone() } else { Flags::default() };
+    set_value(&mut own, flag, value).ok()?;
+    let (flagged, base) = if source.is_from_flags() {
+        (own.to_source(source.strategies).ok()?, flags.to_source(source.strategies).ok()?)
+    } else {
+        (source.with_flags(&own, &[]).ok()?, source.clone())
+    };
 
-    /// Returns the flag whose field `--vary NAME=VALUE` changes, and the paths at which the scenario of that flag differs from the
-    /// varied one. Returns `None` if there is no difference. `flags` are those with which this scenario was built.
-    pub fn side_effects_of_flag(
-        &self,
-        flags: &Flags,
-        name: &str,
-        value: &Json,
-    ) -> Option<(&'static str, Vec<String>)> {
-        let change = self.varied_change(name, value).ok()?;
-        let (flag, ..) = Flags::default().fields().into_iter().find(|(_, path, _)| *path == change.path)?;
-
-        let mut own = if self.is_from_flags() { flags.clone() } else { Flags::default() };
-        set_value(&mut own, flag, value).ok()?;
-        let (flagged, base) = if self.is_from_flags() {
-            (own.to_source(self.strategies).ok()?, flags.to_source(self.strategies).ok()?)
-        } else {
-            (self.with_flags(&own, &[]).ok()?, self.clone())
-        };
-
-        // The varied scenario need not be valid.
-        let mut varied = base.document.fields().clone();
-        base.in_file_syntax(&change).ok()?.apply_to_canonical(&mut varied).ok()?;
-        let mut paths = Vec::new();
-        collect_differences("", flagged.document.fields(), &varied, &mut paths);
-        (!paths.is_empty()).then_some((flag, paths))
-    }
+    // The varied scenario need not be valid.
+    let mut varied = base.document.fields().clone();
+    in_file_syntax(&base, &change).ok()?.apply_to_canonical(&mut varied).ok()?;
+    let mut paths = Vec::new();
+    collect_differences("", flagged.document.fields(), &varied, &mut paths);
+    (!paths.is_empty()).then_some((flag, paths))
 }
 
 /// Adds the paths at which two values differ. A list of several items, such as the kinds of fault, counts as one field.

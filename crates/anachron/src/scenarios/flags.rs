@@ -6,22 +6,22 @@ mod strategies;
 mod timeouts;
 
 use std::fmt;
-use std::sync::Arc;
 
 use anachron_experiment::strategy::StrategyEntry;
 use anachron_experiment::strategy::description::Purpose;
 use anachron_experiment::strategy::mode::{Cluster, Crashes};
 use anachron_experiment::strategy::names::mode_size;
 use anachron_report::Style;
-use anachron_scenario::{Change, Document, LATEST_ENGINE, format_file, parse_duration};
+use anachron_scenario::{Change, Document, LATEST_ENGINE, parse_duration};
 use anachron_world::Workload;
 use serde_json::{Value as Json, json};
 
 use super::chaos::Named;
-use super::delays::DelayFiles;
+use super::operator::add_operator_of_flags;
 use super::{Delays, Error, Source, quote};
 use strategies::Choice;
 pub(crate) use strategies::possible_modes;
+pub use strategies::replaced_options;
 
 const DEFAULT_NODES: u16 = 3;
 const DEFAULT_CLIENTS: u32 = 3;
@@ -117,7 +117,7 @@ impl Flags {
         let mut source = Source::from_json(minimal)?;
         source.strategies = table;
         source.use_saved_delays(self);
-        source = source.with_changes(&defaults, &[])?.with_scaled_flags(&remaining, &[], time_scale)?;
+        source = with_scaled_flags(&source.with_changes(&defaults, &[])?, &remaining, &[], time_scale)?;
         if source.scenario.fault_plan.has_recurring()
             && choices.iter().any(|choice| choice.mode.crashes == Crashes::MinorityRestarts)
         {
@@ -128,7 +128,7 @@ impl Flags {
         self.to_string().trim_start().clone_into(&mut source.name);
         source.options.clear();
         source.named = Named::only_flags(self);
-        source.add_operator_of_flags()?;
+        add_operator_of_flags(&mut source)?;
         Ok(source)
     }
 
@@ -302,97 +302,77 @@ impl fmt::Display for Flags {
     }
 }
 
-impl Source {
-    /// Returns a copy to which `flags` and then `changes` have been applied.
-    ///
-    /// Strategies replace the variants. A variant of the same name is kept, and so are the options of one that names the strategy. Faults are added to the fault plan, and
-    /// `none` removes the scenario's own faults.
-    ///
-    /// # Errors
-    /// Fails if a name is unknown, or if the result is invalid.
-    pub fn with_flags(&self, flags: &Flags, changes: &[Change]) -> Result<Self, Error> {
-        self.with_scaled_flags(flags, changes, 1)
+/// Like [`with_flags`](Source::with_flags), but multiplies the times of the added faults by `time_scale`.
+pub(super) fn with_scaled_flags(
+    source: &Source,
+    flags: &Flags,
+    changes: &[Change],
+    time_scale: u64,
+) -> Result<Source, Error> {
+    let mut base = source.clone();
+    let duration = micros(flags.duration.as_deref()).unwrap_or(source.scenario.duration.0 / 1_000);
+    let mut all = if flags.benchmark { benchmark::changes(source, flags, duration)? } else { Vec::new() };
+    for (flag, path, value) in flags.fields() {
+        let Some(value) = value else { continue };
+        all.push(match flag {
+            // The number has become a rate.
+            "operations" if flags.benchmark => continue,
+            "clock-drift" => change(path, drift_ppm(&value)?),
+            // Between regions, a plain duration would be a constant.
+            "jitter" if micros(Some(&value)).is_some() => {
+                change(path, json!({"uniform": {"low": "0ms", "high": value}}))
+            }
+            _ => Change::new(path, &value),
+        });
     }
-
-    /// Makes overrides use the [copies](Flags::saved_delays) of delay files, if `flags` have any.
-    pub fn use_saved_delays(&mut self, flags: &Flags) {
-        if let Some(saved) = &flags.saved_delays {
-            self.delay_files = Arc::new(DelayFiles::Saved(saved.clone()));
-        }
+    let is_scripted =
+        source.scenario.clients.iter().any(|client| matches!(client.workload, Workload::Script(_)));
+    if is_scripted && all.iter().any(|change| change.path.starts_with("clients")) {
+        return Err(Error::Flag(
+            "`--clients`, `--operations` and `--keys` do not apply to scripted clients\n\
+             hint: for a random workload, omit the scenario and pass `--strategy`"
+                .to_owned(),
+        ));
     }
-
-    /// Like [`with_flags`](Self::with_flags), but multiplies the times of the added faults by `time_scale`.
-    fn with_scaled_flags(&self, flags: &Flags, changes: &[Change], time_scale: u64) -> Result<Self, Error> {
-        let mut base = self.clone();
-        let duration = micros(flags.duration.as_deref()).unwrap_or(self.scenario.duration.0 / 1_000);
-        let mut all = if flags.benchmark { benchmark::changes(self, flags, duration)? } else { Vec::new() };
-        for (flag, path, value) in flags.fields() {
-            let Some(value) = value else { continue };
-            all.push(match flag {
-                // The number has become a rate.
-                "operations" if flags.benchmark => continue,
-                "clock-drift" => change(path, drift_ppm(&value)?),
-                // Between regions, a plain duration would be a constant.
-                "jitter" if micros(Some(&value)).is_some() => {
-                    change(path, json!({"uniform": {"low": "0ms", "high": value}}))
-                }
-                _ => Change::new(path, &value),
-            });
-        }
-        let is_scripted =
-            self.scenario.clients.iter().any(|client| matches!(client.workload, Workload::Script(_)));
-        if is_scripted && all.iter().any(|change| change.path.starts_with("clients")) {
-            return Err(Error::Flag(
-                "`--clients`, `--operations` and `--keys` do not apply to scripted clients\n\
-                 hint: for a random workload, omit the scenario and pass `--strategy`"
-                    .to_owned(),
-            ));
-        }
-        let mut nodes = self.scenario.cluster.nodes.clone();
-        if let Some(size) = flags.nodes {
-            // Faults and clients refer to the existing nodes by name.
-            nodes.truncate(size.into());
-            nodes.extend(Cluster::Alike.names(size).split_off(nodes.len()));
-            all.extend((nodes != Cluster::Alike.names(size)).then(|| change("cluster.nodes", nodes.clone())));
-        }
-        if !flags.strategies.is_empty() {
-            all.push(change("variants", strategies::variants(self, &flags.strategies, &nodes)?));
-        }
-        let kinds = faults::names(&flags.faults)?;
-        if kinds.iter().any(|kind| kind == faults::NONE) {
-            let mut file = self.document.fields().as_object().cloned().unwrap_or_default();
-            file.retain(|field, _| field != "faults" && field != "fault_plan");
-            base.set_document(Document::from_json(file.into()), None);
-        }
-        let mut target =
-            faults::Target { duration, time_scale, nodes: nodes.len(), modes: Vec::new(), minority: 0 };
-        if kinds.iter().any(|kind| kind == faults::ALL) {
-            // What is tolerated depends on the final options, and `changes` may refer to the faults.
-            let draft = base.with_changes(&[&all[..], &target.changes(&kinds), changes].concat(), &[])?;
-            for strategy in draft.scenario.variants.iter().map(|variant| &variant.strategy) {
-                let Some(entry) = self.strategies.iter().find(|entry| entry.name == strategy.name) else {
-                    continue;
-                };
-                let lock_servers = entry.declared().value_for(Purpose::LockServers, strategy);
-                for mode in entry.possible_modes(strategy) {
-                    target.minority = (mode_size(mode, lock_servers, &nodes) - 1) / 2;
-                    target.modes.push(mode);
-                }
+    let mut nodes = source.scenario.cluster.nodes.clone();
+    if let Some(size) = flags.nodes {
+        // Faults and clients refer to the existing nodes by name.
+        nodes.truncate(size.into());
+        nodes.extend(Cluster::Alike.names(size).split_off(nodes.len()));
+        all.extend((nodes != Cluster::Alike.names(size)).then(|| change("cluster.nodes", nodes.clone())));
+    }
+    if !flags.strategies.is_empty() {
+        all.push(change("variants", strategies::variants(source, &flags.strategies, &nodes)?));
+    }
+    let kinds = faults::names(&flags.faults)?;
+    if kinds.iter().any(|kind| kind == faults::NONE) {
+        let mut file = source.document.fields().as_object().cloned().unwrap_or_default();
+        file.retain(|field, _| field != "faults" && field != "fault_plan");
+        base.set_document(Document::from_json(file.into()), None);
+    }
+    let mut target =
+        faults::Target { duration, time_scale, nodes: nodes.len(), modes: Vec::new(), minority: 0 };
+    if kinds.iter().any(|kind| kind == faults::ALL) {
+        // What is tolerated depends on the final options, and `changes` may refer to the faults.
+        let draft = base.with_changes(&[&all[..], &target.changes(&kinds), changes].concat(), &[])?;
+        for strategy in draft.scenario.variants.iter().map(|variant| &variant.strategy) {
+            let Some(entry) = source.strategies.iter().find(|entry| entry.name == strategy.name) else {
+                continue;
+            };
+            let lock_servers = entry.declared().value_for(Purpose::LockServers, strategy);
+            for mode in entry.possible_modes(strategy) {
+                target.minority = (mode_size(mode, lock_servers, &nodes) - 1) / 2;
+                target.modes.push(mode);
             }
         }
-        all.extend(target.changes(&kinds));
-        all.extend_from_slice(changes);
-        let mut new = base.with_changes(&all, &[])?;
-        new.options = format!("{}{flags}", self.options);
-        new.named.add_flags(flags);
-        new.record_changes(changes);
-        Ok(new)
     }
-
-    /// Returns the text as a formatted file, without comments.
-    pub fn formatted_text(&self) -> String {
-        format_file(self.document.fields())
-    }
+    all.extend(target.changes(&kinds));
+    all.extend_from_slice(changes);
+    let mut new = base.with_changes(&all, &[])?;
+    new.options = format!("{}{flags}", source.options);
+    new.named.add_flags(flags);
+    new.record_changes(changes);
+    Ok(new)
 }
 
 fn change(path: &str, value: impl Into<Json>) -> Change {

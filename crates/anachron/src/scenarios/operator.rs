@@ -61,100 +61,98 @@ fn is_operator_path(path: &str) -> bool {
     path.split(['.', '[']).any(|field| field == "operator")
 }
 
-impl Source {
-    /// Returns a promotion for a variant with manual failover and a follower. A script states its own steps.
-    fn promotion(&self, variant: &Variant) -> Option<Promotion> {
-        let scenario = &self.scenario;
-        let entry = self.strategies.iter().find(|entry| entry.name == variant.strategy.name)?;
-        let ManualFailover { leader, successor } = entry.declared().manual_failover(scenario, variant)?;
-        if successor == leader || scenario.has_steps() {
-            return None;
-        }
-        let at = format!("{}ms", scenario.duration.0 / 2 / 1_000_000);
-        Some(Promotion { node: scenario.node_name(successor).to_owned(), at })
+/// Returns a promotion for a variant with manual failover and a follower. A script states its own steps.
+fn promotion(source: &Source, variant: &Variant) -> Option<Promotion> {
+    let scenario = &source.scenario;
+    let entry = source.strategies.iter().find(|entry| entry.name == variant.strategy.name)?;
+    let ManualFailover { leader, successor } = entry.declared().manual_failover(scenario, variant)?;
+    if successor == leader || scenario.has_steps() {
+        return None;
+    }
+    let at = format!("{}ms", scenario.duration.0 / 2 / 1_000_000);
+    Some(Promotion { node: scenario.node_name(successor).to_owned(), at })
+}
+
+/// Returns the promotion that a variant lacks, if it has manual failover, random faults and no commands.
+pub(crate) fn missing_promotion(source: &Source, variant: &Variant) -> Option<Promotion> {
+    let promotion = promotion(source, variant)?;
+    let is_missing =
+        source.scenario.operator_for(variant).is_empty() && source.scenario.fault_plan.has_recurring();
+    is_missing.then_some(promotion)
+}
+
+/// Returns the advice for a sweep of a variant in which nobody replaces a lost leader.
+///
+/// There is none if the strategy needs no operator. Nor is there for fixed operations under fixed faults, which show the outage
+/// that they describe.
+pub(crate) fn failover_hint(source: &Source, variant: &Variant) -> Option<String> {
+    let promotion = promotion(source, variant)?;
+    let scenario = &source.scenario;
+    let has_random_workload =
+        scenario.clients.iter().any(|client| matches!(client.workload, Workload::Generated(_)));
+    if !has_random_workload && !scenario.fault_plan.has_recurring() {
+        return None;
+    }
+    if !scenario.operator_for(variant).is_empty() {
+        return Some("run more seeds, or let the operator promote a follower that is running".to_owned());
     }
 
-    /// Returns the promotion that a variant lacks, if it has manual failover, random faults and no commands.
-    pub(crate) fn missing_promotion(&self, variant: &Variant) -> Option<Promotion> {
-        let promotion = self.promotion(variant)?;
-        let is_missing =
-            self.scenario.operator_for(variant).is_empty() && self.scenario.fault_plan.has_recurring();
-        is_missing.then_some(promotion)
+    // A variant's own list takes the place of the scenario's.
+    let has_own_list = scenario.variants.len() > 1 || variant.operator.is_some();
+    let path =
+        if has_own_list { format!("variants.{}.operator", variant.name) } else { "operator".to_owned() };
+    let change = quote(promotion.to_change(path).to_string().as_ref(), Style::default());
+    Some(format!("to promote a node, sweep with `--set {change}`"))
+}
+
+/// Adds the missing promotions to a scenario that flags have built, unless the user has named an operator.
+pub(super) fn add_operator_of_flags(source: &mut Source) -> Result<(), Error> {
+    if !source.is_from_flags() || source.overridden_paths().iter().any(|path| is_operator_path(path)) {
+        return Ok(());
     }
-
-    /// Returns the advice for a sweep of a variant in which nobody replaces a lost leader.
-    ///
-    /// There is none if the strategy needs no operator. Nor is there for fixed operations under fixed faults, which show the outage
-    /// that they describe.
-    pub(crate) fn failover_hint(&self, variant: &Variant) -> Option<String> {
-        let promotion = self.promotion(variant)?;
-        let scenario = &self.scenario;
-        let has_random_workload =
-            scenario.clients.iter().any(|client| matches!(client.workload, Workload::Generated(_)));
-        if !has_random_workload && !scenario.fault_plan.has_recurring() {
-            return None;
+    let mut changes = Vec::new();
+    for (index, variant) in source.scenario.variants.iter().enumerate() {
+        if let Some(promotion) = missing_promotion(source, variant) {
+            changes.extend(promotion.changes(index));
+            source.added_promotions.push(promotion.name());
         }
-        if !scenario.operator_for(variant).is_empty() {
-            return Some("run more seeds, or let the operator promote a follower that is running".to_owned());
-        }
-
-        // A variant's own list takes the place of the scenario's.
-        let has_own_list = scenario.variants.len() > 1 || variant.operator.is_some();
-        let path =
-            if has_own_list { format!("variants.{}.operator", variant.name) } else { "operator".to_owned() };
-        let change = quote(promotion.to_change(path).to_string().as_ref(), Style::default());
-        Some(format!("to promote a node, sweep with `--set {change}`"))
     }
+    if changes.is_empty() { Ok(()) } else { source.apply(&changes) }
+}
 
-    /// Adds the missing promotions to a scenario that flags have built, unless the user has named an operator.
-    pub(super) fn add_operator_of_flags(&mut self) -> Result<(), Error> {
-        if !self.is_from_flags() || self.overridden_paths().iter().any(|path| is_operator_path(path)) {
-            return Ok(());
-        }
-        let mut changes = Vec::new();
-        for (index, variant) in self.scenario.variants.iter().enumerate() {
-            if let Some(promotion) = self.missing_promotion(variant) {
-                changes.extend(promotion.changes(index));
-                self.added_promotions.push(promotion.name());
-            }
-        }
-        if changes.is_empty() { Ok(()) } else { self.apply(&changes) }
+/// Returns a copy to which `changes` can be applied. The operator of the flags is removed, unless they edit it.
+pub(super) fn before_changes(source: &Source, changes: &[Change]) -> Source {
+    let edits_operator =
+        |change: &Change| change.path.starts_with("variants") && is_operator_path(&change.path);
+    if changes.iter().any(edits_operator) {
+        let mut copy = source.clone();
+        copy.added_promotions.clear();
+        return copy;
     }
+    without_operator_of_flags(source).into_owned()
+}
 
-    /// Returns a copy to which `changes` can be applied. The operator of the flags is removed, unless they edit it.
-    pub(super) fn before_changes(&self, changes: &[Change]) -> Self {
-        let edits_operator =
-            |change: &Change| change.path.starts_with("variants") && is_operator_path(&change.path);
-        if changes.iter().any(edits_operator) {
-            let mut source = self.clone();
-            source.added_promotions.clear();
-            return source;
-        }
-        self.without_operator_of_flags().into_owned()
+/// Returns the scenario without the promotions that it has got from its flags.
+pub(crate) fn without_operator_of_flags(source: &Source) -> Cow<'_, Source> {
+    if source.added_promotions.is_empty() {
+        return Cow::Borrowed(source);
     }
-
-    /// Returns the scenario without the promotions that it has got from its flags.
-    pub(crate) fn without_operator_of_flags(&self) -> Cow<'_, Self> {
-        if self.added_promotions.is_empty() {
-            return Cow::Borrowed(self);
-        }
-        let mut fields = self.document.fields().as_object().cloned().unwrap_or_default();
-        let variants = fields.get_mut("variants").and_then(Json::as_array_mut).into_iter().flatten();
-        for variant in variants.filter_map(Json::as_object_mut) {
-            variant.retain(|field, _| field != "operator");
-        }
-        if let Some(Json::Object(allowed)) = fields.get_mut("allow_idle") {
-            allowed.retain(|name, _| !self.added_promotions.contains(name));
-        }
-        fields.retain(|field, value| field != "allow_idle" || *value != json!({}));
-
-        let mut source = self.clone();
-        source.added_promotions.clear();
-        source.set_document(Document::from_json(fields.into()), None);
-        source.scenario.allow_idle.retain(|name, _| !self.added_promotions.contains(name));
-        for variant in &mut source.scenario.variants {
-            variant.operator = None;
-        }
-        Cow::Owned(source)
+    let mut fields = source.document.fields().as_object().cloned().unwrap_or_default();
+    let variants = fields.get_mut("variants").and_then(Json::as_array_mut).into_iter().flatten();
+    for variant in variants.filter_map(Json::as_object_mut) {
+        variant.retain(|field, _| field != "operator");
     }
+    if let Some(Json::Object(allowed)) = fields.get_mut("allow_idle") {
+        allowed.retain(|name, _| !source.added_promotions.contains(name));
+    }
+    fields.retain(|field, value| field != "allow_idle" || *value != json!({}));
+
+    let mut copy = source.clone();
+    copy.added_promotions.clear();
+    copy.set_document(Document::from_json(fields.into()), None);
+    copy.scenario.allow_idle.retain(|name, _| !source.added_promotions.contains(name));
+    for variant in &mut copy.scenario.variants {
+        variant.operator = None;
+    }
+    Cow::Owned(copy)
 }

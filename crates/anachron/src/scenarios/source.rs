@@ -1,27 +1,33 @@
 //! Loads and modifies a scenario, prepares its variants to run, and builds their replay commands.
 
+use std::collections::BTreeSet;
 use std::ffi::OsStr;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::{fmt, fs};
 
 use anachron_checker::explain::AnomalyKind;
+use anachron_experiment::campaign::{CHAOS_VERSION, find_mode};
 use anachron_experiment::memory::memory_allowance;
 use anachron_experiment::strategy::{Declared, StrategyEntry, built_in_strategies, option_warning};
 use anachron_experiment::{ENGINE, Experiment, ExperimentError, campaign, matrix};
 use anachron_report::Style;
 use anachron_scenario::{
-    CaptionSegment, Change, Document, Scenario, ScenarioError, ScenarioErrors, Strategy, Variant,
+    CaptionSegment, Change, Document, Scenario, ScenarioError, ScenarioErrors, Strategy, Variant, format_file,
 };
 use anachron_trace::Fingerprint;
-use serde_json::Value as Json;
+use serde_json::{Map, Value as Json};
 
+use super::chaos::{Named, chaos_runner, undrawable};
 use super::delays::DelayFiles;
 use super::error::format_error;
 use super::flag_lists::FlagLists;
+use super::flags::with_scaled_flags;
+use super::operator::{add_operator_of_flags, before_changes};
+use super::overrides::changed_document;
 use super::{
-    BuiltIn, Error, PROGRAM_STRATEGY, ProgramInfo, Suggestion, built_in, catalogue_ids, closest, delays,
-    quote, quote_path, related, scripts,
+    BuiltIn, Delays, Error, FlagList, Flags, PROGRAM_STRATEGY, ProgramInfo, Suggestion, built_in,
+    catalogue_ids, closest, delays, quote, quote_path, related, scripts,
 };
 
 /// The estimated memory that a run and its check need per operation.
@@ -61,7 +67,7 @@ pub struct Source {
     pub(crate) options: String,
     /// The node program that the strategy `program` refers to.
     pub(crate) program: Option<ProgramInfo>,
-    pub(super) named: super::chaos::Named,
+    pub(super) named: Named,
     /// The strategy of the first variant before any change, with which other runs of a script are compared.
     pub(crate) first_strategy: Strategy,
     /// The files of delays that overrides have named.
@@ -191,7 +197,7 @@ impl Source {
             file_document: None,
             options: String::new(),
             program: None,
-            named: super::chaos::Named::default(),
+            named: Named::default(),
             delay_files: Arc::default(),
             flag_lists: Arc::default(),
             added_promotions: Vec::new(),
@@ -256,18 +262,23 @@ impl Source {
         self.document.canonical_text()
     }
 
+    /// Returns the text as a formatted file, without comments.
+    pub fn formatted_text(&self) -> String {
+        format_file(self.document.fields())
+    }
+
     /// Returns a copy with some fields changed, and with `bugs` injected into every variant.
     ///
     /// # Errors
     /// Fails if a change does not apply, or if the scenario is invalid after the last one. [`experiment`](Self::experiment) validates the bugs.
     pub fn with_changes(&self, changes: &[Change], bugs: &[String]) -> Result<Self, Error> {
-        let mut new = self.before_changes(changes);
+        let mut new = before_changes(self, changes);
         new.apply(changes)?;
         new.record_changes(changes);
         if changes.iter().any(|change| change.path.starts_with("steps")) {
             new.script = None;
         }
-        new.add_operator_of_flags()?;
+        add_operator_of_flags(&mut new)?;
         for bug in bugs {
             new.options = format!("{} --inject-bug {}", new.options, quote(bug.as_ref(), Style::default()));
         }
@@ -285,11 +296,75 @@ impl Source {
         Ok(new)
     }
 
+    /// Returns a copy to which `flags` and then `changes` have been applied.
+    ///
+    /// Strategies replace the variants. A variant of the same name is kept, and so are the options of one that names the strategy. Faults are added to the fault plan, and
+    /// `none` removes the scenario's own faults.
+    ///
+    /// # Errors
+    /// Fails if a name is unknown, or if the result is invalid.
+    pub fn with_flags(&self, flags: &Flags, changes: &[Change]) -> Result<Self, Error> {
+        with_scaled_flags(self, flags, changes, 1)
+    }
+
+    /// Returns the scenario that a seed draws for a variant, as `--chaos` does. Whatever the file, the flags and the changes name is kept.
+    ///
+    /// The result has only that variant, with that seed. It may differ between releases; see [`CHAOS_VERSION`].
+    ///
+    /// ```
+    /// use anachron::scenarios::Flags;
+    ///
+    /// let mut flags = Flags::default();
+    /// flags.strategies = vec!["raft".into()];
+    /// flags.nodes = Some(5);
+    /// let source = flags.to_source(anachron::strategy::built_in_strategies())?;
+    /// let drawn = source.with_chaos(source.variant(None)?, 7)?;
+    /// assert_eq!(drawn.scenario.cluster.nodes.len(), 5);
+    /// # Ok::<(), anachron::scenarios::Error>(())
+    /// ```
+    ///
+    /// # Errors
+    /// Fails if the variant is invalid, or rejects what the seed has drawn.
+    pub fn with_chaos(&self, variant: &Variant, seed: u64) -> Result<Self, Error> {
+        let runner = chaos_runner(self, variant)?;
+        let case = runner.generated_case(seed).map_err(|error| undrawable(seed, &error))?;
+        let mut drawn = self.clone();
+        drawn.options = self.options_with_chaos();
+        drawn.set_document(
+            Document::of_scenario(&case.scenario).map_err(|error| undrawable(seed, &error))?,
+            None,
+        );
+        drawn.scenario.clone_from(&case.scenario);
+        drawn.original = None;
+        drawn.named = Named::default();
+        Ok(drawn)
+    }
+
+    /// Makes overrides use the [copies](Flags::saved_delays) of delay files, if `flags` have any.
+    pub fn use_saved_delays(&mut self, flags: &Flags) {
+        if let Some(saved) = &flags.saved_delays {
+            self.delay_files = Arc::new(DelayFiles::Saved(saved.clone()));
+        }
+    }
+
+    /// Stops further overrides from reading delay files. They may name only those already read, and the `copies`.
+    pub(crate) fn restrict_delays(&mut self, copies: &Delays) {
+        let mut delays = copies.clone();
+        delays.extend(self.delay_files.contents());
+        self.delay_files = Arc::new(DelayFiles::Saved(delays));
+
+        let mut sources = self.flag_lists.sources.clone();
+        for source in &mut sources {
+            source.restrict_delays(copies);
+        }
+        self.flag_lists = Arc::new(FlagLists { lists: self.flag_lists.lists.clone(), sources });
+    }
+
     /// Applies changes to the document, and replaces the scenario with the one that it states, which has no injected bugs.
     /// A document is resolved again only if it has changed, or if the ID has, from which a title may follow.
     pub(super) fn apply(&mut self, changes: &[Change]) -> Result<(), Error> {
         if !changes.is_empty() {
-            let (document, stated) = self.changed_document(changes)?;
+            let (document, stated) = changed_document(self, changes)?;
             self.set_document(document, Some(stated));
         } else if self.stated.as_ref().is_none_or(|stated| stated.id != self.scenario.id) {
             let stated =
@@ -336,6 +411,50 @@ impl Source {
         }
     }
 
+    pub(crate) fn is_from_flags(&self) -> bool {
+        self.named.ignores_document
+    }
+
+    pub(crate) fn overridden_paths(&self) -> &BTreeSet<String> {
+        &self.named.paths
+    }
+
+    pub(crate) fn flag_lists(&self) -> &[FlagList] {
+        &self.flag_lists.lists
+    }
+
+    /// Returns the scenario of the row that has these values, or `self` if they are not in its lists.
+    pub(crate) fn for_flag_values(&self, values: &Map<String, Json>) -> &Self {
+        let index = self.flag_lists().iter().try_fold(0, |index, list| {
+            let position = list.values.iter().position(|value| values.get(&list.flag) == Some(value))?;
+            Some(index * list.values.len() + position)
+        });
+        index.and_then(|index| self.flag_lists.sources.get(index)).unwrap_or(self)
+    }
+
+    /// Returns whether the scenario's ID, title or theme contains a word, in any case. The word `course` instead describes
+    /// the scenarios that the course uses.
+    pub fn is_described_by(&self, word: &str) -> bool {
+        let scenario = &self.scenario;
+        let word = word.to_lowercase();
+        if word == "course" {
+            return scenario.course;
+        }
+        let mut texts = [&scenario.id, &scenario.title].into_iter().chain(&scenario.theme);
+        texts.any(|text| text.to_lowercase().contains(&word))
+    }
+
+    /// Returns the files that no output may overwrite.
+    pub fn input_files(&self) -> Vec<&Path> {
+        let programs = self.program.iter().flat_map(|program| &program.files).map(PathBuf::as_path);
+        programs.chain([self.path.as_deref().unwrap_or(self.file.as_ref())]).collect()
+    }
+
+    /// Returns the variants whose nodes are a program.
+    pub fn program_variants(&self) -> impl Iterator<Item = &Variant> {
+        self.scenario.variants.iter().filter(|variant| variant.strategy.name == PROGRAM_STRATEGY)
+    }
+
     /// Returns the variant with this name, or the first variant if `name` is `None`.
     ///
     /// # Errors
@@ -380,6 +499,47 @@ impl Source {
         }
         ensure_memory(&experiment, 1)?;
         Ok(experiment)
+    }
+
+    /// Fails if the scenario's `checks` name an unknown mode, which would leave them unchecked.
+    pub(super) fn validate_checks(&self) -> Result<(), Error> {
+        match self.scenario.checks.clone().filter(|checks| !checks.mode.is_empty()) {
+            Some(checks) if find_mode(self.strategies, &checks.mode).is_none() => Err(Error::Flag(format!(
+                "checks.mode: unknown mode `{}`\nhint: run `anachron list --modes` to see them",
+                checks.mode.escape_debug()
+            ))),
+            _ => Ok(()),
+        }
+    }
+
+    /// Checks that the scenario's claims and known failures name its own variants and faults, without testing them.
+    ///
+    /// # Errors
+    /// Fails with the location of each unknown name.
+    pub fn validate_names(&self) -> Result<(), Error> {
+        let errors = self.document.unknown_claims(&self.scenario);
+        if !errors.is_empty() {
+            return Err(Error::Invalid { name: self.name.clone(), errors });
+        }
+        match self.scenario.known_failures.keys().find(|name| self.scenario.variant(name).is_none()) {
+            Some(name) => {
+                let names: Vec<&str> = self.scenario.variants.iter().map(|variant| &*variant.name).collect();
+                Err(Error::Flag(format!(
+                    "{}: known_failures: no variant has the name `{}`\nhint: the variants are {}",
+                    self.name,
+                    name.escape_debug(),
+                    names.join(", ")
+                )))
+            }
+            None => Ok(()),
+        }
+    }
+
+    /// Returns whether only an operator can replace a variant's leader.
+    pub fn has_manual_failover(&self, variant: &Variant) -> bool {
+        let declared = self.experiment(variant).map(|experiment| experiment.strategy.declared());
+        let rules = declared.ok().and_then(|declared| declared.rules(&self.scenario, variant));
+        rules.is_some_and(|rules| rules.has_manual_failover)
     }
 
     /// Locates the reason why a variant cannot run.
@@ -446,6 +606,29 @@ impl Source {
             "{executable} run {name} --variant {variant}{options} --seed {seed} --engine {engine} \
              --expect-run {fingerprint}{program_args}"
         )
+    }
+
+    pub(crate) fn chaos_replay_command(
+        &self,
+        variant: &Variant,
+        seed: u64,
+        fingerprint: Fingerprint,
+    ) -> String {
+        self.replay_command_with(&self.options_with_chaos(), variant, seed, fingerprint)
+    }
+
+    /// Returns the shell command that sweeps this scenario with `--chaos`.
+    pub(crate) fn chaos_command(&self) -> String {
+        format!("{} sweep {}{} --chaos", self.executable, self.name, self.options)
+    }
+
+    fn options_with_chaos(&self) -> String {
+        format!("{} --chaos={CHAOS_VERSION}", self.options)
+    }
+
+    /// Returns the end of each command that runs this scenario. It is empty without a program.
+    pub(crate) fn program_command(&self) -> &str {
+        self.program.as_ref().map_or("", |program| &program.command)
     }
 
     /// Returns a warning if the scenario was written for an engine version that this build does not have.

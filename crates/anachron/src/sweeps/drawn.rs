@@ -18,7 +18,7 @@ use super::rows::{RunSettings, SmallCase};
 use super::tally::BROKEN_GUARANTEE;
 use super::{Entry, Error, Row};
 use crate::evaluator::StrategyMode;
-use crate::scenarios::{self, undrawable};
+use crate::scenarios::{self, chaos_runner, undrawable, without_operator_of_flags};
 
 /// The number of seeds that are drawn in search of a scenario in which an injected bug can act.
 const SAMPLED_SEEDS: u64 = 300;
@@ -46,10 +46,10 @@ impl DrawnRow {
 
     pub(super) fn of_scenario(own: FixedRow) -> Result<Self, Error> {
         // The seed draws the operator's commands.
-        let source = own.source.without_operator_of_flags();
+        let source = without_operator_of_flags(&own.source);
         let variant = source.variant(Some(&own.variant.name))?;
         let experiment = source.experiment(variant)?;
-        let runner = source.chaos_runner(variant)?;
+        let runner = chaos_runner(&source, variant)?;
         let strategy = source.strategies.iter().find(|entry| entry.name == variant.strategy.name);
         let strategy = strategy.expect("the runner has found the strategy");
         let names_faults = runner

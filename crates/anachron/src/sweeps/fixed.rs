@@ -13,8 +13,8 @@ use anachron_vocabulary::VirtualDuration;
 use super::notes::ONE_LEADER;
 use super::rows::{RunSettings, SmallCase};
 use super::{Entry, Limits};
-use crate::runs::Runner;
-use crate::scenarios::Source;
+use crate::runs::{Runner, differs};
+use crate::scenarios::{Source, failover_hint};
 
 /// One seed in this many runs again without each injected bug, to see whether the bug has changed it.
 const CONTROL_INTERVAL: u64 = 100;
@@ -35,7 +35,7 @@ impl FixedRow {
     pub(super) fn new(source: impl Into<Arc<Source>>, variant: Variant, experiment: Experiment) -> Self {
         let source = source.into();
         Self {
-            failover_hint: source.failover_hint(&variant),
+            failover_hint: failover_hint(&source, &variant),
             source,
             variant,
             experiment,
@@ -76,7 +76,7 @@ impl FixedRow {
         if seed.is_multiple_of(CONTROL_INTERVAL) {
             // An interrupt must not change the account of a seed that is recorded.
             entry.coverage.run_controls(variant, false, &|control| {
-                source.differs(control, &run.result, &AtomicBool::new(false))
+                differs(source, control, &run.result, &AtomicBool::new(false))
             });
         }
 

@@ -16,7 +16,9 @@ use super::provenance::FileHashes;
 use super::replay::Replay;
 use super::saved_notes::SavedNote;
 use super::{Criterion, Error, Mismatch, Options, Parameter, Shard, StopAt, identity};
-use crate::scenarios::{CHAOS_VERSION, Change, FlagList, MissingGenerator, Source};
+use crate::scenarios::{
+    CHAOS_VERSION, Change, FlagList, MissingGenerator, Source, ensure_independent, varied_change,
+};
 
 /// A change to the definitions of some metrics.
 struct Revision {
@@ -177,7 +179,7 @@ impl Case {
         let is_flag = |name: &str| source.flag_lists().iter().any(|list| list.flag == name);
         let source = source.for_flag_values(&self.parameters);
         let varied = self.parameters.iter().filter(|(name, _)| !is_flag(name));
-        let changes = varied.map(|(name, value)| source.varied_change(name, value));
+        let changes = varied.map(|(name, value)| varied_change(source, name, value));
         let source = source.with_changes(&changes.collect::<Result<Vec<_>, _>>()?, bugs)?;
         let Some(extra) = self.extra_nodes else { return Ok(source) };
         let mut names = source.scenario.cluster.nodes.clone();
@@ -476,7 +478,7 @@ fn cases(source: &Source, options: &Options) -> Result<Vec<Case>, Error> {
         .enumerate()
         .all(|(index, (path, _))| varied[..index].iter().all(|other| other.0 != *path))
     {
-        source.ensure_independent(&varied, &cases.iter().map(|case| &*case.variant).collect::<Vec<_>>())?;
+        ensure_independent(source, &varied, &cases.iter().map(|case| &*case.variant).collect::<Vec<_>>())?;
     }
     for parameter in &parameters {
         if cases[0].parameters.contains_key(&parameter.path) {

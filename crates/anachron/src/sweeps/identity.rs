@@ -11,7 +11,7 @@ use serde_json::Value as Json;
 use super::header::Case;
 use super::migrate;
 use super::options::change;
-use crate::scenarios::{DESCRIPTION_FIELDS, Error, Source};
+use crate::scenarios::{DESCRIPTION_FIELDS, Error, Source, inline_delays, without_operator_of_flags};
 
 pub(super) struct Hashes {
     pub text: String,
@@ -38,7 +38,7 @@ pub(super) fn hashes(source: &Source) -> Hashes {
 
 /// Like [`hashes`], but also covers which fields are named, because naming a default keeps it from being drawn.
 pub(super) fn chaos_hashes(source: &Source) -> Hashes {
-    let Hashes { text, behavior } = hashes(&source.without_operator_of_flags());
+    let Hashes { text, behavior } = hashes(&without_operator_of_flags(source));
     let with_paths = |base: String| hash(&serde_json::json!([base, source.overridden_paths()]));
     Hashes { text: with_paths(text), behavior: with_paths(behavior) }
 }
@@ -48,7 +48,7 @@ pub(super) fn delay_hash(source: &Source, cases: &[Case]) -> Result<Option<Strin
     let mut hashes = Vec::new();
     for (path, value) in cases.iter().flat_map(|case| &case.parameters) {
         hashes
-            .extend(source.inline_delays(&change(path, value.clone()))?.map(|inlined| hash(&inlined.value)));
+            .extend(inline_delays(source, &change(path, value.clone()))?.map(|inlined| hash(&inlined.value)));
     }
     Ok((!hashes.is_empty()).then(|| hash(&hashes.into())))
 }

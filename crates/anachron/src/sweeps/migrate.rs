@@ -17,7 +17,7 @@ use super::records::{case_cells, csv_header_row, csv_line, unquoted};
 use super::saved::{SAMPLES, Sample, SavedRun};
 use super::tally::{BROKEN_GUARANTEE, StoredTally, Tally};
 use super::{Criterion, StopAt};
-use crate::scenarios::{MissingGenerator, Source};
+use crate::scenarios::{MissingGenerator, Source, chaos_runner};
 
 /// The build whose `--chaos=3` sent no commands under manual failover.
 const BUILD_WITHOUT_STANDBY: &str = "0.1.0+78a96d8f4b49";
@@ -154,7 +154,7 @@ pub(super) fn ensure_current_rule(
     }
 
     if build == BUILD_WITHOUT_COMMIT {
-        let Ok(runner) = source.chaos_runner(variant) else { return Ok(()) };
+        let Ok(runner) = chaos_runner(source, variant) else { return Ok(()) };
         let mut runs = SavedRun::first(0, header.first_seed, tally);
         runs.extend(SavedRun::failures(0, tally));
         let fingerprint =

@@ -11,7 +11,7 @@ use anachron_report::number::{count, thousands};
 
 use super::plan::sources_of_rows;
 use super::{Error, ModeSettings, RecordedModes, Results, Row, identity};
-use crate::scenarios::embedded::{EmbeddedSources, PLACEHOLDER_SEED, replay_template};
+use crate::scenarios::embedded::{EmbeddedSources, PLACEHOLDER_SEED, grid_subject, replay_template};
 use crate::scenarios::{Source, quote};
 pub(super) use seeds::SeedMap;
 
@@ -33,7 +33,8 @@ impl Results {
         let mut embedded = EmbeddedSources::default();
         for row in self.rows() {
             let subject = match sources.get(row.index) {
-                Some(source) => source.subject(
+                Some(source) => grid_subject(
+                    source,
                     source.variant(Some(row.variant()))?,
                     self.header.chaos.is_some(),
                     &mut grid,
@@ -129,7 +130,13 @@ impl Row<'_> {
             replay: subject.replay,
             chaos: Some(Vec::new()),
             generator: Some(generator.name()),
-            ..source.subject(&source.scenario.variants[0], false, grid, &mut EmbeddedSources::default())
+            ..grid_subject(
+                &source,
+                &source.scenario.variants[0],
+                false,
+                grid,
+                &mut EmbeddedSources::default(),
+            )
         }
     }
 

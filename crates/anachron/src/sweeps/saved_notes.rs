@@ -16,7 +16,7 @@ use serde::{Deserialize, Serialize};
 
 use super::Results;
 use super::header::Header;
-use crate::scenarios::{Source, quote};
+use crate::scenarios::{Source, held_fixed, named_assumptions, quote};
 
 /// A note in the header of a sweep file.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
@@ -46,7 +46,7 @@ impl Header {
 
     /// Says which settings of `source` may account for a pass, or for a broken guarantee. `variants` are those that the user selected.
     pub(super) fn note_settings(&mut self, source: &Source, variants: &[String]) {
-        let assumptions = source.named_assumptions().join(", ");
+        let assumptions = named_assumptions(source).join(", ");
         if self.chaos.is_some() && !assumptions.is_empty() {
             let text = format!(
                 "the guarantees assume tolerable faults, delays and clocks, so your settings may be the cause: {assumptions}"
@@ -62,7 +62,7 @@ impl Header {
         if self.chaos.is_some() || is_varied || is_measurement || self.expect.is_some() {
             return;
         }
-        let Some(fixed) = source.held_fixed() else { return };
+        let Some(fixed) = held_fixed(source) else { return };
         let mut hint = format!("vary them: {}", source.chaos_command());
         hint.extend(
             variants.iter().map(|name| format!(" --variant {}", quote(name.as_ref(), Style::default()))),

@@ -7,7 +7,7 @@ use std::io::Write as _;
 use std::path::{Path, PathBuf};
 
 use anachron::output::Outputs;
-use anachron::scenarios::{Change, Flags, SCHEMA, Source};
+use anachron::scenarios::{Change, Flags, SCHEMA, Source, overridden_flags};
 use anachron::{LATEST_ENGINE, Scenario};
 use anachron_report::notice::Notice;
 use anachron_report::{Style, jsonl};
@@ -49,7 +49,7 @@ pub(crate) fn new(args: &NewArgs, output: &mut Output) -> Result<Exit, CliError>
         let (text, notes) = declare_outcomes(scenario_text(args, &id)?, args)?;
         (text.replacen('{', &format!("{{{schema}"), 1), notes)
     };
-    output.notify_all(Source::parse(&*text)?.overridden_flags(&args.flags.to_flags(), &args.overrides.set));
+    output.notify_all(overridden_flags(&Source::parse(&*text)?, &args.flags.to_flags(), &args.overrides.set));
     create(&path, &text)?;
     output.notify_all(notes);
     let name = source::quote_path(&path, output.style);

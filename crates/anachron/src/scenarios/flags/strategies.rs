@@ -140,39 +140,35 @@ pub(crate) fn possible_modes(table: &[StrategyEntry], strategy: &Strategy) -> Ve
     entry.map(|entry| entry.possible_modes(strategy)).unwrap_or_default()
 }
 
-impl Source {
-    /// Returns a note for each name in `--strategy` that replaces the scenario's own options for the same strategy.
-    pub fn replaced_options(&self, typed: &[String]) -> Vec<Notice> {
-        if typed.is_empty() || self.scenario.has_steps() {
-            return Vec::new();
-        }
-        let selected = expand(self.strategies, typed);
-        let file = self.document.fields();
-        let is_new = |name: &&String| {
-            self.scenario.variant(name).is_none() && variant_naming(self, file, name).is_none()
-        };
-        let notes = selected.iter().filter(is_new).filter_map(|name| {
-            let choice = choose(self.strategies, std::slice::from_ref(name)).ok()?.pop()?;
-            let entry = choice.entry;
-            let own = self.scenario.variants.iter().find(|variant| variant.strategy.name == entry.name)?;
-            let nodes = &self.scenario.cluster.nodes;
-            let lock_servers = entry.declared().value_for(Purpose::LockServers, &own.strategy);
-            let size = names::mode_size(choice.mode, lock_servers, nodes);
-            let used = choice.strategy_in_scenario(size, nodes);
-            let replaced =
-                own.strategy.options.iter().filter(|&(option, value)| used["options"][option] != *value);
-            let options: Vec<&str> = replaced.map(|(option, _)| option.as_str()).collect();
-            (!options.is_empty() && !selected.contains(&own.name)).then(|| {
-                let text = format!(
-                    "`--strategy {name}` does not use the scenario's values of `{}`",
-                    options.join("`, `")
-                );
-                Notice::note("replaced-options", text).with_hint(format!(
-                    "to keep them, write `{}` in place of `{name}` in that flag",
-                    own.name
-                ))
-            })
-        });
-        notes.collect()
+/// Returns a note for each name in `--strategy` that replaces the scenario's own options for the same strategy.
+pub fn replaced_options(source: &Source, typed: &[String]) -> Vec<Notice> {
+    if typed.is_empty() || source.scenario.has_steps() {
+        return Vec::new();
     }
+    let selected = expand(source.strategies, typed);
+    let file = source.document.fields();
+    let is_new = |name: &&String| {
+        source.scenario.variant(name).is_none() && variant_naming(source, file, name).is_none()
+    };
+    let notes = selected.iter().filter(is_new).filter_map(|name| {
+        let choice = choose(source.strategies, std::slice::from_ref(name)).ok()?.pop()?;
+        let entry = choice.entry;
+        let own = source.scenario.variants.iter().find(|variant| variant.strategy.name == entry.name)?;
+        let nodes = &source.scenario.cluster.nodes;
+        let lock_servers = entry.declared().value_for(Purpose::LockServers, &own.strategy);
+        let size = names::mode_size(choice.mode, lock_servers, nodes);
+        let used = choice.strategy_in_scenario(size, nodes);
+        let replaced =
+            own.strategy.options.iter().filter(|&(option, value)| used["options"][option] != *value);
+        let options: Vec<&str> = replaced.map(|(option, _)| option.as_str()).collect();
+        (!options.is_empty() && !selected.contains(&own.name)).then(|| {
+            let text = format!(
+                "`--strategy {name}` does not use the scenario's values of `{}`",
+                options.join("`, `")
+            );
+            Notice::note("replaced-options", text)
+                .with_hint(format!("to keep them, write `{}` in place of `{name}` in that flag", own.name))
+        })
+    });
+    notes.collect()
 }

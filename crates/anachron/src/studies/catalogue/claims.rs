@@ -10,7 +10,7 @@ use anachron_report::number::count;
 use anachron_scenario::{Change, Claims, Expectation, ExpectedVerdict, Occurs, SeedRange, Variant};
 
 use super::{CatalogueResults, Selection, describe_mismatch};
-use crate::scenarios::{self, Source};
+use crate::scenarios::Source;
 use crate::studies::{Error, Evaluator, Event, Status};
 
 /// The seeds of each sweep.
@@ -83,31 +83,6 @@ impl Finding {
 
     fn untested(reason: &str) -> Self {
         Self { is_untested: true, ..Self::new(Status::Undecided, format!("untested, because {reason}")) }
-    }
-}
-
-impl Source {
-    /// Checks that the scenario's claims and known failures name its own variants and faults, without testing them.
-    ///
-    /// # Errors
-    /// Fails with the location of each unknown name.
-    pub fn validate_names(&self) -> Result<(), scenarios::Error> {
-        let errors = self.document.unknown_claims(&self.scenario);
-        if !errors.is_empty() {
-            return Err(scenarios::Error::Invalid { name: self.name.clone(), errors });
-        }
-        match self.scenario.known_failures.keys().find(|name| self.scenario.variant(name).is_none()) {
-            Some(name) => {
-                let names: Vec<&str> = self.scenario.variants.iter().map(|variant| &*variant.name).collect();
-                Err(scenarios::Error::Flag(format!(
-                    "{}: known_failures: no variant has the name `{}`\nhint: the variants are {}",
-                    self.name,
-                    name.escape_debug(),
-                    names.join(", ")
-                )))
-            }
-            None => Ok(()),
-        }
     }
 }
 

@@ -13,7 +13,7 @@ use super::remarks::Remark;
 use super::render::in_one_line;
 use super::{CatalogueResults, VariantResult, status_of, total_runs};
 use crate::check::AnomalyKind;
-use crate::scenarios::embedded::EmbeddedSources;
+use crate::scenarios::embedded::{EmbeddedSources, grid_subject};
 use crate::studies::Status;
 
 impl CatalogueResults<'_> {
@@ -90,7 +90,7 @@ impl<'s> VariantResult<'s> {
     /// Adds the variant's subject and findings to `grid`, and returns its cell.
     fn cell(&self, grid: &mut Grid, embedded: &mut EmbeddedSources<'s>) -> Cell {
         let Self { source, variant, .. } = self;
-        let subject = Subject { label: self.name(), ..source.subject(variant, false, grid, embedded) };
+        let subject = Subject { label: self.name(), ..grid_subject(source, variant, false, grid, embedded) };
         let anomalies = self.expected_anomalies();
         let is_anomaly = !anomalies.is_empty();
         let expected = match variant.expect.verdict {

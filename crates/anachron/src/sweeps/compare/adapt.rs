@@ -8,7 +8,7 @@ use anachron_experiment::strategy::{Mode, StrategyEntry};
 use anachron_scenario::{AfterTimeout, Change, NodeChoice, Variant, parse_duration};
 use serde_json::{Value as Json, json};
 
-use crate::scenarios::{PROGRAM_STRATEGY, Source};
+use crate::scenarios::{PROGRAM_STRATEGY, Source, missing_promotion, without_operator_of_flags};
 use crate::sweeps::options::change;
 
 /// The options that give nodes the roles on which faults and commands may rely.
@@ -20,7 +20,7 @@ pub(super) type Adaptation = (Vec<Change>, Vec<String>);
 /// Keeps the routing, the operator commands and the timings and roles of the variant that is most like the mode.
 pub(super) fn adapt(source: &Source, strategy: &StrategyEntry, mode: &Mode) -> Adaptation {
     // The mode gets an operator only if it needs one itself.
-    let source = &*source.without_operator_of_flags();
+    let source = &*without_operator_of_flags(source);
     let scenario = &source.scenario;
     let mut variant = mode_variant(source, strategy, mode);
     let closest = closest_variant(&scenario.variants, strategy, &variant["strategy"]["options"]);
@@ -76,7 +76,7 @@ pub(super) fn adapt(source: &Source, strategy: &StrategyEntry, mode: &Mode) -> A
     if strategy.has_manual_failover(mode)
         && !source.is_from_flags()
         && let Ok(adapted) = source.with_changes(&changes, &[])
-        && let Some(promotion) = adapted.missing_promotion(&adapted.scenario.variants[0])
+        && let Some(promotion) = missing_promotion(&adapted, &adapted.scenario.variants[0])
     {
         changes.extend(promotion.changes(0));
         overrides.push(format!("an operator {promotion}, because failover is manual"));

@@ -2,7 +2,7 @@
 
 use anachron::check::VerdictKind;
 use anachron::runs::{Advice, MAX_OTHER_VARIANTS, Report, Status, strategy_line};
-use anachron::scenarios::{quote, quote_path};
+use anachron::scenarios::{changeable_fields, quote, quote_path};
 use anachron::{ClientPlan, Scenario, Value, Variant};
 use anachron_report::notice::Notice;
 use anachron_report::number::count;
@@ -158,7 +158,7 @@ fn suggestion(report: &Report<'_>, args: &RunArgs, style: Style) -> String {
 
 /// Lists the paths that `--set` can change, with their values.
 fn parameters(report: &Report<'_>, style: Style) -> String {
-    let parameters = report.source().parameters(report.variant());
+    let parameters = changeable_fields(report.source(), report.variant());
     if parameters.is_empty() {
         return String::new();
     }

@@ -4,7 +4,10 @@ use std::collections::BTreeMap;
 use std::ffi::OsStr;
 use std::path::Path;
 
-use anachron::scenarios::{Change, FlagList, Flags, Number, Source};
+use anachron::scenarios::{
+    Change, FlagList, Flags, Number, Source, is_list_overridden, side_effects_of_flag, source_of_flag_lists,
+    varies_program_argument,
+};
 use anachron_report::notice::Notice;
 
 use crate::args::{ChaosArg, ProgramArgs, SweepArgs, VariedParameter};
@@ -66,7 +69,7 @@ impl Subject<'_> {
         let source = self.load_with(output, &|_| {})?;
         let lists: Vec<VariedParameter> = self.lists.iter().map(VariedParameter::from).collect();
         // A program gets its arguments as they were typed.
-        let fields = self.vary.iter().filter(|varied| !source.varies_program_argument(&varied.path));
+        let fields = self.vary.iter().filter(|varied| !varies_program_argument(&source, &varied.path));
         lists.iter().chain(fields).try_for_each(refuse_mixed_percentages)?;
         Ok(source)
     }
@@ -93,7 +96,7 @@ impl Subject<'_> {
 
         // The other combinations would repeat the notes of the first.
         let mut is_first = true;
-        Source::of_flag_lists(&self.flags, &self.lists, |flags| {
+        source_of_flag_lists(&self.flags, &self.lists, |flags| {
             if std::mem::take(&mut is_first) {
                 self.load_combination(flags, rename, output)
             } else {
@@ -131,7 +134,7 @@ impl Subject<'_> {
 
     /// Fails if `--set` overrides a flag that has a list, because its rows would be mislabelled.
     fn ensure_lists_apply(&self, source: &Source) -> Result<(), CliError> {
-        match self.lists.iter().find(|list| source.is_overridden(list, self.set)) {
+        match self.lists.iter().find(|list| is_list_overridden(source, list, self.set)) {
             Some(list) => Err(CliError::usage(format!("`--set` overrides the values of `--{}`", list.flag))
                 .with_hint("remove one of them")),
             None => Ok(()),
@@ -153,7 +156,7 @@ fn describe_difference(source: &Source, flags: &Flags, varied: &VariedParameter)
     let VariedParameter { path, changes } = varied;
     let mut compared = changes.iter().take(MAX_COMPARED_VALUES);
     let (name, change, paths) = compared.find_map(|change| {
-        let (name, paths) = source.side_effects_of_flag(flags, path, &change.value)?;
+        let (name, paths) = side_effects_of_flag(source, flags, path, &change.value)?;
         Some((name, change, paths))
     })?;
 
