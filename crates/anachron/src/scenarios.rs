@@ -41,7 +41,7 @@ pub use anachron_experiment::campaign::CHAOS_VERSION;
 #[doc(hidden)] // only for `anachron-cli`
 pub use anachron_scenario::counts;
 pub use anachron_scenario::{Change, ExpectedVerdict, ScenarioError, parse_duration};
-pub(crate) use built_in::{LECTURE_THEME, built_in_sources_matching};
+pub(crate) use built_in::{LECTURE_THEME, built_in_sources_matching, known_violations};
 pub use built_in::{built_in_ids, built_in_sources};
 pub use chaos::MissingGenerator;
 pub(crate) use chaos::{chaos_runner, held_fixed, named_assumptions, undrawable};

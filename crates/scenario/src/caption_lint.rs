@@ -55,7 +55,7 @@ pub(crate) fn lint(document: &Document, scenario: &Scenario) -> Vec<ScenarioErro
 
 /// Returns a test of whether a text without placeholders would pass [`lint`] as a caption of `scenario`.
 pub(crate) fn text_validator(scenario: &Scenario) -> impl Fn(&str) -> bool + use<> {
-    let linter = crate::serialize::write(scenario).ok().and_then(|file| Linter::new(&file, scenario));
+    let linter = crate::serialize::exact_file(scenario).and_then(|file| Linter::new(&file, scenario));
     move |text| {
         !text.contains(['{', '}']) && linter.as_ref().is_none_or(|linter| linter.lint_text(text).is_empty())
     }
@@ -69,9 +69,8 @@ struct Linter {
 }
 
 impl Linter {
-    /// Returns `None` if the scenario has no `file`.
+    /// Returns `None` if `file` is nested too deeply to be valid.
     fn new(file: &Json, scenario: &Scenario) -> Option<Self> {
-        file.as_object()?;
         let mut durations = BTreeSet::new();
         collect_durations(&json::from_value(file)?, &mut durations);
         let strings = scenario.clients.iter().filter_map(|client| match &client.workload {

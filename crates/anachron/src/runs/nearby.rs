@@ -6,7 +6,8 @@
 //! ```
 //!
 //! An edit is a list of `--set` options, so that it can be printed. It is reported only after the edited scenario has run as that
-//! command would run it. The search is bounded by steps, so its result does not depend on the machine.
+//! command would run it. Edits apply to the fields of the file, as those options do, so no text is parsed again.
+//! The search is bounded by steps, so its result does not depend on the machine.
 
 mod clients;
 mod edit;

@@ -1,10 +1,10 @@
 //! Qualifies the pass of a strategy that does not promise linearizability.
 
 use anachron_experiment::strategy::{OptionType, StrategyEntry};
-use anachron_scenario::{ExpectedVerdict, Strategy};
+use anachron_scenario::Strategy;
 
 use super::Report;
-use crate::scenarios::{built_in, catalogue_ids};
+use crate::scenarios::known_violations;
 
 impl Report<'_> {
     /// Returns a sentence if the strategy may violate linearizability in other runs, with a built-in scenario in which it does.
@@ -31,31 +31,13 @@ impl Report<'_> {
 
 /// Returns the arguments that run the built-in violation whose options differ least from those of `strategy`.
 fn nearest_violation(entry: &StrategyEntry, strategy: &Strategy) -> Option<String> {
-    let quoted_name = format!("\"{}\"", strategy.name);
-    let candidates =
-        catalogue_ids().into_iter().filter_map(built_in).filter(|file| file.text.contains(&quoted_name));
-
-    let mut nearest: Option<(usize, String)> = None;
-    for scenario in candidates.filter_map(|file| file.scenario().ok()) {
-        for (index, variant) in scenario.variants.iter().enumerate() {
-            let other = &variant.strategy;
-            if other.name != strategy.name
-                || !other.weakenings.is_empty()
-                || variant.expect.verdict != ExpectedVerdict::NotLinearizable
-            {
-                continue;
-            }
-
-            let names = other.options.keys().chain(strategy.options.keys());
-            let distance =
-                names.filter(|&name| choice(entry, other, name) != choice(entry, strategy, name)).count();
-            if nearest.as_ref().is_none_or(|(least, _)| distance < *least) {
-                let option = if index == 0 { String::new() } else { format!(" --variant {}", variant.name) };
-                nearest = Some((distance, format!("{}{option}", scenario.id)));
-            }
-        }
-    }
-    nearest.map(|(_, arguments)| arguments)
+    let distance = |other: &Strategy| {
+        let names = other.options.keys().chain(strategy.options.keys());
+        names.filter(|&name| choice(entry, other, name) != choice(entry, strategy, name)).count()
+    };
+    let nearest =
+        known_violations(&strategy.name).into_iter().min_by_key(|violation| distance(&violation.strategy));
+    nearest.map(|violation| violation.arguments)
 }
 
 /// Returns the value of an option or its default, unless it is a duration, which does not select another algorithm.

@@ -9,6 +9,8 @@
 //! ```
 
 use anachron_experiment::strategy::{StrategyEntry, built_in_strategies};
+use anachron_scenario::{ExpectedVerdict, Strategy};
+use serde::Deserialize;
 
 use super::scripts::{self, LECTURE_SCRIPTS, OTHER_SCRIPTS};
 use super::{BuiltIn, CATALOGUE, Error, INJECTED_BUGS, Source};
@@ -78,9 +80,72 @@ fn may_match(file: &BuiltIn, theme: Option<&str>, filter: &str) -> bool {
     filter == "course" || filter.split('/').all(|part| labels.contains(part))
 }
 
+/// A variant in the catalogue that is not linearizable, although it has no injected bug.
+pub(crate) struct KnownViolation {
+    /// The arguments of `run` that select it.
+    pub arguments: String,
+    pub strategy: Strategy,
+}
+
+/// Returns the catalogue's violations of the strategy with this name, in order.
+///
+/// This decodes only the strategies and verdicts of a file, and skips the rest. That needs plain JSON without shorthands, which a
+/// test checks.
+pub(crate) fn known_violations(strategy: &str) -> Vec<KnownViolation> {
+    #[derive(Deserialize)]
+    struct File {
+        variants: Vec<Variant>,
+    }
+    #[derive(Deserialize)]
+    struct Variant {
+        name: String,
+        strategy: Strategy,
+        expect: Expectation,
+    }
+    #[derive(Deserialize)]
+    struct Expectation {
+        verdict: ExpectedVerdict,
+    }
+
+    let quoted_name = format!("\"{strategy}\"");
+    let mut violations = Vec::new();
+    for file in CATALOGUE.iter().filter(|file| file.text.contains(&quoted_name)) {
+        let Ok(File { variants }) = serde_json::from_str(file.text) else { continue };
+        for (index, variant) in variants.into_iter().enumerate() {
+            if variant.strategy.name == strategy
+                && variant.strategy.weakenings.is_empty()
+                && variant.expect.verdict == ExpectedVerdict::NotLinearizable
+            {
+                let option = if index == 0 { String::new() } else { format!(" --variant {}", variant.name) };
+                violations.push(KnownViolation {
+                    arguments: format!("{}{option}", file.id),
+                    strategy: variant.strategy,
+                });
+            }
+        }
+    }
+    violations
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn known_violations_are_those_of_the_parsed_catalogue() {
+        let scenarios: Vec<_> = CATALOGUE.iter().map(|file| file.scenario().expect(file.id)).collect();
+        for entry in built_in_strategies() {
+            let variants = scenarios.iter().flat_map(|scenario| &scenario.variants);
+            let violating =
+                variants.filter(|variant| variant.expect.verdict == ExpectedVerdict::NotLinearizable);
+            let strategies = violating.map(|variant| variant.strategy.clone());
+            let expected: Vec<_> =
+                strategies.filter(|other| other.name == entry.name && other.weakenings.is_empty()).collect();
+            let found: Vec<_> =
+                known_violations(entry.name).into_iter().map(|violation| violation.strategy).collect();
+            assert_eq!(found, expected);
+        }
+    }
 
     #[test]
     fn a_filter_skips_no_scenario_that_it_selects() {

@@ -53,6 +53,7 @@ mod notes;
 mod output_files;
 #[cfg(target_os = "linux")]
 mod own_files;
+mod parses;
 #[cfg(target_os = "linux")]
 mod persistence;
 mod plain_register;

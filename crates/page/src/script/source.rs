@@ -9,7 +9,7 @@ use super::{comments, strategy_line};
 
 /// Returns whether a script's lines select `strategy`. The command line or a menu may have changed it.
 pub(super) fn is_own_strategy(lines: &[String], strategy: &Strategy) -> bool {
-    let Ok(scenario) = Scenario::parse(&lines.join("\n")) else { return false };
+    let Some(scenario) = Scenario::from_json(&json!({ "steps": lines })) else { return false };
     let own = &scenario.variants[0].strategy;
     own == strategy
         || Experiment::resolve_strategy(built_in_strategies(), own, &scenario).as_ref() == Some(strategy)

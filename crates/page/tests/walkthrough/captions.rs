@@ -3,7 +3,7 @@
 use anachron_page::{Page, ScenarioRun, node_names};
 use anachron_report::walkthrough::{NamedStep, named_walkthrough, node_snapshots};
 use anachron_report::{Style, plain_text};
-use anachron_scenario::Scenario;
+use anachron_scenario::{Scenario, canonical_json};
 use anachron_vocabulary::VirtualTime;
 use serde_json::{Value as Json, json};
 
@@ -26,7 +26,8 @@ fn view_data(run: &ScenarioRun<'_>, text: &str) -> Json {
     let page =
         Page { title: String::new(), views: vec![run.view(&nodes, String::new())], open: 0, source: None };
     let mut html = Vec::new();
-    page.write_figure(&[run.coverage(text)], &mut html).expect("writing to a Vec cannot fail");
+    let fields: Json = serde_json::from_str(&canonical_json(text)).unwrap_or_default();
+    page.write_figure(&[run.coverage(&fields)], &mut html).expect("writing to a Vec cannot fail");
     let html = String::from_utf8(html).expect("HTML is UTF-8");
     // Base64 encodes the gzip header as `H4sI`.
     let encoded =

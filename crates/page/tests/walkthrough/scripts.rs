@@ -189,7 +189,7 @@ fn figure_has_every_step_and_names_every_message() {
         let text = random_script(strategy, &mut Random(seed)).replace("wait 400ms", "wait 1s");
         with_script(&text, |run, script, accounts| {
             let nodes = node_names(&run.scenario.cluster);
-            let mut coverage = run.coverage("");
+            let mut coverage = run.coverage(&serde_json::Value::Null);
             coverage.script = Some(run.script_figure(script, accounts));
             let page = Page {
                 title: String::new(),

@@ -80,24 +80,28 @@ impl From<Object> for Json {
 
 /// Returns the fields of the scenario's file, and checks that they resolve to an equal scenario.
 pub(crate) fn write(scenario: &Scenario) -> Result<Json, WriteError> {
-    let scenario = &normalize(scenario);
+    exact_file(scenario).ok_or_else(|| explain_failure(&normalize(scenario)))
+}
+
+/// Like [`write()`], but does not look for the reason of a failure.
+pub(crate) fn exact_file(scenario: &Scenario) -> Option<Json> {
+    let scenario = normalize(scenario);
     // Keys are numbered in order of first use by default. Write a `keys` field only if that order does not
     // round-trip.
-    let mut error = WriteError::new("the scenario file format cannot represent this scenario");
-    for with_keys in [false, true] {
-        let file = to_json(scenario, with_keys)?;
-        match Scenario::from_json(&file).map_or_else(|| Scenario::parse(&layout::format_file(&file)), Ok) {
-            Ok(parsed) if parsed == *scenario => return Ok(file),
-            Ok(parsed) => {
-                error = WriteError(format!(
-                    "the scenario file format cannot represent this scenario's {}",
-                    first_difference(scenario, &parsed)
-                ));
-            }
-            Err(errors) => error = WriteError(errors.to_string()),
-        }
+    let mut files = [false, true].into_iter().filter_map(|with_keys| to_json(&scenario, with_keys).ok());
+    files.find(|file| Scenario::from_json(file).is_some_and(|resolved| resolved == scenario))
+}
+
+/// Returns why no file represents a normalized scenario.
+fn explain_failure(scenario: &Scenario) -> WriteError {
+    match to_json(scenario, true).map(|file| Scenario::parse(&layout::format_file(&file))) {
+        Ok(Ok(parsed)) => WriteError(format!(
+            "the scenario file format cannot represent this scenario's {}",
+            first_difference(scenario, &parsed)
+        )),
+        Ok(Err(errors)) => WriteError(errors.to_string()),
+        Err(error) => error,
     }
-    Err(error)
 }
 
 /// Returns an equivalent scenario, in the form that parsing gives it.
