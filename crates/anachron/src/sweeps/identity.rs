@@ -5,14 +5,13 @@
 
 use std::hash::Hasher as _;
 
-use anachron_scenario::canonical_json;
 use anachron_trace::FingerprintHasher;
 use serde_json::Value as Json;
 
 use super::header::Case;
 use super::migrate;
 use super::options::change;
-use crate::scenarios::{DESCRIPTION_FIELDS, Error, Source};
+use crate::scenarios::{DESCRIPTION_FIELDS, Error, Source, inline_delays, without_operator_of_flags};
 
 pub(super) struct Hashes {
     pub text: String,
@@ -39,7 +38,7 @@ pub(super) fn hashes(source: &Source) -> Hashes {
 
 /// Like [`hashes`], but also covers which fields are named, because naming a default keeps it from being drawn.
 pub(super) fn chaos_hashes(source: &Source) -> Hashes {
-    let Hashes { text, behavior } = hashes(&source.without_operator_of_flags());
+    let Hashes { text, behavior } = hashes(&without_operator_of_flags(source));
     let with_paths = |base: String| hash(&serde_json::json!([base, source.overridden_paths()]));
     Hashes { text: with_paths(text), behavior: with_paths(behavior) }
 }
@@ -49,15 +48,14 @@ pub(super) fn delay_hash(source: &Source, cases: &[Case]) -> Result<Option<Strin
     let mut hashes = Vec::new();
     for (path, value) in cases.iter().flat_map(|case| &case.parameters) {
         hashes
-            .extend(source.inline_delays(&change(path, value.clone()))?.map(|inlined| hash(&inlined.value)));
+            .extend(inline_delays(source, &change(path, value.clone()))?.map(|inlined| hash(&inlined.value)));
     }
     Ok((!hashes.is_empty()).then(|| hash(&hashes.into())))
 }
 
 /// Returns the scenario without its walkthroughs, which no sweep depends on.
 fn to_json(source: &Source) -> Json {
-    let mut scenario: Json =
-        serde_json::from_str(&canonical_json(&source.text)).expect("a valid scenario is JSON");
+    let mut scenario = source.document.fields().clone();
     for variant in scenario.get_mut("variants").and_then(Json::as_array_mut).into_iter().flatten() {
         remove(variant, &["walkthrough"]);
     }

@@ -10,7 +10,7 @@
 //! assert_eq!(Scenario::parse(&json).as_ref(), Ok(&scenario));
 //! ```
 //!
-//! Defaults are omitted and identical clients are grouped, as in a handwritten file. The output is parsed
+//! Defaults are omitted and identical clients are grouped, as in a handwritten file. The output is resolved
 //! again and compared with the input, so a scenario that the format cannot represent causes an error instead
 //! of silently changing.
 
@@ -78,26 +78,30 @@ impl From<Object> for Json {
     }
 }
 
-/// Serializes the scenario, and checks that the text parses back to an equal scenario.
-pub(crate) fn write(scenario: &Scenario) -> Result<String, WriteError> {
-    let scenario = &normalize(scenario);
+/// Returns the fields of the scenario's file, and checks that they resolve to an equal scenario.
+pub(crate) fn write(scenario: &Scenario) -> Result<Json, WriteError> {
+    exact_file(scenario).ok_or_else(|| explain_failure(&normalize(scenario)))
+}
+
+/// Like [`write()`], but does not look for the reason of a failure.
+pub(crate) fn exact_file(scenario: &Scenario) -> Option<Json> {
+    let scenario = normalize(scenario);
     // Keys are numbered in order of first use by default. Write a `keys` field only if that order does not
     // round-trip.
-    let mut error = WriteError::new("the scenario file format cannot represent this scenario");
-    for with_keys in [false, true] {
-        let text = layout::format_file(&to_json(scenario, with_keys)?);
-        match Scenario::parse(&text) {
-            Ok(parsed) if parsed == *scenario => return Ok(text),
-            Ok(parsed) => {
-                error = WriteError(format!(
-                    "the scenario file format cannot represent this scenario's {}",
-                    first_difference(scenario, &parsed)
-                ));
-            }
-            Err(errors) => error = WriteError(errors.to_string()),
-        }
+    let mut files = [false, true].into_iter().filter_map(|with_keys| to_json(&scenario, with_keys).ok());
+    files.find(|file| Scenario::from_json(file).is_some_and(|resolved| resolved == scenario))
+}
+
+/// Returns why no file represents a normalized scenario.
+fn explain_failure(scenario: &Scenario) -> WriteError {
+    match to_json(scenario, true).map(|file| Scenario::parse(&layout::format_file(&file))) {
+        Ok(Ok(parsed)) => WriteError(format!(
+            "the scenario file format cannot represent this scenario's {}",
+            first_difference(scenario, &parsed)
+        )),
+        Ok(Err(errors)) => WriteError(errors.to_string()),
+        Err(error) => error,
     }
-    Err(error)
 }
 
 /// Returns an equivalent scenario, in the form that parsing gives it.

@@ -10,7 +10,7 @@ use anachron_report::number::count;
 use anachron_scenario::{Change, Claims, Expectation, ExpectedVerdict, Occurs, SeedRange, Variant};
 
 use super::{CatalogueResults, Selection, describe_mismatch};
-use crate::scenarios::{self, Source};
+use crate::scenarios::Source;
 use crate::studies::{Error, Evaluator, Event, Status};
 
 /// The seeds of each sweep.
@@ -86,31 +86,6 @@ impl Finding {
     }
 }
 
-impl Source {
-    /// Checks that the scenario's claims and known failures name its own variants and faults, without testing them.
-    ///
-    /// # Errors
-    /// Fails with the location of each unknown name.
-    pub fn validate_names(&self) -> Result<(), scenarios::Error> {
-        let errors = Claims::find_unknown_names(&self.text, &self.scenario);
-        if !errors.is_empty() {
-            return Err(scenarios::Error::Invalid { name: self.name.clone(), errors });
-        }
-        match self.scenario.known_failures.keys().find(|name| self.scenario.variant(name).is_none()) {
-            Some(name) => {
-                let names: Vec<&str> = self.scenario.variants.iter().map(|variant| &*variant.name).collect();
-                Err(scenarios::Error::Flag(format!(
-                    "{}: known_failures: no variant has the name `{}`\nhint: the variants are {}",
-                    self.name,
-                    name.escape_debug(),
-                    names.join(", ")
-                )))
-            }
-            None => Ok(()),
-        }
-    }
-}
-
 impl Evaluator<'_> {
     /// Tests the claimed fixes and causes of the variants in `results`, and adds the findings to `results`.
     ///
@@ -133,7 +108,7 @@ impl Evaluator<'_> {
         {
             let (source, label) = (selected[0].source, selected[0].label);
             let (scenario, Claims { fixes, causes, .. }) =
-                (&source.scenario, Claims::parse(&source.text).unwrap_or_default());
+                (&source.scenario, source.document.claims().unwrap_or_default());
             let causes = causes.into_iter().map(|fault| (ClaimKind::Cause, None, fault));
             let fixes = fixes.into_iter().map(|name| (ClaimKind::Fix, scenario.variant(&name), name));
             for (kind, variant, name) in causes.chain(fixes) {
