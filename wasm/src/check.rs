@@ -1,4 +1,4 @@
-//! Checks a file with the same pipeline as `anachron check`, which the `page` crate cannot depend on.
+//! Checks a file with the same pipeline as `anachron check`.
 //!
 //! ```text
 //! {"do":"check","name":"h.edn","contents":"<base64>","model":"queue"}  ─▶  {"verdict":"pass","text":"…","figure":"…",…}

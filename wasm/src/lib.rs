@@ -9,7 +9,7 @@
 //! const text = new Uint8Array(memory.buffer, answer(), Math.abs(length));
 //! ```
 //!
-//! See `anachron_page::handle_request` and `check.rs` for the requests. If `run` traps, `answer` and `answer_length` give
+//! See `anachron_browser::handle_request` and `check.rs` for the requests. If `run` traps, `answer` and `answer_length` give
 //! the panic message, and the instance must not be used again.
 
 mod check;
@@ -38,7 +38,7 @@ pub extern "C" fn input(length: usize) -> *mut u8 {
 pub extern "C" fn run() -> i32 {
     panic::set_hook(Box::new(|info| *lock_buffer(&RESPONSE) = info.to_string().into_bytes()));
     let request = std::mem::take(&mut *lock_buffer(&INPUT));
-    let result = check::handle_request(&request).unwrap_or_else(|| anachron_page::handle_request(&request));
+    let result = check::handle_request(&request).unwrap_or_else(|| anachron_browser::handle_request(&request));
     let (response, sign) = match result {
         Ok(response) => (response, 1),
         Err(error) => (error.into_bytes(), -1),

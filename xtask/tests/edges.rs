@@ -115,23 +115,58 @@ fn checker_and_strategies_are_isolated() {
     assert_eq!(reachable(&edges, "replication"), replication_deps);
 }
 
-/// Only `page` connects the two halves, and its `simulation` feature is off unless another crate enables it.
 #[test]
 fn checking_crates_know_nothing_of_simulation() {
-    let mut edges = parse_table(&read(&root().join("ARCHITECTURE.md")));
-    edges.insert("page".to_owned(), BTreeSet::new());
+    let edges = parse_table(&read(&root().join("ARCHITECTURE.md")));
     for name in ["check", "check-runner"] {
         let used = reachable(&edges, name);
         for simulating in ["experiment", "sim", "scenario", "replication", "explore", "watch"] {
             assert!(!used.contains(simulating), "{name} depends on {simulating}");
         }
     }
-    for name in ["page", "anachron"] {
-        assert!(
-            manifests()[name].contains("anachron-experiment = { workspace = true, optional = true }"),
-            "{name}"
-        );
+    assert!(manifests()["anachron"].contains("anachron-experiment = { workspace = true, optional = true }"));
+}
+
+/// Returns each rendering crate that can reach the simulator, through dependencies of any kind.
+fn simulating_renderers(manifests: &BTreeMap<String, String>) -> Vec<String> {
+    let own_dependencies = |manifest| {
+        dependencies(manifest)
+            .iter()
+            .filter_map(|name| name.strip_prefix("anachron-"))
+            .map(str::to_owned)
+            .collect()
+    };
+    let edges: Edges =
+        manifests.iter().map(|(name, manifest)| (name.clone(), own_dependencies(manifest))).collect();
+
+    let mut found = Vec::new();
+    for renderer in ["report", "page", "run-output"] {
+        let used = reachable(&edges, renderer);
+        let simulating = ["sim", "experiment"].into_iter().filter(|&name| used.contains(name));
+        found.extend(simulating.map(|name| format!("{renderer} → {name}")));
     }
+    found
+}
+
+#[test]
+fn renderers_cannot_reach_the_simulator() {
+    let found = simulating_renderers(&manifests());
+    assert!(found.is_empty(), "compute this in `analysis`, and pass the result to the renderer: {found:?}");
+}
+
+#[test]
+fn detects_renderer_that_reaches_the_simulator() {
+    let with_dependency = |name: &str, dependency: &str| {
+        let mut manifests = manifests();
+        manifests.get_mut(name).expect("the crate exists").extend(["\n[dependencies]\n", dependency]);
+        simulating_renderers(&manifests)
+    };
+
+    let optional =
+        with_dependency("run-output", "anachron-experiment = { workspace = true, optional = true }");
+    assert_eq!(optional, ["run-output → sim", "run-output → experiment"]);
+    let indirect = with_dependency("statistics", "anachron-explore.workspace = true");
+    assert_eq!(indirect, ["report → sim", "page → sim", "run-output → sim"]);
 }
 
 /// Returns the dependencies that are part of a cycle.

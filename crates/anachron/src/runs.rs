@@ -23,6 +23,7 @@
 
 mod account;
 mod advice;
+mod analysis;
 mod coverage;
 mod example;
 mod failure;
@@ -33,10 +34,7 @@ mod notes;
 mod promise;
 mod report;
 pub(crate) mod rules;
-mod script;
 mod shrink;
-mod steps;
-mod text;
 
 use std::cell::OnceCell;
 use std::sync::atomic::AtomicBool;
@@ -55,16 +53,16 @@ use crate::scenarios::{self, Source};
 #[cfg(feature = "programs")]
 pub(crate) use account::warning_notices;
 pub use advice::{Advice, MAX_OTHER_VARIANTS};
+pub use anachron_analysis::strategy_line;
 pub use anachron_experiment::metrics::CustomMetric;
 pub use anachron_experiment::shrink::{ShrinkError, Shrunk, Size};
 pub use anachron_experiment::watch::invariant_title;
 pub use anachron_experiment::{Coverage, CoverageWarning};
-pub use anachron_page::strategy_line;
+pub use anachron_run_output::Layout;
 pub use anachron_trace::Fingerprint;
 pub use html::Html;
 pub use report::{Report, Status};
 pub use shrink::{Reduction, ShrinkOptions};
-pub use text::Layout;
 
 /// The maximum number of events in a short trace. No built-in scenario produces this many.
 const SHORT_TRACE_EVENTS: usize = 20_000;
@@ -185,7 +183,7 @@ impl<'a> Runner<'a> {
         }
         let deadline = remaining.into_inner().expect("a whole run is explained");
         let mut report = Report::new(self, run, deadline, interrupt);
-        report.trace_failure();
+        failure::trace_failure(&mut report);
         Ok(report)
     }
 

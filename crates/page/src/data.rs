@@ -12,6 +12,7 @@ use serde_json::{Value as Json, json};
 
 use crate::cycle::cycle_arrows;
 use crate::failure::add_failure;
+use crate::label::Label;
 use crate::linearization::linearization_points;
 use crate::message_log::log_json;
 use crate::objects::{Anomalies, objects_json};
@@ -31,7 +32,7 @@ const MARGIN_DIVISOR: i64 = 12;
 const MAX_CAPTION_WIDTH: usize = 160;
 
 /// Returns the data of a report. A view without an entry in `coverage` is treated as complete.
-pub(crate) fn report(page: &Page<'_>, coverage: &[Coverage]) -> Json {
+pub fn report(page: &Page<'_>, coverage: &[Coverage]) -> Json {
     let complete = Coverage::default();
     let (mut views, mut is_editable) = (Vec::new(), true);
     for (index, view) in page.views.iter().enumerate() {
@@ -67,20 +68,14 @@ pub(crate) fn report(page: &Page<'_>, coverage: &[Coverage]) -> Json {
 }
 
 /// Creates a JSON object. Unlike `json!`, this moves the values instead of copying them.
-pub(crate) fn object<const N: usize>(fields: [(&str, Json); N]) -> Json {
+pub fn object<const N: usize>(fields: [(&str, Json); N]) -> Json {
     let mut object = serde_json::Map::with_capacity(N);
     object.extend(fields.map(|(name, value)| (name.to_owned(), value)));
     object.into()
 }
 
-#[cfg(feature = "simulation")]
-fn engine_version() -> u32 {
-    anachron_experiment::ENGINE
-}
-
 /// Returns the engine version of the embedded WebAssembly module.
-#[cfg(not(feature = "simulation"))]
-fn engine_version() -> u32 {
+pub(crate) fn engine_version() -> u32 {
     let version = include_str!("../engine/engine.txt").split_whitespace().nth(1);
     version.and_then(|version| version.parse().ok()).expect("the file starts with `engine VERSION`")
 }
@@ -126,15 +121,13 @@ fn subheading(summary: &str, input: &ReportInput<'_>) -> String {
 
 /// Returns the data of a view with all of its operations. The view's times are offsets from `origin`, if it
 /// is given.
-#[cfg(feature = "simulation")]
-pub(crate) fn view(view: &View<'_>, coverage: &Coverage, origin: Option<i64>) -> Json {
+pub fn view(view: &View<'_>, coverage: &Coverage, origin: Option<i64>) -> Json {
     ViewData::new(view, origin, coverage, None).into_json(true)
 }
 
 /// Returns the data of a view for the playground, and the index of each message in it. The view animates
 /// `walkthrough` instead of the generated one, and has no event log.
-#[cfg(feature = "simulation")]
-pub(crate) fn playground_view(
+pub fn playground_view(
     view: &View<'_>,
     coverage: &Coverage,
     walkthrough: Walkthrough,
@@ -248,7 +241,7 @@ impl<'a> ViewData<'a> {
         }
         let (steps, failure_trace) = (&content.moments, failure.as_ref());
         let trace =
-            TraceData::new(input, timebase, &contradiction, steps, numbered(view), coverage, failure_trace);
+            TraceData::new(view, timebase, &contradiction, steps, numbered(view), coverage, failure_trace);
         let anomalies =
             if is_about_linearizability(view) { Anomalies::find(input) } else { Anomalies::default() };
         let (operations, overview) = match sample {
@@ -485,7 +478,7 @@ fn status(view: &View<'_>) -> String {
 }
 
 /// Returns the headline of a history that is not linearizable, as the terminal has it.
-pub(crate) fn violation_headline(explanation: &anachron_checker::explain::Explanation) -> String {
+pub fn violation_headline(explanation: &anachron_checker::explain::Explanation) -> String {
     format!("✗ {}: {}", anachron_report::verdict::NOT_LINEARIZABLE, explanation.title().to_lowercase())
 }
 
@@ -554,8 +547,16 @@ fn cause(input: &ReportInput<'_>, content: &ReportContent, coverage: &Coverage) 
     lines
 }
 
+/// Formats an operation with its client: `C: read 5`.
+pub fn describe_operation(history: &History, id: OperationId) -> String {
+    let record = history.record(id);
+    let Label { verb, value, .. } = Label::new(record);
+    let client = text::escape(history.client_name(record.client), Style::default());
+    format!("{client}: {verb} {value}").trim_end().to_owned()
+}
+
 /// Returns the name of the verdict, or `nothing-observed` if no operation succeeded.
-pub(crate) fn verdict(input: &ReportInput<'_>) -> &'static str {
+pub fn verdict(input: &ReportInput<'_>) -> &'static str {
     let any_succeeded = input.history.records.iter().any(|record| matches!(record.outcome, Outcome::Ok(_)));
     match input.judgement.kind() {
         _ if !any_succeeded => "nothing-observed",
@@ -681,31 +682,4 @@ fn footnote(input: &ReportInput<'_>, content: &ReportContent) -> String {
     }
     let responses = response_summary(input).map(|summary| format!(" {summary}.")).unwrap_or_default();
     format!("{text}{responses}").trim_start().to_owned()
-}
-
-#[cfg(all(test, feature = "simulation"))]
-mod tests {
-    use serde_json::json;
-
-    /// A right-to-left override in a name would reverse the rest of its sentence.
-    #[test]
-    fn escapes_bidi_controls_in_names() {
-        let line = |client: &str, f: &str, value: u8, call: u8| {
-            let [arg, ret] =
-                if f == "write" { [json!(value), json!(null)] } else { [json!(null), json!(value)] };
-            json!({ "client": client, "key": "user\u{202e}7", "f": f, "arg": arg, "ret": ret, "call": call, "return": call + 5 })
-        };
-        let lines = [
-            line("web\u{202e}1", "write", 5, 0),
-            line("web\u{202e}1", "write", 9, 10),
-            line("B\u{2067}", "read", 5, 20),
-        ];
-        let history = lines.map(|line| line.to_string()).join("\n");
-        let request = json!({ "do": "judge", "history": history, "model": "register", "initial": 0 });
-        let response =
-            crate::requests::handle_request(request.to_string().as_bytes()).expect("the history is valid");
-        let response = String::from_utf8(response).expect("JSON is UTF-8");
-        assert!(response.contains("not-linearizable") && response.contains("web"), "{response}");
-        assert!(!response.contains(['\u{202e}', '\u{2067}']), "{response}");
-    }
 }

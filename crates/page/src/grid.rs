@@ -3,17 +3,13 @@
 //! The report stores no traces. It has each row's scenario, and the seed and fingerprint of each run that it lists.
 //! `web/src/grid/data.ts` declares the matching types.
 
-mod open;
-
 use std::io::{self, Write};
 
-use anachron_experiment::ENGINE;
 use serde::{Serialize, Serializer};
-use serde_json::json;
+use serde_json::{Value as Json, json};
 
+use crate::data::engine_version;
 use crate::html::{escape_html, write_document};
-use crate::source::option_choices;
-pub(crate) use open::{draw, show_guarantee};
 
 /// The results of a sweep or a catalogue.
 #[derive(Debug, Default, Serialize)]
@@ -38,6 +34,9 @@ pub struct Grid {
     pub plot: Option<String>,
     /// The tables and remarks.
     pub sections: Vec<Section>,
+    /// The values of each option that has a fixed set of them, by strategy and option, for the editor of a run.
+    #[serde(skip)]
+    pub choices: Json,
 }
 
 /// A result, in increasing order of interest.
@@ -195,7 +194,7 @@ impl Grid {
     /// # Errors
     /// Returns an error if writing to `out` fails.
     pub fn write(&self, out: &mut dyn Write) -> io::Result<()> {
-        let data = json!({ "v": 1, "engine": ENGINE, "choices": option_choices(), "grid": self });
+        let data = json!({ "v": 1, "engine": engine_version(), "choices": self.choices, "grid": self });
         write_document(&self.title, &data, !self.scenarios.is_empty(), &|out| self.write_fallback(out), out)
     }
 

@@ -114,7 +114,10 @@ pub(crate) fn write_figure(page: &Page<'_>, coverage: &[Coverage], out: &mut dyn
 }
 
 /// Returns the data of a complete HTML file.
-pub(crate) fn read_data(report: &[u8]) -> io::Result<Json> {
+///
+/// # Errors
+/// Fails if the file is not a report.
+pub fn read_data(report: &[u8]) -> io::Result<Json> {
     let report = str::from_utf8(report).map_err(io::Error::other)?;
     let (_, rest) = report.split_once(r#"<script id="data" type="text/plain">"#).unwrap_or_default();
     let (encoded, _) = rest.split_once('<').unwrap_or_default();

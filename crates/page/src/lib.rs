@@ -11,63 +11,39 @@
 //! hash, and untrusted text is always escaped. Without JavaScript, it shows the explanation and a text timeline.
 //!
 //! A report with a [`Source`] embeds the simulator and the checker, so that the user can edit the run. The
-//! separate Cargo workspace in `wasm/` exports `handle_request` from a WebAssembly module, which
+//! separate Cargo workspace in `wasm/` exports the requests of `anachron-browser` from a WebAssembly module, which
 //! `cargo xtask engine` builds and stores in `engine/`. The TypeScript in `web/` is bundled into `web/dist/`
 //! by `npm run build`. Both outputs are committed, so building this crate needs only Cargo.
 //!
 //! The size of a report is bounded. A large history is reduced to a summary and a window around each
 //! violation (see [`Sampler`]), and a long trace to the events that lead up to the counterexample.
 //!
-//! Without the `simulation` feature, the crate writes reports of recorded histories only, and does not compile the simulator.
+//! This crate only renders, and cannot reach the simulator. `anachron-analysis` supplies the data of a simulated run.
 //!
 //! # Source files
 //!
 //! | Topic | Location |
 //! |---|---|
-//! | Simulating the playground's edited scenario again from the start | `playground.rs` |
 //! | The report of many runs, which stores only seeds and fingerprints | `grid.rs` |
 //! | The terminal's text in a report | `result_text.rs` |
 //! | Drawing a report's data as SVG | `figure/` |
 //!
 //! `web/src/playground/` turns each action into an edit of a scenario. `wasm/src/check.rs` checks the files that are dropped on the site.
 
-#[cfg(feature = "simulation")]
-mod captions;
 mod cycle;
-mod data;
-#[cfg(feature = "simulation")]
-mod derived_run;
-#[cfg(feature = "simulation")]
-mod explore;
+pub mod data;
 mod failure;
 mod figure;
-#[cfg(feature = "simulation")]
 pub mod grid;
 mod hosts;
 mod html;
-#[cfg(feature = "simulation")]
-mod investigation;
 mod label;
 mod linearization;
-#[cfg(feature = "simulation")]
-mod manifest;
 mod message_log;
-#[cfg(feature = "simulation")]
-pub mod notices;
 mod objects;
 mod operations;
-#[cfg(feature = "simulation")]
-mod playground;
-#[cfg(feature = "simulation")]
-mod requests;
 mod result_text;
 mod sample;
-#[cfg(feature = "simulation")]
-mod scenario_run;
-#[cfg(feature = "simulation")]
-mod script;
-#[cfg(feature = "simulation")]
-mod shrink;
 mod source;
 mod threads;
 mod trace;
@@ -83,17 +59,11 @@ use anachron_vocabulary::{NodeId, OperationId, VirtualTime};
 
 pub use figure::{ScriptFigure, timeline_svg};
 pub use hosts::HostActivity;
-pub use html::{ASSETS, ENGINE_SCRIPT_BYTES, LOGO, engine_script};
-#[cfg(feature = "simulation")]
-pub use manifest::engine_manifest;
+pub use html::{ASSETS, ENGINE_SCRIPT_BYTES, LOGO, engine_script, read_data};
 pub use message_log::LoggedMessage;
-#[cfg(feature = "simulation")]
-pub use requests::handle_request;
 pub use sample::{OutcomeKind, Overview, Sampler, shown_operations};
-#[cfg(feature = "simulation")]
-pub use scenario_run::{ScenarioRun, node_names};
-#[cfg(feature = "simulation")]
-pub use script::strategy_line;
+pub use source::MAX_OPERATIONS;
+pub use walkthrough::{Captions, Signal};
 
 /// One tab of a report: a scenario variant or a checked file.
 #[derive(Clone, Debug)]
@@ -114,6 +84,8 @@ pub struct View<'a> {
     pub run: Option<(u64, Fingerprint)>,
     /// A verdict on a property other than linearizability, which is shown instead of the checker's verdict.
     pub ruling: Option<PropertyVerdict>,
+    /// The name and title of each invariant that the trace may mention and that is not displayed by its name.
+    pub invariant_titles: &'a [(&'a str, &'a str)],
 }
 
 /// The verdict of a workload that checks a property other than linearizability.
@@ -167,10 +139,10 @@ pub struct Coverage {
     #[doc(hidden)] // internal, but `anachron` re-exports the type
     pub script: Option<ScriptFigure>,
     /// The scenario's captions for this run.
-    captions: Option<walkthrough::Captions>,
+    pub captions: Option<Captions>,
     /// The drift of each node's clock in parts per million, or `None` if the clock has an offset or a fault
     /// may change it.
-    clock_drifts: Vec<Option<i32>>,
+    pub clock_drifts: Vec<Option<i32>>,
 }
 
 /// The editable input of a report, which its WebAssembly module can run or check again.
@@ -182,6 +154,9 @@ pub enum Source<'a> {
         text: &'a str,
         /// The scenario's name on the command line.
         name: &'a str,
+        /// The values of each option that has a fixed set of them, by strategy and option. `None` if the WebAssembly module
+        /// cannot run the scenario.
+        choices: Option<&'a serde_json::Value>,
     },
     /// A recorded history.
     History {

@@ -12,13 +12,13 @@ use serde_json::{Value as Json, json};
 use crate::Source;
 
 /// The maximum number of operations in a history that the WebAssembly module checks.
-pub(crate) const MAX_OPERATIONS: usize = 20_000;
+pub const MAX_OPERATIONS: usize = 20_000;
 
 impl Source<'_> {
     /// Returns whether the WebAssembly module can run or check this source.
     pub(crate) fn is_supported(&self) -> bool {
         match self {
-            Self::Story { text, .. } => is_runnable(text),
+            Self::Story { choices, .. } => choices.is_some(),
             // The module takes one initial value for all keys.
             Self::History { history, options } => {
                 history.records.len() <= MAX_OPERATIONS
@@ -32,8 +32,8 @@ impl Source<'_> {
 
     pub(crate) fn json(&self) -> Json {
         match self {
-            Self::Story { text, name } => {
-                json!({ "kind": "story", "text": text, "name": name, "choices": option_choices() })
+            Self::Story { text, name, choices } => {
+                json!({ "kind": "story", "text": text, "name": name, "choices": choices })
             }
             Self::History { history, options } => {
                 let mut text = Vec::new();
@@ -66,47 +66,6 @@ pub(crate) fn is_custom(history: &History) -> bool {
     history.records.first().is_some_and(|record| custom::label(&record.operation).is_some())
 }
 
-/// Returns whether the built-in strategies can run every variant of a scenario.
-#[cfg(feature = "simulation")]
-fn is_runnable(text: &str) -> bool {
-    use anachron_experiment::Experiment;
-    use anachron_experiment::strategy::{built_in_strategies, is_built_in};
-
-    anachron_scenario::Scenario::parse(text).is_ok_and(|scenario| {
-        scenario.variants.iter().all(|variant| {
-            // A custom strategy may have the same name as an alias of a built-in one.
-            is_built_in(&variant.strategy.name)
-                && Experiment::with_strategies(built_in_strategies(), &scenario, variant).is_ok()
-        })
-    })
-}
-
-/// Returns the values of each option that has a fixed set of them, by strategy and option.
-#[cfg(feature = "simulation")]
-pub(crate) fn option_choices() -> Json {
-    use anachron_experiment::strategy::{OptionType, StrategyEntry, built_in_strategies};
-
-    fn choices(entry: &StrategyEntry) -> Json {
-        let options = entry.options.iter().filter_map(|option| match entry.option_type(option.name)? {
-            OptionType::Choice(names) => Some((option.name, Json::from(names.clone()))),
-            OptionType::Flag => Some((option.name, Json::from([true, false]))),
-            _ => None,
-        });
-        options.collect()
-    }
-    built_in_strategies().iter().map(|entry| (entry.name, choices(entry))).collect()
-}
-
-#[cfg(not(feature = "simulation"))]
-fn option_choices() -> Json {
-    Json::Null
-}
-
-#[cfg(not(feature = "simulation"))]
-fn is_runnable(_text: &str) -> bool {
-    false
-}
-
 #[cfg(test)]
 mod tests {
     use anachron_checker::{CheckOptions, Model};
@@ -129,14 +88,10 @@ mod tests {
         has_source
     }
 
-    #[cfg(feature = "simulation")]
     #[test]
-    fn custom_strategy_is_not_editable() {
-        let text = include_str!("../../../scenarios/lost-acked-write-on-failover.json");
-        assert!(is_editable(Source::Story { text, name: "built-in" }));
-        let text = &text.replacen(r#""single-leader""#, r#""primary-backup""#, 1);
-        assert!(anachron_scenario::Scenario::parse(text).is_ok());
-        assert!(!is_editable(Source::Story { text, name: "custom" }));
+    fn scenario_without_choices_is_not_editable() {
+        assert!(is_editable(Source::Story { text: "{}", name: "built-in", choices: Some(&json!({})) }));
+        assert!(!is_editable(Source::Story { text: "{}", name: "custom", choices: None }));
     }
 
     #[test]

@@ -14,10 +14,10 @@ use anachron_vocabulary::{
 };
 use serde_json::{Value as Json, json};
 
-use crate::Coverage;
 use crate::data::{Timebase, escape_name, object};
 use crate::label::format_value;
 use crate::message_log::{MessageKey, format_body, relevant_keys};
+use crate::{Coverage, View};
 
 mod bars;
 mod relevance;
@@ -55,7 +55,7 @@ pub(crate) struct TraceData {
 impl TraceData {
     /// Converts the trace or, if it is long, the part that leads up to the `numbered` operations.
     pub(crate) fn new(
-        input: &ReportInput<'_>,
+        view: &View<'_>,
         timebase: Timebase,
         contradiction: &Contradiction<'_>,
         walkthrough: &Walkthrough,
@@ -63,10 +63,11 @@ impl TraceData {
         coverage: &Coverage,
         failure: Option<&FailureTrace>,
     ) -> Self {
+        let input = &view.telling;
         let leading = failure.filter(|_| input.explanation.is_none());
         let focus = leading.map_or_else(|| focus(input, numbered), |failure| failure.at);
         let selection = Selection::new(input.events, coverage.traced, focus);
-        let mut builder = Builder::new(input, timebase, contradiction, walkthrough);
+        let mut builder = Builder::new(view, timebase, contradiction, walkthrough);
         builder.failure_messages = failure.map(|failure| &*failure.messages);
         if !coverage.messages.is_empty() {
             builder.causal_keys = Some(relevant_keys(&coverage.messages, input.nodes));
@@ -118,6 +119,7 @@ struct Message {
 /// Accumulates a [`TraceData`] from the events of a trace.
 struct Builder<'a> {
     input: &'a ReportInput<'a>,
+    invariant_titles: &'a [(&'a str, &'a str)],
     timebase: Timebase,
     contradiction: &'a Contradiction<'a>,
     /// The walkthrough, which identifies the replicas and the nodes that produced the contradicting results.
@@ -147,15 +149,17 @@ struct Builder<'a> {
 
 impl<'a> Builder<'a> {
     fn new(
-        input: &'a ReportInput<'a>,
+        view: &'a View<'a>,
         timebase: Timebase,
         contradiction: &'a Contradiction<'a>,
         walkthrough: &'a Walkthrough,
     ) -> Self {
+        let input = &view.telling;
         let history = input.history;
         let focus = contradiction.wrong.or_else(|| contradiction.numbered.first().copied());
         Self {
             input,
+            invariant_titles: view.invariant_titles,
             timebase,
             contradiction,
             walkthrough,
@@ -400,8 +404,8 @@ impl<'a> Builder<'a> {
                 (Some(Endpoint::Node(*node)), "log", with_node_names(text, &self.names))
             }
             EventKind::Broken { node, invariant, text, .. } => {
-                #[cfg(feature = "simulation")]
-                let invariant = anachron_experiment::watch::invariant_title(invariant);
+                let titled = self.invariant_titles.iter().find(|(name, _)| name == invariant);
+                let invariant = titled.map_or(*invariant, |(_, title)| title);
                 (Some(Endpoint::Node(*node)), "failure", format!("invariant violated ({invariant}): {text}"))
             }
             EventKind::FaultBegins { fault, label, nodes, separates, cuts } => {

@@ -16,21 +16,22 @@ use crate::trace::TraceData;
 
 /// The captioned walkthrough steps that a scenario specifies for one run, and the signals that they mention.
 #[derive(Clone, Debug, Default)]
-#[cfg_attr(not(feature = "simulation"), allow(dead_code))]
-pub(crate) struct Captions {
-    pub(crate) steps: Vec<NamedStep>,
-    pub(crate) signals: Vec<Signal>,
+pub struct Captions {
+    /// The steps, in order.
+    pub steps: Vec<NamedStep>,
+    /// The signals that the steps mention.
+    pub signals: Vec<Signal>,
 }
 
 /// Communication between two clients outside the simulation, such as a job in a queue, that prompts a call.
 #[derive(Clone, Debug)]
-#[cfg_attr(not(feature = "simulation"), allow(dead_code))]
-pub(crate) struct Signal {
+pub struct Signal {
     /// The index of the step in which the receiver calls its operation.
-    pub(crate) step: usize,
+    pub step: usize,
     /// The name of the sender.
-    pub(crate) from: String,
-    pub(crate) label: String,
+    pub from: String,
+    /// The text on the signal's arrow.
+    pub label: String,
 }
 
 impl Captions {

@@ -136,11 +136,11 @@ const SENTENCE_RULES: &[(&str, &str)] = &[
 /// assert_eq!(invariant_title("Election Safety"), "Election Safety");
 /// ```
 pub fn invariant_title(name: &str) -> &str {
-    TITLES.iter().find(|(candidate, _)| *candidate == name).map_or(name, |(_, title)| title)
+    INVARIANT_TITLES.iter().find(|(candidate, _)| *candidate == name).map_or(name, |(_, title)| title)
 }
 
 /// Pairs of an invariant's name and its title.
-const TITLES: &[(&str, &str)] = &[
+pub const INVARIANT_TITLES: &[(&str, &str)] = &[
     ("One vote a term", "One Vote per Term"),
     ("Elected by a majority", "Election Quorum"),
     ("Match index is held", "Match Index Durability"),

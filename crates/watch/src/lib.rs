@@ -38,7 +38,9 @@ use anachron_node::Claim;
 use anachron_trace::{Audit, Clue, Event, EventKind, Observer, TraceLevel};
 use anachron_vocabulary::{NodeId, VirtualTime};
 
-pub use invariant::{INVARIANTS, Invariant, InvariantViolation, invariant_title, violation_label};
+pub use invariant::{
+    INVARIANT_TITLES, INVARIANTS, Invariant, InvariantViolation, invariant_title, violation_label,
+};
 pub use investigator::Investigator;
 pub use promises::is_promise;
 pub use run_observer::RunObserver;

@@ -3,10 +3,11 @@
 use std::fmt::Write as _;
 use std::io::{self, Write};
 
+use anachron_analysis::notices;
 use anachron_check::cluster_support;
 use anachron_checker::HistoryVerdict;
 use anachron_cluster::{Command, Outcome};
-use anachron_page::{PropertyVerdict, View, notices};
+use anachron_page::{PropertyVerdict, View};
 use anachron_report::notice::{Account, Notice, Shown, Subject};
 use anachron_report::number::{count, thousands};
 use anachron_report::text::{paragraph, sanitize, truncate};
@@ -493,6 +494,7 @@ impl ClusterRun {
             command: command.to_owned(),
             run: Some((self.seed, self.fingerprint())),
             ruling: property_verdict,
+            invariant_titles: anachron_experiment::watch::INVARIANT_TITLES,
         };
         self.write_page(view, is_deterministic, account, out)
     }

@@ -1,8 +1,8 @@
 //! Accounts for the faults that a test lists, and collects the warnings of a run for its sweep.
 
+use anachron_analysis::notices;
 use anachron_experiment::assess::Policy;
 use anachron_experiment::{Coverage, Miss, Request};
-use anachron_page::notices;
 use anachron_program::Nemesis;
 use anachron_report::notice::{Notice, Shown};
 use anachron_sim::Fault;

@@ -10,7 +10,7 @@ use anachron_report::number::count;
 use anachron_report::text::paragraph;
 use anachron_vocabulary::VirtualTime;
 
-use super::{Layout, Reduction, Report, Runner, ShrinkOptions, Status};
+use super::{Layout, Reduction, Report, Runner, ShrinkOptions, Status, analysis};
 use crate::check::analysis::Wording;
 use crate::check::{Limits, VerdictKind};
 use crate::scenarios::{Source, quote};
@@ -41,76 +41,69 @@ impl Example {
     }
 }
 
-impl Report<'_> {
-    /// Describes a shrunk version of a long run that has failed. Empty for any other run.
-    pub fn small_example(&self, style: Style) -> String {
-        let Example { description, command } = self.labelled_example(&self.runner.variant.name, style);
-        description + &command
+/// Implements [`Report::labelled_example`].
+pub(super) fn labelled_example(report: &Report<'_>, label: &str, style: Style) -> Example {
+    if let Some(example) = drill_example(report, style) {
+        return example;
     }
-
-    /// Returns the parts of a [`small_example`](Self::small_example), for a run that is called `label`.
-    pub(crate) fn labelled_example(&self, label: &str, style: Style) -> Example {
-        if let Some(example) = self.drill_example(style) {
-            return example;
-        }
-        let is_violation = self.run.verdict() == VerdictKind::NotLinearizable;
-        let has_failed = is_violation || self.status() == Status::Failure && !self.run.failures().is_empty();
-        if !has_failed
-            || self.stopped_after_steps().is_some()
-            || self.run.history().records.len() <= SHORT_RUN_OPERATIONS
-            || self.source().program.is_some()
-            || self.source().scenario.has_steps()
-        {
-            return Example::default();
-        }
-        if self.run.trial.run.statistics.steps > TOTAL_STEPS / 10 {
-            return Example::unfinished(&self.runner.shrink_command(style));
-        }
-        match self.shrunk_example(label, style) {
-            Some(example) => example,
-            None if is_violation => Example::unfinished(&self.runner.shrink_command(style)),
-            None => Example::default(),
-        }
+    let is_violation = report.run.verdict() == VerdictKind::NotLinearizable;
+    let has_failed = is_violation || report.status() == Status::Failure && !report.run.failures().is_empty();
+    if !has_failed
+        || report.stopped_after_steps().is_some()
+        || report.run.history().records.len() <= SHORT_RUN_OPERATIONS
+        || report.source().program.is_some()
+        || report.source().scenario.has_steps()
+    {
+        return Example::default();
     }
-
-    /// Shows the run of a failed drill, unless this run is that one.
-    fn drill_example(&self, style: Style) -> Option<Example> {
-        self.run
-            .trial
-            .assessment
-            .cause()
-            .filter(|cause| cause.rule == DRILL && cause.at == VirtualTime::ZERO)?;
-        let shrunk = self.runner.shrink(Some(1), self.interrupt, &|_| {}).ok()?;
-        let mut source = Source::new(shrunk.scenario, String::new());
-        source.strategies = self.source().strategies;
-        let report = Runner::new(&source, &source.scenario.variants[0]).ok()?.run(self.interrupt).ok()?;
-        report.run.trial.assessment.cause().filter(|cause| cause.at > VirtualTime::ZERO)?;
-
-        let text = report.text(Layout::default(), Wording { style, ..Wording::default() });
-        let command = format!("Save: {}\n", self.runner.shrink_command(style));
-        Some(Example { description: format!("The drill's own run:\n{text}"), command })
+    if report.run.trial.run.statistics.steps > TOTAL_STEPS / 10 {
+        return Example::unfinished(&report.runner.shrink_command(style));
     }
-
-    fn shrunk_example(&self, label: &str, style: Style) -> Option<Example> {
-        let Runner { source, variant, seed, limits, .. } = self.runner;
-        let time = limits.time.map_or(MAX_CHECK_TIME, |time| time.min(MAX_CHECK_TIME));
-        let limits = Limits { threads: NonZeroUsize::MIN, time: Some(time), ..limits };
-        let runner = Runner::new(source, variant).ok()?.seed(seed).limits(limits);
-        let options = ShrinkOptions { total_steps: Some(TOTAL_STEPS), ..ShrinkOptions::default() };
-        let reduction = runner.shrink_with(options, self.interrupt, &|_| {}).ok()?;
-        let command = runner.shrink_command(style);
-        let size = reduction.shrunk.after;
-        if size.operations + size.faults > MAX_EXAMPLE_SIZE || self.interrupt.load(Ordering::Relaxed) {
-            return Some(Example::unfinished(&command));
-        }
-        // The command takes the same steps, but goes on where this search has stopped.
-        let action = if reduction.shrunk.is_cut_short { "Shrink" } else { "Save" };
-        let text = runner.describe(reduction, label, style)?;
-        Some(Example {
-            description: paragraph("Example: ", &text, style),
-            command: format!("{action}: {command}\n"),
-        })
+    match shrunk_example(report, label, style) {
+        Some(example) => example,
+        None if is_violation => Example::unfinished(&report.runner.shrink_command(style)),
+        None => Example::default(),
     }
+}
+
+/// Shows the run of a failed drill, unless this run is that one.
+fn drill_example(report: &Report<'_>, style: Style) -> Option<Example> {
+    report
+        .run
+        .trial
+        .assessment
+        .cause()
+        .filter(|cause| cause.rule == DRILL && cause.at == VirtualTime::ZERO)?;
+    let shrunk = report.runner.shrink(Some(1), report.interrupt, &|_| {}).ok()?;
+    let mut source = Source::new(shrunk.scenario, String::new());
+    source.strategies = report.source().strategies;
+    let drill = Runner::new(&source, &source.scenario.variants[0]).ok()?.run(report.interrupt).ok()?;
+    drill.run.trial.assessment.cause().filter(|cause| cause.at > VirtualTime::ZERO)?;
+
+    let text = drill.text(Layout::default(), Wording { style, ..Wording::default() });
+    let command = format!("Save: {}\n", report.runner.shrink_command(style));
+    Some(Example { description: format!("The drill's own run:\n{text}"), command })
+}
+
+fn shrunk_example(report: &Report<'_>, label: &str, style: Style) -> Option<Example> {
+    let Runner { source, variant, seed, limits, .. } = report.runner;
+    let time = limits.time.map_or(MAX_CHECK_TIME, |time| time.min(MAX_CHECK_TIME));
+    let limits = Limits { threads: NonZeroUsize::MIN, time: Some(time), ..limits };
+    let runner = Runner::new(source, variant).ok()?.seed(seed).limits(limits);
+    let options = ShrinkOptions { total_steps: Some(TOTAL_STEPS), ..ShrinkOptions::default() };
+    let reduction = runner.shrink_with(options, report.interrupt, &|_| {}).ok()?;
+    let command = runner.shrink_command(style);
+    let size = reduction.shrunk.after;
+    if size.operations + size.faults > MAX_EXAMPLE_SIZE || report.interrupt.load(Ordering::Relaxed) {
+        return Some(Example::unfinished(&command));
+    }
+    // The command takes the same steps, but goes on where this search has stopped.
+    let action = if reduction.shrunk.is_cut_short { "Shrink" } else { "Save" };
+    let text = runner.describe(reduction, label, style)?;
+    Some(Example {
+        description: paragraph("Example: ", &text, style),
+        command: format!("{action}: {command}\n"),
+    })
 }
 
 impl Runner<'_> {
@@ -132,7 +125,7 @@ impl Runner<'_> {
         if let (Some(explanation), Some(_)) = (report.run.explanation(), shrunk.failure.anomaly) {
             sentences.push(format!("{}.", explanation.headline));
             let mechanism = match source.scenario.variants.len() {
-                1 => report.tested_cause(style)?.mechanism(),
+                1 => analysis::cause(&report, style)?.mechanism(),
                 _ => "the injected bug".to_owned(),
             };
             sentences.extend(change.or((!mechanism.is_empty()).then(|| format!("Cause: {mechanism}."))));

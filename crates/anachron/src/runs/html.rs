@@ -2,11 +2,16 @@
 
 use std::io::{self, Write};
 
+use anachron_analysis::views;
 use anachron_experiment::strategy;
-use anachron_page::{Coverage, Page, PropertyVerdict, View};
+use anachron_page::{Coverage, Page};
+use anachron_report::Style;
 use anachron_report::notice::Account;
+use anachron_scenario::Variant;
 
-use super::{Error, Layout, Report, Runner};
+use super::account::plain_account;
+use super::failure::{explained_failure, with_evidence};
+use super::{Error, Layout, Report, Runner, analysis};
 use crate::check::analysis::Wording;
 use crate::scenarios::built_in;
 
@@ -24,47 +29,28 @@ pub struct Html<'a> {
     printed: Option<(String, Account)>,
 }
 
-impl Report<'_> {
-    /// Prepares the HTML report. This runs each of the other variants with the [chosen seed](Runner::seed) or its own, except for those whose
-    /// strategy lacks an injected bug.
-    ///
-    /// If the run is long and has no [full trace](Runner::full_trace), the other variants are skipped to save time, and the
-    /// browser runs them on request. For a built-in scenario, they are skipped only if the trace is truncated.
-    ///
-    /// # Errors
-    /// Fails if another variant is invalid, or on an interrupt.
-    pub fn html(&self) -> Result<Html<'_>, Error> {
-        let source = self.source();
-        let variants = &source.scenario.variants;
-        let Runner { limits, full_trace, shared_seed, .. } = self.runner;
-        let is_cheap = self.run.trace().len() * (variants.len() - 1) <= MAX_OTHER_EVENTS;
-        let is_built_in = built_in(&source.scenario.id).is_some();
-        let shows_others = full_trace || self.traced_interval().is_none() && (is_cheap || is_built_in);
-        let others = variants.iter().filter(|variant| shows_others && variant.name != self.variant().name);
-        let others = others.filter(|other| source.has_injected_bugs(other)).map(|other| {
-            Runner::new(source, other)?
-                .seed(shared_seed.unwrap_or(other.seed))
-                .limits(limits)
-                .full_trace(full_trace)
-                .trace_labels(true)
-                .run(self.interrupt)
-        });
-        // The report's WebAssembly module has only the built-in strategies.
-        let is_editable = source.program.is_none()
-            && self.scenario_run().fits_in_browser()
-            && variants.iter().all(|variant| strategy::is_built_in(&variant.strategy.name));
-        Ok(Html { selected: self, others: others.collect::<Result<_, _>>()?, is_editable, printed: None })
-    }
-
-    /// Returns this run as one tab of a report.
-    pub(crate) fn view(&self, command: String) -> View<'_> {
-        let mut view = self.scenario_run().view(&self.nodes, command);
-        view.unanswered.clone_from(&self.unanswered.clients);
-        if let Some(failure) = self.leading_failure() {
-            (view.ruling, view.telling.explanation) = (Some(PropertyVerdict::from(&failure)), None);
-        }
-        view
-    }
+/// Implements [`Report::html`].
+pub(super) fn html<'a>(report: &'a Report<'a>) -> Result<Html<'a>, Error> {
+    let source = report.source();
+    let variants = &source.scenario.variants;
+    let Runner { limits, full_trace, shared_seed, .. } = report.runner;
+    let is_cheap = report.run.trace().len() * (variants.len() - 1) <= MAX_OTHER_EVENTS;
+    let is_built_in = built_in(&source.scenario.id).is_some();
+    let shows_others = full_trace || report.traced_interval().is_none() && (is_cheap || is_built_in);
+    let others = variants.iter().filter(|variant| shows_others && variant.name != report.variant().name);
+    let others = others.filter(|other| source.has_injected_bugs(other)).map(|other| {
+        Runner::new(source, other)?
+            .seed(shared_seed.unwrap_or(other.seed))
+            .limits(limits)
+            .full_trace(full_trace)
+            .trace_labels(true)
+            .run(report.interrupt)
+    });
+    // The report's WebAssembly module has only the built-in strategies.
+    let is_editable = source.program.is_none()
+        && views::fits_in_browser(&report.scenario_run())
+        && variants.iter().all(|variant| strategy::is_built_in(&variant.strategy.name));
+    Ok(Html { selected: report, others: others.collect::<Result<_, _>>()?, is_editable, printed: None })
 }
 
 impl Html<'_> {
@@ -112,50 +98,55 @@ impl Html<'_> {
         let selected_index = earlier.count().min(self.others.len());
         let mut reports: Vec<&Report<'_>> = self.others.iter().collect();
         reports.insert(selected_index, self.selected);
-        let views = reports.iter().map(|report| report.view(report.replay_command())).collect();
-        let coverage = reports.iter().map(|report| {
-            let mut coverage = report.scenario_run().coverage(&source.text);
-            coverage.cause = report.tested_cause(anachron_report::Style::default());
-            coverage.script = report.experiment().simulation_settings().script.as_ref().map(|script| {
-                let accounts = report.step_accounts(script, anachron_report::Style::default());
-                let mut figure = report.scenario_run().script_figure(script, &accounts);
-                figure.withdraw_captions(report.coverage.step_findings());
-                figure
-            });
-            (coverage.text, coverage.account) = match &self.printed {
-                Some(printed) if report.variant().name == self.selected.variant().name => printed.clone(),
-                _ if has_text => {
-                    let text =
-                        report.text_with_cause(coverage.cause.clone(), Layout::default(), Wording::default());
-                    let account = report.plain_account();
-                    (account.qualify(&text, anachron_report::Style::default()), account)
-                }
-                _ => Default::default(),
-            };
-            // The page takes the warnings from the account, which goes with the text.
-            let warnings = if coverage.text.is_empty() { report.warnings() } else { Vec::new() };
-            coverage.note = report.scenario_run().note_with_warnings(&report.coverage, &warnings);
-            coverage.traced = report.traced_interval();
-            coverage.failure =
-                report.explained_failure(false).map(|failure| report.with_evidence(failure, false));
-            if self.others.is_empty() {
-                let others = scenario.variants.iter().filter(|variant| variant.name != report.variant().name);
-                let pending = others.map(|variant| {
-                    let seed = report.runner.shared_seed.unwrap_or(variant.seed);
-                    (variant.name.clone(), seed, source.run_command(variant, seed))
-                });
-                coverage.pending_variants = pending.collect();
-            }
-            coverage
-        });
+
+        let tabs = reports.iter().map(|report| report.view(report.replay_command())).collect();
+        let coverage: Vec<Coverage> =
+            reports.iter().map(|report| self.analyse(report, &scenario.variants, has_text)).collect();
+
         let text = source.embedded_text(&scenario);
-        let editable_source = anachron_page::Source::Story { text: &text, name: &source.name };
         let page = Page {
             title: scenario.title.clone(),
-            views,
+            views: tabs,
             open: selected_index,
-            source: self.is_editable.then_some(editable_source),
+            source: self.is_editable.then(|| views::scenario_source(&text, &source.name)),
         };
-        write(&page, &coverage.collect::<Vec<_>>())
+        write(&page, &coverage)
+    }
+
+    /// Returns the parts of a run's analysis that its tab shows. The report has all of the `variants`.
+    fn analyse(&self, report: &Report<'_>, variants: &[Variant], has_text: bool) -> Coverage {
+        let (source, run, style) = (report.source(), &report.scenario_run(), Style::default());
+        let mut coverage = views::coverage_with_captions(run, &source.text);
+        coverage.cause = analysis::cause(report, style).cloned();
+        coverage.script = report.experiment().simulation_settings().script.as_ref().map(|script| {
+            let mut figure = views::script_figure(run, script, &report.step_accounts(script, style));
+            figure.withdraw_captions(report.coverage.step_findings());
+            figure
+        });
+        (coverage.text, coverage.account) = match &self.printed {
+            Some(printed) if report.variant().name == self.selected.variant().name => printed.clone(),
+            _ if has_text => {
+                let text = report.text(Layout::default(), Wording::default());
+                let account = plain_account(report);
+                (account.qualify(&text, style), account)
+            }
+            _ => Default::default(),
+        };
+
+        // The page takes the warnings from the account, which goes with the text.
+        let warnings = if coverage.text.is_empty() { report.warnings() } else { Vec::new() };
+        coverage.note = views::coverage_note(run, &report.coverage, &warnings);
+        coverage.traced = report.traced_interval();
+        coverage.failure =
+            explained_failure(report, false).map(|failure| with_evidence(report, failure, false));
+        if self.others.is_empty() {
+            let others = variants.iter().filter(|variant| variant.name != report.variant().name);
+            let pending = others.map(|variant| {
+                let seed = report.runner.shared_seed.unwrap_or(variant.seed);
+                (variant.name.clone(), seed, source.run_command(variant, seed))
+            });
+            coverage.pending_variants = pending.collect();
+        }
+        coverage
     }
 }

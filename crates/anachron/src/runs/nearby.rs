@@ -70,7 +70,7 @@ pub(super) struct Neighbourhood {
 
 impl Report<'_> {
     fn neighbourhood(&self) -> &Neighbourhood {
-        self.neighbourhood.get_or_init(|| self.search_neighbourhood().unwrap_or_default())
+        self.cache.neighbourhood.get_or_init(|| self.search_neighbourhood().unwrap_or_default())
     }
 
     fn search_neighbourhood(&self) -> Option<Neighbourhood> {

@@ -6,27 +6,21 @@ use anachron_scenario::{ExpectedVerdict, Strategy};
 use super::Report;
 use crate::scenarios::{built_in, catalogue_ids};
 
-impl Report<'_> {
-    /// Returns a sentence if the strategy may violate linearizability in other runs, with a built-in scenario in which it does.
-    pub(super) fn broken_promise(&self) -> Option<String> {
-        let (source, strategy) = (self.source(), &self.variant().strategy);
-        let declared = self.experiment().strategy.declared();
-        if declared.promises_linearizability(&source.scenario, self.variant())? {
-            return None;
-        }
-
-        // The catalogue knows the protocol under its built-in name.
-        let protocol = Strategy { name: declared.built_in_name()?.to_owned(), ..strategy.clone() };
-        let entry = source.strategies.iter().find(|entry| entry.name == strategy.name)?;
-        // The sentence of a script also goes on its slides, where a command is of no use.
-        let nearest = if source.scenario.has_steps() { None } else { nearest_violation(entry, &protocol) };
-        let example = nearest.map(|run| format!(": see `{} run {run}`", source.executable));
-        Some(format!(
-            "With these options, {} does not promise it{}.",
-            strategy.name,
-            example.unwrap_or_default()
-        ))
+/// Returns a sentence if the strategy may violate linearizability in other runs, with a built-in scenario in which it does.
+pub(super) fn broken_promise(report: &Report<'_>) -> Option<String> {
+    let (source, strategy) = (report.source(), &report.variant().strategy);
+    let declared = report.experiment().strategy.declared();
+    if declared.promises_linearizability(&source.scenario, report.variant())? {
+        return None;
     }
+
+    // The catalogue knows the protocol under its built-in name.
+    let protocol = Strategy { name: declared.built_in_name()?.to_owned(), ..strategy.clone() };
+    let entry = source.strategies.iter().find(|entry| entry.name == strategy.name)?;
+    // The sentence of a script also goes on its slides, where a command is of no use.
+    let nearest = if source.scenario.has_steps() { None } else { nearest_violation(entry, &protocol) };
+    let example = nearest.map(|run| format!(": see `{} run {run}`", source.executable));
+    Some(format!("With these options, {} does not promise it{}.", strategy.name, example.unwrap_or_default()))
 }
 
 /// Returns the arguments that run the built-in violation whose options differ least from those of `strategy`.

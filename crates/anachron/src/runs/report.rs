@@ -1,24 +1,29 @@
-//! A finished run and the checks that follow it.
+//! A finished run, with every method that reads, analyses or renders it.
 
+use std::fmt;
 use std::io::{self, Write};
+use std::ops::RangeInclusive;
 use std::sync::atomic::AtomicBool;
-use std::sync::{Arc, OnceLock};
 
+use anachron_analysis::{ScenarioRun, node_names, views};
 use anachron_experiment::assess::{AssessedRun, Expectation, Kind, Policy, Severity, Unanswered};
-use anachron_experiment::{Coverage, Experiment};
+use anachron_experiment::{Coverage, CoverageWarning, Experiment};
 use anachron_history::write_json_lines;
-use anachron_page::{ScenarioRun, node_names};
-use anachron_report::{Cause, Failure, NodeName, ReportInput, jsonl};
-use anachron_scenario::{Claims, ExpectedVerdict, Variant};
-use anachron_trace::{Investigation, NoopObserver};
+use anachron_page::{PropertyVerdict, View};
+use anachron_report::notice::Account;
+use anachron_report::script::StepAccount;
+use anachron_report::{NodeName, ReportInput, jsonl};
+use anachron_run_output::{self as output, AfterHealing, Statistics};
+use anachron_scenario::{Claims, ExpectedVerdict, Script, Variant};
+use anachron_trace::NoopObserver;
 use anachron_vocabulary::VirtualTime;
 
-use super::nearby::Neighbourhood;
-use super::{Error, Runner};
+use super::example::{self, Example};
+use super::failure::{explained_failure, leading_failure, with_evidence};
+use super::{Advice, Error, Html, Layout, Runner, account, advice, analysis, html, json};
 use crate::Run;
 use crate::check::analysis::{
-    Deadline, Isolation, IsolationOptions, Levels, Verification, Wording, check_levels, verify_objects,
-    with_initial_writes,
+    Deadline, Levels, Verification, Wording, check_levels, verify_objects, with_initial_writes,
 };
 use crate::check::{self, AnomalyKind, ConsistencyLevel, Style, Syntax, VerdictKind};
 use crate::scenarios::Source;
@@ -78,11 +83,8 @@ pub struct Report<'a> {
     pub(super) nodes: Vec<NodeName>,
     variant: Variant,
     pub(super) traced_interval: Option<(VirtualTime, VirtualTime)>,
-    deadline: Deadline<'a>,
-    isolation: OnceLock<Option<Isolation>>,
-    pub(super) neighbourhood: OnceLock<Neighbourhood>,
-    pub(super) broken_guarantee: OnceLock<Option<Failure>>,
-    pub(super) investigation: OnceLock<Arc<Investigation>>,
+    pub(super) deadline: Deadline<'a>,
+    pub(super) cache: analysis::Cache,
 }
 
 impl<'a> Report<'a> {
@@ -104,10 +106,7 @@ impl<'a> Report<'a> {
             nodes: node_names(&source.scenario.cluster),
             run: Run { trial: result, events: trace.events, explanation },
             traced_interval: trace.part,
-            isolation: OnceLock::new(),
-            neighbourhood: OnceLock::new(),
-            broken_guarantee: OnceLock::new(),
-            investigation: OnceLock::new(),
+            cache: analysis::Cache::default(),
             runner,
             interrupt,
             unanswered,
@@ -224,7 +223,8 @@ impl<'a> Report<'a> {
 
     /// Checks the weaker consistency levels, or the isolation levels of transactions. Returns a table and its JSON records.
     pub fn levels(&self, wording: Wording, on_level: impl FnMut(ConsistencyLevel)) -> (String, Vec<String>) {
-        let (id, history, isolation) = (&self.source().scenario.id, self.run.history(), self.isolation());
+        let (id, history, isolation) =
+            (&self.source().scenario.id, self.run.history(), analysis::isolation(self));
         let (options, verdict) = (&self.experiment().options, &self.run.trial.verdict);
         let results = &check_levels(history, options, verdict, &self.deadline, on_level);
         let wording = Wording { interrupted: self.deadline.is_interrupted(), ..wording };
@@ -273,6 +273,122 @@ impl<'a> Report<'a> {
         Err(Error::Nondeterministic(difference))
     }
 
+    /// Returns what the run has exercised. Unless the run is long, this repeats it without each option and injected bug, to see
+    /// whether that has changed it.
+    pub fn coverage(&self) -> Coverage {
+        analysis::coverage(self, true).clone()
+    }
+
+    /// Returns the reasons to doubt that the run has tested its scenario.
+    pub fn warnings(&self) -> Vec<CoverageWarning> {
+        self.coverage.warnings()
+    }
+
+    /// Describes each step, and marks what the script states about it.
+    pub fn step_accounts(&self, script: &Script, style: Style) -> Vec<StepAccount> {
+        analysis::step_accounts(self, script, style)
+    }
+
+    /// Renders the verdict and its evidence. Failures of any kind are shown in every layout.
+    ///
+    /// The first output that needs the cause or the nearby failures repeats the run to find them. Later outputs reuse them.
+    pub fn text(&self, layout: Layout, wording: Wording) -> String {
+        let analysis = analysis::for_text(self, layout, wording.style);
+        output::text(&self.recorded(), &analysis, layout, wording)
+    }
+
+    /// Renders only the verdict, the timeline, the evidence and the cause, to illustrate a scenario's description.
+    pub fn summary(&self, style: Style) -> String {
+        output::summary(&self.recorded(), analysis::cause(self, style), analysis::unkept_promise(self), style)
+    }
+
+    /// Renders the numbers of operations and messages, and whether the replicas converge and make progress after healing.
+    pub fn statistics(&self, style: Style) -> String {
+        let run = &self.run.trial.run;
+        let after_healing = run
+            .rest
+            .as_ref()
+            .map(|state| AfterHealing { converged: state.convergence(), progressed: state.progressed });
+        let statistics = Statistics { sent: run.statistics.sent, lost: run.statistics.lost(), after_healing };
+        output::statistics_text(&self.recorded(), &statistics, style)
+    }
+
+    /// Renders every message of an interval, and each node's log at its end. Without an interval, gives an overview of a script.
+    pub fn messages_text(
+        &self,
+        interval: Option<&RangeInclusive<VirtualTime>>,
+        style: Style,
+    ) -> Option<String> {
+        output::messages_text(&self.recorded(), interval, style)
+    }
+
+    /// Describes a shrunk version of a long run that has failed. Empty for any other run.
+    pub fn small_example(&self, style: Style) -> String {
+        let Example { description, command } = self.labelled_example(&self.runner.variant.name, style);
+        description + &command
+    }
+
+    /// Returns a JSON record for each operation and each step of the walkthrough, and then for the explanation.
+    pub fn json_details(&self) -> impl Iterator<Item = String> {
+        let cause = analysis::cause(self, Style::default());
+        let failure = explained_failure(self, false).map(|failure| with_evidence(self, failure, false));
+        output::json_details(self.report_input(), cause, failure.as_ref())
+    }
+
+    /// Returns the account of the run, which decides whether it passes. If `is_strict`, a warning fails it.
+    ///
+    /// `shown` is the layout of the run's text, if a person reads that. The warnings then get remedies, which take further runs.
+    pub fn account(
+        &self,
+        expectation: Option<Expectation>,
+        is_strict: bool,
+        shown: Option<Layout>,
+        style: Style,
+    ) -> Account {
+        account::account(self, expectation, is_strict, shown, style)
+    }
+
+    /// Suggests a fix after a failure, or a variant that shows the anomaly after a pass.
+    ///
+    /// `seed` is the seed that the user chose, if any. Without one, following the advice uses the other variant's own
+    /// seed, so a fix must pass with that seed as well as with this run's.
+    pub fn advice(&self, seed: Option<u64>) -> Option<Advice<'a>> {
+        advice::advice(self, seed)
+    }
+
+    /// Suggests a strategy that has been seen to prevent a script's violation.
+    pub fn strategy_to_try(&self) -> Option<&'static str> {
+        advice::strategy_to_try(self)
+    }
+
+    /// Runs another variant of this scenario, with the same overrides. Returns `None` if it cannot run, if this run
+    /// was too long to repeat unasked, or if it would start a node program.
+    pub fn run_variant(&self, variant: &'a Variant, seed: u64) -> Option<Self> {
+        advice::run_variant(self, variant, seed)
+    }
+
+    /// Returns the parts of a [`small_example`](Self::small_example), for a run that is called `label`.
+    pub(crate) fn labelled_example(&self, label: &str, style: Style) -> Example {
+        example::labelled_example(self, label, style)
+    }
+
+    /// Returns the `run` record, which has the verdict, the failures and the replay command.
+    pub fn json_summary(&self) -> String {
+        json::json_summary(self)
+    }
+
+    /// Prepares the HTML report. This runs each of the other variants with the [chosen seed](Runner::seed) or its own, except for those whose
+    /// strategy lacks an injected bug.
+    ///
+    /// If the run is long and has no [full trace](Runner::full_trace), the other variants are skipped to save time, and the
+    /// browser runs them on request. For a built-in scenario, they are skipped only if the trace is truncated.
+    ///
+    /// # Errors
+    /// Fails if another variant is invalid, or on an interrupt.
+    pub fn html(&self) -> Result<Html<'_>, Error> {
+        html::html(self)
+    }
+
     /// Writes the history as JSON Lines, in the format that [`check`] reads.
     ///
     /// # Errors
@@ -300,24 +416,6 @@ impl<'a> Report<'a> {
         self.variant.clone_from(self.runner.variant);
     }
 
-    /// Classifies a history of transactions by isolation level, on first use.
-    pub(super) fn isolation(&self) -> Option<&Isolation> {
-        let check = || {
-            let history = Some(self.run.history()).filter(|history| !history.is_vacuous())?;
-            let isolation_options =
-                IsolationOptions { expected: None, all_levels: self.runner.all_levels, needs_verdict: false };
-            let checked = Isolation::check(
-                history,
-                &self.experiment().options,
-                isolation_options,
-                &self.deadline,
-                drop,
-            );
-            Some(checked.ok()?.1)
-        };
-        self.isolation.get_or_init(check).as_ref()
-    }
-
     /// Returns the input for rendering captions and HTML.
     pub(crate) fn scenario_run(&self) -> ScenarioRun<'_> {
         ScenarioRun {
@@ -331,18 +429,47 @@ impl<'a> Report<'a> {
         }
     }
 
-    /// Derives the cause of the violation, if there is one. A node program is too slow to replay.
-    pub(super) fn tested_cause(&self, style: Style) -> Option<Cause> {
-        self.scenario_run().cause(
-            &self.report_input(),
-            self.experiment(),
-            self.source().program.is_none(),
-            style,
-        )
-    }
-
     /// Returns the input for rendering timelines and explanations.
     pub(crate) fn report_input(&self) -> ReportInput<'_> {
         self.scenario_run().report_input(&self.nodes)
+    }
+
+    /// Returns the input for rendering text.
+    pub(super) fn recorded(&self) -> output::Run<'_> {
+        output::Run {
+            input: self.report_input(),
+            clients: &self.source().scenario.clients,
+            unanswered: &self.unanswered.clients,
+            is_truncated: self.traced_interval.is_some(),
+        }
+    }
+
+    /// Returns this run as one tab of an HTML report.
+    pub(crate) fn view(&self, command: String) -> View<'_> {
+        let mut view =
+            views::view(&self.scenario_run(), &self.nodes, self.unanswered.clients.clone(), command);
+        if let Some(failure) = leading_failure(self) {
+            (view.ruling, view.telling.explanation) = (Some(PropertyVerdict::from(&failure)), None);
+        }
+        view
+    }
+
+    /// Returns whether the scenario lists every operation.
+    pub(super) fn is_scripted(&self) -> bool {
+        self.recorded().is_scripted()
+    }
+
+    /// Says what became of the scripted operations that a warning is about.
+    pub(super) fn account_of(&self, warning: &CoverageWarning, style: Style) -> Option<String> {
+        let is_selected = |name: &str| warning.is_about_operations() && name == warning.name;
+        output::unsuccessful_summary(&self.recorded(), &is_selected, style)
+    }
+}
+
+impl fmt::Display for Report<'_> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let account = account::plain_account(self);
+        let text = account.qualify(&self.text(Layout::default(), Wording::default()), Style::default());
+        f.write_str(&(text + &account.all_remarks()))
     }
 }

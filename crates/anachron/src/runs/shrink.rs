@@ -3,9 +3,9 @@
 use std::num::NonZeroUsize;
 use std::sync::atomic::{AtomicBool, Ordering};
 
+use anachron_analysis::{ScenarioRun, node_names, tested_cause};
 use anachron_experiment::assess::{Assessor, UNANSWERED, Variants};
 use anachron_experiment::shrink::{Constraints, declare_results};
-use anachron_page::{ScenarioRun, node_names};
 use anachron_report::{Cause, Style};
 use anachron_scenario::{Scenario, Variant};
 use anachron_trace::TraceLimits;
@@ -152,8 +152,9 @@ impl Runner<'_> {
             original: None,
         };
         let nodes = node_names(&scenario.cluster);
-        let cause =
-            |can_replay| run.cause(&run.report_input(&nodes), &experiment, can_replay, Style::default());
+        let cause = |can_replay| {
+            tested_cause(&run, &run.report_input(&nodes), &experiment, can_replay, Style::default())
+        };
         if let Some(wanted) = wanted
             && !cause(false)?.may_keep_mechanism_of(wanted)
         {

@@ -132,6 +132,7 @@ fn history_figure(file: &str, model: &str, initial: Option<&str>) -> Option<Stri
         command: check_command(name, model, initial),
         run: None,
         ruling: None,
+        invariant_titles: &[],
     };
     let source = Some(anachron_page::Source::History { history, options });
     let page = Page { title: name.to_owned(), views: vec![view], open: 0, source };

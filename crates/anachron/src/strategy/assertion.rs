@@ -6,12 +6,13 @@ use std::sync::mpsc::{self, RecvTimeoutError};
 use std::time::{Duration, Instant};
 use std::{env, thread};
 
+use anachron_analysis::{ScenarioRun, investigation, node_names, views};
 use anachron_check::assertion::{report_path, save_report};
 use anachron_experiment::assess::{AssessedRun, Assessment, Assessor, Recording, Requirements};
 use anachron_experiment::catalogue::{declare_failure, declare_idle_parts};
 use anachron_experiment::shrink::{Settings, Shrinker, Shrunk};
 use anachron_experiment::{Experiment, RunResult};
-use anachron_page::{Page, ScenarioRun, node_names};
+use anachron_page::Page;
 use anachron_report::number::count;
 use anachron_report::{Cause, FailureTrace, ReportInput, Style, Window, timeline};
 use anachron_scenario::{Against, Checks};
@@ -147,10 +148,12 @@ impl Campaign {
             original: None,
         };
         // The browser build of the simulator does not contain this replica, so the report cannot rerun the scenario.
-        let (mut view, mut coverage) = (run.view(&nodes, replay.to_owned()), run.coverage(""));
+        let mut view = views::view(&run, &nodes, run.unanswered().clients, replay.to_owned());
+        let mut coverage = views::coverage(&run);
         let failure = run.failure().filter(|failure| explanation.is_none() || failure.time().is_some());
-        let failure =
-            failure.or_else(|| run.counterexample()).map(|failure| run.with_evidence(failure, experiment));
+        let failure = failure
+            .or_else(|| investigation::counterexample(&run))
+            .map(|failure| investigation::with_evidence(&run, failure, experiment));
         coverage.failure.clone_from(&failure);
         if is_consistent {
             view.ruling = coverage.failure.as_ref().map(Into::into);

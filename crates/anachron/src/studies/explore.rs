@@ -2,10 +2,10 @@
 
 use std::time::Instant;
 
+use anachron_analysis::notices;
 use anachron_checker::explain::AnomalyKind;
 use anachron_experiment::explore::{self, Outcome, Progress, Report, Scope, Start, Violation};
 use anachron_experiment::watch::invariant_title;
-use anachron_page::notices;
 use anachron_report::notice::{Account, Notice, Shown, Subject};
 use anachron_report::number::count;
 use anachron_report::{Style, jsonl, text};

@@ -7,10 +7,10 @@
 //!
 //! The first kind is part of the result's text. The second follows it, and only matters if no bug was found.
 
+use anachron_analysis::notices::of_coverage;
 use anachron_experiment::CoverageWarning;
 use anachron_experiment::assess::Severity;
 use anachron_experiment::metrics::Distortion;
-use anachron_page::notices::of_coverage;
 use anachron_report::notice::{Level, Notice, Shown};
 use anachron_report::number::{count, thousands};
 

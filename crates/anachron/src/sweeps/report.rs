@@ -4,6 +4,7 @@ mod findings;
 mod result;
 mod seeds;
 
+use anachron_analysis::views::option_choices;
 use anachron_experiment::campaign::{self, Generator};
 use anachron_page::grid::{self, Grid, ReplayTemplate, Subject};
 use anachron_report::Style;
@@ -22,7 +23,12 @@ impl Results {
     /// # Errors
     /// Fails if a row's settings do not apply to `source`.
     pub fn grid(&self, source: Option<&Source>, executable: &str, style: Style) -> Result<Grid, Error> {
-        let mut grid = Grid { title: self.scenario().to_owned(), has_seeds: true, ..Grid::default() };
+        let mut grid = Grid {
+            title: self.scenario().to_owned(),
+            has_seeds: true,
+            choices: option_choices().clone(),
+            ..Grid::default()
+        };
         let sources: Vec<_> = match source {
             Some(source) => {
                 sources_of_rows(source, &self.header, Some((&self.header, &self.progress.tallies)))

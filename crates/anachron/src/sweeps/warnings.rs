@@ -3,10 +3,10 @@
 //! Each has a name by which `allow_idle` accepts it. Three doubts could change the result, and are therefore failures: a false
 //! statement in a script, a run that was cut short, and an unfinished sweep. The last two cannot be accepted.
 
+use anachron_analysis::notices::{self, of_warning};
 use anachron_experiment::CUT_SHORT;
 use anachron_experiment::assess::{Severity, UNANSWERED};
 use anachron_history::describe_unanswered;
-use anachron_page::notices::{self, of_warning};
 use anachron_report::notice::{Failure, Level, Notice};
 use anachron_report::number::{count, thousands};
 

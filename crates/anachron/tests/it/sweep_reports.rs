@@ -54,7 +54,7 @@ fn open(grid: &Grid, run: &Run) -> Json {
             "do": action, "story": scenario, "variant": subject.variant, "seed": run.seed.to_string(),
             "named": subject.chaos, "assess": true,
         });
-        serde_json::from_slice(&anachron_page::handle_request(request.to_string().as_bytes()).unwrap())
+        serde_json::from_slice(&anachron_browser::handle_request(request.to_string().as_bytes()).unwrap())
             .unwrap()
     };
     let mut scenario = grid.scenarios[subject.scenario.unwrap()].clone();

@@ -34,16 +34,18 @@ const SLIDE_RATIO: f64 = 16.0 / 9.0;
 /// The figure of a script's run.
 #[derive(Clone, Debug)]
 pub struct ScriptFigure {
-    pub(crate) title: String,
+    /// The title of the script.
+    pub title: String,
     /// The strategy, with its options and injected bugs.
-    pub(crate) strategy: String,
-    pub(crate) diagram: Diagram,
+    pub strategy: String,
+    /// The lanes, arrows and tables of the steps.
+    pub diagram: Diagram,
     /// The script's own words for the start, for each step and for the verdict, as far as they describe this run.
-    pub(crate) captions: Vec<String>,
+    pub captions: Vec<String>,
     /// How many nanoseconds each node's clock is ahead, at the start and after each step.
-    pub(crate) skews: Vec<Vec<i64>>,
+    pub skews: Vec<Vec<i64>>,
     /// What the browser needs to edit the script.
-    pub(crate) source: Json,
+    pub source: Json,
 }
 
 impl ScriptFigure {

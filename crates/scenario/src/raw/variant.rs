@@ -27,7 +27,7 @@ pub(crate) struct Variant {
     walkthrough: Option<Walkthrough>,
 }
 
-/// Captions for the HTML report. They do not affect a run, so `anachron-page` reads them from the file's text.
+/// Captions for the HTML report. They do not affect a run, so `anachron-analysis` reads them from the file's text.
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
 #[allow(dead_code)] // Only validated here.

@@ -5,10 +5,10 @@
 //! a crash had no effect in any run         ─▶  failure at the variant's `expect`
 //! ```
 
+use anachron_analysis::notices::{self, of_coverage};
 use anachron_experiment::assess::Evidence;
 use anachron_experiment::catalogue::{Mismatch, Warning};
 use anachron_experiment::watch::invariant_title;
-use anachron_page::notices::{self, of_coverage};
 use anachron_report::notice::{Failure, Level, Notice, Shown};
 use anachron_scenario::ScenarioError;
 use anachron_sim::PANIC_INVARIANT;

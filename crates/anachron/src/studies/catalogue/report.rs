@@ -2,6 +2,7 @@
 
 use std::sync::atomic::AtomicBool;
 
+use anachron_analysis::views::option_choices;
 use anachron_page::grid::{self, Cell, Finding, Grid, Row, Run, Section, Subject};
 use anachron_report::Style;
 use anachron_report::notice::{self, Account, Level};
@@ -24,8 +25,13 @@ impl CatalogueResults<'_> {
         let deck: Vec<&str> =
             totals.lines().chain(["Each cell is a variant with its expected result."]).collect();
         let headline = account.headline(Style::default());
-        let mut grid =
-            Grid { title: "Catalogue".to_owned(), headline, deck: deck.join(". "), ..Grid::default() };
+        let mut grid = Grid {
+            title: "Catalogue".to_owned(),
+            headline,
+            deck: deck.join(". "),
+            choices: option_choices().clone(),
+            ..Grid::default()
+        };
 
         // The cell of a variant adds its own findings, because those can open a run.
         let is_variant = |subject: &notice::Subject| {

@@ -117,6 +117,7 @@ impl Report {
                 command: command.to_owned(),
                 run: None,
                 ruling: self.guarantee_ruling(),
+                invariant_titles: &[],
             };
             emit(&Page { title: name.clone(), views: vec![view], open: 0, source }, &[coverage])
         };

@@ -129,7 +129,7 @@ fn shrunk_failure_of_any_search_passes() {
 }
 
 fn send(request: &Json) -> Json {
-    let response = anachron_page::handle_request(request.to_string().as_bytes()).expect("a valid request");
+    let response = anachron_browser::handle_request(request.to_string().as_bytes()).expect("a valid request");
     serde_json::from_slice(&response).expect("JSON")
 }
 

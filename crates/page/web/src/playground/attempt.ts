@@ -117,7 +117,7 @@ export type Violation = Pick<View, "headline" | "deck" | "proof" | "cause" | "nu
   orders: number[][];
 };
 
-/** The response to a `play` request. See `crates/page/src/playground.rs`. */
+/** The response to a `play` request. See `crates/browser/src/playground.rs`. */
 interface PlayResponse {
   view: View;
   captions: Caption[];

@@ -278,7 +278,7 @@ export class ScriptEditor {
     const text = withoutStaleComments(typed, [this.options.text, ...this.options.examples.values()]);
     this.wasm.dropQueued(TAG);
 
-    // See `crates/page/src/script/request.rs`.
+    // See `crates/browser/src/script.rs`.
     const params = { do: "script", ...this.drafts.current, text, width };
     const response = await this.wasm.request<ScriptResponse>(TAG, params, true);
     if (response === undefined) return undefined;
