@@ -99,7 +99,7 @@ pub fn scenario_source<'a>(text: &'a str, name: &'a str) -> Source<'a> {
 }
 
 /// Returns the values of each option that has a fixed set of them, by built-in strategy and option.
-pub fn option_choices<'a>() -> &'a Json {
+pub fn option_choices() -> &'static Json {
     static CHOICES: LazyLock<Json> =
         LazyLock::new(|| built_in_strategies().iter().map(|entry| (entry.name, choices_of(entry))).collect());
     &CHOICES
