@@ -75,16 +75,6 @@
 //! | `serde` | no | `Serialize` and `Deserialize` for requests, operations and values |
 //!
 //! If you only check histories, use `default-features = false, features = ["html"]` for a much shorter build.
-//!
-//! # Source files
-//!
-//! | Topic | Location |
-//! |---|---|
-//! | Totals, shards, and confirming saved runs | `sweeps/run.rs` and `sweeps/saved.rs` |
-//! | The text summary of a sweep | `sweeps/text/` |
-//! | Adding a node program to the strategies, and fitting it to a scenario | `programs/table.rs` and `programs/timing.rs` |
-//! | Passing the states that programs report to the invariant monitor | `programs/invariants.rs` |
-//! | The findings of a node program and of a cluster | `programs/assessment.rs` and `cluster/run.rs` |
 
 /// Compiles the example in the README.
 #[cfg(doctest)]
@@ -96,38 +86,18 @@ struct Readme;
 #[doc = include_str!("../../../docs/rust.md")]
 struct Guide;
 
-/// Includes a text file, given its path from the top of the repository (see `build.rs`).
-#[cfg(feature = "simulation")]
-macro_rules! embedded {
-    ($path:expr) => {
-        include_str!(concat!(env!("ANACHRON_EMBEDDED"), "/", $path))
-    };
-}
-
 #[cfg(feature = "simulation")]
 pub mod artefact;
 #[cfg(feature = "clusters")]
 pub mod cluster;
 #[cfg(feature = "simulation")]
-mod coverage_text;
-#[cfg(feature = "simulation")]
-mod evaluator;
-#[cfg(feature = "simulation")]
-mod grouping;
-#[cfg(feature = "simulation")]
 pub mod output;
 #[cfg(feature = "programs")]
 pub mod programs;
 #[cfg(feature = "simulation")]
-mod records;
-#[cfg(feature = "simulation")]
 pub mod runs;
 #[cfg(feature = "simulation")]
 pub mod scenarios;
-#[cfg(feature = "simulation")]
-mod sha256;
-#[cfg(feature = "simulation")]
-mod simulation;
 #[cfg(feature = "site")]
 pub mod site;
 #[cfg(feature = "simulation")]
@@ -138,16 +108,16 @@ pub mod studies;
 pub mod sweeps;
 #[cfg(feature = "simulation")]
 #[doc(hidden)] // only for `anachron-cli`
-pub mod text_file;
+pub use anachron_output::text_file;
 pub mod types;
 
 #[doc(inline)]
-pub use anachron_check::{check, record, stream};
+pub use anachron_history_check::{check, record, stream};
 #[cfg(feature = "html")]
 #[doc(hidden)] // only for `anachron-cli`
 pub use anachron_page::timeline_svg;
 #[cfg(feature = "simulation")]
-pub use simulation::*;
+pub use anachron_run::simulation::*;
 
 #[doc(hidden)] // only for `anachron-cli`
-pub use anachron_check::memory;
+pub use anachron_history_check::memory;

@@ -149,25 +149,22 @@ mod findings;
 mod initial_values;
 
 pub use anachron_experiment::campaign::{Cause, Coverage, Generator};
-pub use anachron_experiment::strategy::description;
-pub use anachron_experiment::strategy::mode::{Clocks, Convergence, Crashes, Mode, RequiredLinks, Retries};
-pub use anachron_experiment::strategy::watchdog;
-pub use anachron_experiment::strategy::{
-    BugDoc, Configure, Configured, Declared, OptionDoc, OptionError, Options, Strategy, StrategyEntry,
-    built_in_strategies,
-};
 pub use anachron_node::driver::Driver;
 pub use anachron_node::{
-    Answer, Applied, AuditedBallot, AuditedLog, Claim, Context, Datum, Disk, LogOutline, OperatorCommand,
-    Position, Property, Quorums, Random, Refusal, Replica, Request, RequestId, State, Summary, View, Voters,
+    Answer, Applied, AuditedBallot, AuditedLog, Claim, Context, Datum, Disk, DiskError, DiskErrorAction,
+    IgnoredCommand, LogOutline, OperatorCommand, Position, Property, Quorums, Random, Refusal, Replica,
+    Request, RequestId, State, StepFact, Summary, View, Voters,
 };
-pub use anachron_node::{DiskError, DiskErrorAction, IgnoredCommand, StepFact};
 pub use anachron_scenario::{Check, Model, Scenario};
+pub use anachron_strategies::mode::{Clocks, Convergence, Crashes, Mode, RequiredLinks, Retries};
+pub use anachron_strategies::{
+    BugDoc, Configure, Configured, Declared, OptionDoc, OptionError, Options, Strategy, StrategyEntry,
+    built_in_strategies, description, watchdog,
+};
 pub use anachron_vocabulary::{
     ClientId, DecodeError, Initial, Interactive, Key, NodeId, Operation, Reply, Step, Value, VirtualDuration,
     VirtualTime,
 };
-
 pub use campaign::{Campaign, CampaignError, campaign};
 pub use findings::{Failure, FailureKind, Findings};
 

@@ -22,6 +22,7 @@ pub mod verdict {
 /// The parts of a [`RunResult`](crate::RunResult), and of the results of sweeps and shrinking.
 #[cfg(feature = "simulation")]
 pub mod run {
+    pub use anachron_environment::{Environment, FinalProbes, LinkOverride};
     pub use anachron_experiment::assess::{Assessment, Finding, Unanswered};
     pub use anachron_experiment::metrics::MetricValue;
     pub use anachron_experiment::reproduce::Bound;
@@ -30,7 +31,6 @@ pub mod run {
     pub use anachron_experiment::watch::InvariantViolation;
     pub use anachron_experiment::watch::metrics::{Side, TraceMetrics};
     pub use anachron_sim::{Ending, FinalState, ProbeResults, Run, Statistics};
-    pub use anachron_world::{Environment, FinalProbes, LinkOverride};
 }
 
 /// The events of a run, and the state that replicas report in them.
@@ -43,7 +43,7 @@ pub mod trace {
 /// The parts of a strategy's [`Mode`](crate::strategy::Mode).
 #[cfg(feature = "simulation")]
 pub mod mode {
-    pub use anachron_experiment::strategy::mode::{
+    pub use anachron_strategies::mode::{
         Cluster, Consistency, Formula, Level, NodePosition, Object, PaperCost, RequestTargets, RequiredLinks,
         Violation,
     };

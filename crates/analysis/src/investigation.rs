@@ -6,10 +6,10 @@ use std::sync::atomic::AtomicBool;
 use anachron_checker::{Budget, Guarantee};
 use anachron_experiment::Experiment;
 use anachron_experiment::assess::{Finding, Kind, LINEARIZABILITY};
-use anachron_experiment::strategy::Mode;
 use anachron_experiment::watch::Investigator;
 use anachron_history::History;
 use anachron_report::Failure;
+use anachron_strategies::Mode;
 use anachron_trace::Investigation;
 use anachron_vocabulary::{OperationId, VirtualTime};
 

@@ -6,18 +6,18 @@ mod script;
 use std::sync::LazyLock;
 
 use anachron_checker::VerdictKind;
-use anachron_experiment::strategy::{OptionType, StrategyEntry, built_in_strategies, is_built_in};
 use anachron_experiment::watch::INVARIANT_TITLES;
 use anachron_experiment::{CoverageWarning, Experiment};
 use anachron_page::{Coverage, PropertyVerdict, Source, View};
 use anachron_report::text::sanitize;
 use anachron_report::{NodeName, Style};
 use anachron_scenario::{ClockSettings, Scenario};
+use anachron_strategies::{OptionType, StrategyEntry, built_in_strategies, is_built_in};
+use captions::read_captions;
+pub use script::script_figure;
 use serde_json::Value as Json;
 
 use crate::ScenarioRun;
-use captions::read_captions;
-pub use script::script_figure;
 
 /// The step limit of a run in the browser. This many steps take about half a second there.
 pub const MAX_STEPS: u64 = 400_000;

@@ -10,9 +10,9 @@
 
 use anachron_experiment::check::Limits;
 use anachron_experiment::explore::{Exploration, ExploreError, Outcome, Progress, Settings, explore};
-use anachron_experiment::strategy::built_in_strategies;
 use anachron_report::number::count;
 use anachron_scenario::{Scenario, Variant};
+use anachron_strategies::built_in_strategies;
 use serde_json::{Value as Json, json};
 
 use crate::derived_run;

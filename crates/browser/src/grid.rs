@@ -4,8 +4,8 @@ use anachron_analysis::ScenarioRun;
 use anachron_analysis::investigation::broken_guarantee;
 use anachron_experiment::assess::Kind;
 use anachron_experiment::campaign::{self, Generator, Runner};
-use anachron_experiment::strategy;
 use anachron_page::{Coverage, PropertyVerdict, View};
+use anachron_strategies as strategy;
 use serde_json::{Value as Json, json};
 
 use crate::requests::PreparedRun;

@@ -21,10 +21,10 @@ use anachron_checker::explain::explain_first;
 use anachron_checker::testing::{TestRng, random_history};
 use anachron_checker::{CheckOptions, Model, check};
 use anachron_experiment::check::Limits;
-use anachron_experiment::strategy::built_in_strategies;
 use anachron_experiment::{ENGINE, Experiment, campaign};
 use anachron_page::data;
 use anachron_scenario::Scenario;
+use anachron_strategies::built_in_strategies;
 use anachron_trace::{Fingerprint, FingerprintHasher};
 
 /// The number of runs per mode: about one for each cluster configuration in its campaign.

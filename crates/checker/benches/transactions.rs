@@ -15,7 +15,7 @@ use std::time::Instant;
 use anachron_checker::testing::TestRng;
 use anachron_checker::transactions::check_and_classify;
 use anachron_checker::{Budget, CheckOptions, Model, VerdictKind};
-use anachron_history::parse;
+use anachron_formats::parse;
 
 const CLIENTS: u64 = 20;
 /// The number of writes after which a register is replaced by a new one.

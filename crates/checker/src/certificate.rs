@@ -5,7 +5,7 @@
 //! use anachron_checker::{CheckOptions, Model, check};
 //!
 //! let line = br#"{"client": "A", "operation": "write", "argument": 1, "call": 0, "return": 10}"#;
-//! let history = anachron_history::parse(line, None)?.history;
+//! let history = anachron_formats::parse(line, None)?.history;
 //! let options = CheckOptions::new(Model::Register);
 //! let claim = Claim::new(&history, &options, &check(&history, &options)?);
 //! assert_eq!(claim.verify(&history)?.linearizations, 1);

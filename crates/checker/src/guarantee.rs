@@ -7,7 +7,7 @@
 //! // B reads 0 after A's write of 1 has returned, which only real-time order forbids.
 //! let lines = r#"{"client": "A", "operation": "write", "argument": 1, "call": 0, "return": 10}
 //!                {"client": "B", "operation": "read", "result": 0, "call": 20, "return": 30}"#;
-//! let history = anachron_history::parse(lines.as_bytes(), None)?.history;
+//! let history = anachron_formats::parse(lines.as_bytes(), None)?.history;
 //! let options = CheckOptions::new(Model::Register).initial(0.into());
 //! for (name, state) in [("regular", State::Violated), ("causal", State::Holds)] {
 //!     let guarantee = Guarantee::from_name(name).unwrap();
@@ -22,11 +22,11 @@ mod eventual;
 
 use std::fmt;
 
+pub use check::GuaranteeResult;
+
 use crate::Model;
 use crate::levels::Level;
 use crate::transactions::IsolationLevel;
-
-pub use check::GuaranteeResult;
 
 /// The consistency levels that need no parameter, apart from linearizability.
 const LEVELS: [(&str, Level); 13] = [

@@ -7,7 +7,7 @@
 //! // B reads 0 after A's write of 1 has returned.
 //! let lines = r#"{"client": "A", "operation": "write", "argument": 1, "call": 0, "return": 10}
 //!                {"client": "B", "operation": "read", "result": 0, "call": 20, "return": 30}"#;
-//! let history = anachron_history::parse(lines.as_bytes(), None).unwrap().history;
+//! let history = anachron_formats::parse(lines.as_bytes(), None).unwrap().history;
 //! let options = CheckOptions::new(Model::Register).initial(0.into());
 //! assert_eq!(naive::linearization(&history, &options), None);
 //! ```

@@ -262,7 +262,7 @@ fn to_multi_register(record: &mut Record, register: &str) -> bool {
 
 #[cfg(test)]
 mod tests {
-    use anachron_history::parse;
+    use anachron_formats::parse;
 
     use super::*;
     use crate::{CheckOptions, VerdictKind, check};

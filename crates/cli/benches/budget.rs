@@ -12,7 +12,8 @@ use std::time::Instant;
 
 use anachron_checker::Model;
 use anachron_checker::testing::{Mvcc, Shape, initial, inject_violation, linearizable};
-use anachron_history::{History, write_json_lines};
+use anachron_formats::write_json_lines;
+use anachron_history::History;
 use serde_json::{Value, json};
 
 const BUDGET_MS: u32 = 1_000;

@@ -21,7 +21,8 @@ use std::process::Command;
 
 use anachron_checker::Model;
 use anachron_checker::testing::{Shape, initial, linearizable};
-use anachron_history::{History, Names, write_json_lines};
+use anachron_formats::write_json_lines;
+use anachron_history::{History, Names};
 use anachron_vocabulary::{Operation, Outcome, Reply, Value};
 use usage::{Usage, measure};
 

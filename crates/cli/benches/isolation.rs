@@ -56,7 +56,7 @@ fn to_plume_text(history: &History) -> String {
 
 fn write_json_lines(file: &Path, history: &History) {
     let mut bytes = Vec::new();
-    anachron_history::write_json_lines(history, &mut bytes).expect("writing to memory");
+    anachron_formats::write_json_lines(history, &mut bytes).expect("writing to memory");
     std::fs::write(file, bytes).expect("a writable directory");
 }
 

@@ -20,7 +20,7 @@ use std::process::{Command, ExitCode};
 
 use anachron_checker::Model;
 use anachron_checker::testing::{Mvcc, Shape, initial, inject_violation, linearizable};
-use anachron_history::write_json_lines;
+use anachron_formats::write_json_lines;
 use usage::{Usage, measure};
 
 /// The families: Raft under partitions, and histories of one register, 1,000 registers and transactions.

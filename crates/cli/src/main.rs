@@ -1,5 +1,5 @@
 //! The `anachron` binary.
 
 fn main() -> std::process::ExitCode {
-    anachron_cli::main()
+    crate::main()
 }

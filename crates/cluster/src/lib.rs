@@ -1,266 +1,217 @@
-//! Runs unmodified servers and their clients in the simulator.
+//! Tests unmodified servers and their clients on simulated hosts. The module `anachron::cluster` has its public names, and an example.
 //!
 //! This crate is internal to Anachron, and may change in any release. Programs should depend on `anachron`.
-//!
-//! Each host is a node of the simulation, and each TCP segment or UDP datagram is a message, so the simulator's links, clocks
-//! and faults apply unchanged. The last host runs the client program, which prints the history.
-//!
-//! ```text
-//! hosts boot ─▶ the client prints its first line ─▶ faults start and heal ─▶ the client reads again and exits
-//!               (time 0 of the schedule)
-//! ```
-//!
-//! | Topic | Location |
-//! |---|---|
-//! | Cluster files, and the faults that a seed gives them | `description.rs` |
-//! | Choosing the aimed faults | `description/aim.rs` |
-//! | The runs of a guided search | `guide.rs` |
-//! | Their faults, some of which repeat those before a rare event | `description/branch.rs` and `description/episode.rs` |
-//! | The adapter from a host and its program to a replica | `linux/machine.rs` |
-//! | Faults that act on a host's processes or disk | `linux/faults.rs` |
-//! | Setup commands that run once for all seeds | `linux/setup.rs` |
-//! | Graceful stops and operator actions | `linux/machine/operator.rs` |
-//! | The end of a run, after its client has exited | `linux/faults/recovery.rs` |
-//! | Running the simulation, and collecting its trace | `linux.rs` |
-//! | Packet captures | `linux/capture.rs` |
-//!
-//! This requires Linux on x86-64. Elsewhere, [`simulate`] returns an error.
 
-pub mod description;
-pub mod guide;
-#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
-mod linux;
-mod options;
+mod account;
+mod assertions;
+mod coverage;
+mod debug;
+mod diagnostics;
+mod hosts;
 
-use std::collections::BTreeSet;
-use std::ffi::OsString;
-use std::fmt;
-use std::io;
+mod history;
+mod html;
+mod identity;
+mod known;
+mod output;
+mod python;
+mod run;
+mod search;
+mod shrink;
+mod trace;
+
 use std::path::{Path, PathBuf};
 use std::sync::atomic::AtomicBool;
+use std::time::Duration;
+use std::{fs, io};
 
-pub use anachron_cell::{CrashPoint, Damage, LostChange, check_support, diagnostics};
-use anachron_sim::{Environment, Fault};
-use anachron_trace::{Event, Fingerprint};
-use anachron_vocabulary::{NodeId, VirtualDuration, VirtualTime};
-pub use options::{Effect, Inspector, Options, ServerState};
+use anachron_history_check::check::{Guarantee, Limits};
+use anachron_output::display_path;
+use anachron_output::sha256::sha256;
+use anachron_scenario::{Scenario, ScenarioError};
+use anachron_sweep as sweeps;
+use anachron_sweep::{Programs, Repeatability, Sweep};
+pub use coverage::Coverage;
+pub use run::ClusterRun;
+pub use search::GuidedRuns;
+pub use shrink::Shrunk;
 
-/// The default time limit for the client to print its first line.
-pub const START_LIMIT: VirtualDuration = VirtualDuration::secs(120);
+use crate::hosts::HostSpec;
+use crate::hosts::description::ClusterFile;
 
-/// The initial reading of the monotonic clock of a host that boots at the start of a run, in nanoseconds.
-pub const UPTIME: u64 = 1_000_000_000_000;
+/// An error that prevents a cluster from being tested. A failed test is a [`ClusterRun`], not an error.
+#[derive(Debug, thiserror::Error)]
+#[non_exhaustive]
+pub enum Error {
+    /// The cluster file cannot be read.
+    #[error("cannot read `{}`: {source}", display_path(path))]
+    Read {
+        /// The path as it was given.
+        path: PathBuf,
+        /// The cause.
+        source: io::Error,
+    },
+    /// The cluster file has these errors.
+    #[error("{}", .0.iter().map(|error| format!("line {}: {}", error.line, error.message)).collect::<Vec<_>>().join("\n"))]
+    File(Vec<ScenarioError>),
+    /// An option or the client's history is invalid, Python is missing, or a run cannot be shrunk.
+    #[error("{0}")]
+    Invalid(String),
+    /// A server does not start, or the client does not work.
+    #[error("{message}")]
+    BrokenTest {
+        /// The problem, the last lines of the relevant logs, and possibly a hint.
+        message: String,
+        /// The complete logs of all hosts.
+        log: String,
+    },
+    /// This machine cannot run programs in virtual time, or cannot mount a root. The message has the cause, and continues with hints.
+    #[error("{0}")]
+    Unsupported(String),
+    /// The simulation failed, for example because a resource ran out.
+    #[error("cannot simulate the cluster: {0}")]
+    Simulation(#[from] io::Error),
+    /// The interrupt flag was set.
+    #[error("interrupted")]
+    Interrupted,
+}
 
-/// The default wall-clock time at the start of a run (1 January 2026), in nanoseconds since the Unix epoch.
-pub const EPOCH: u64 = 1_767_225_600_000_000_000;
+/// Tests whether this machine can simulate clusters.
+///
+/// # Errors
+/// Returns [`Error::Unsupported`] with the cause and a way forward.
+pub fn check_support() -> Result<(), Error> {
+    crate::hosts::check_support().map_err(|error| Error::Unsupported(error.to_string()))
+}
 
-/// The start of a log line that the command of an action has written.
-pub const ACTION_PREFIX: &str = "[action] ";
-
-/// The start of a log line that was written to the output file of the Antithesis SDKs.
-pub const SDK_PREFIX: &str = "[sdk] ";
-
-/// Replaces [`SDK_PREFIX`] if the program ended before it had written the newline.
-pub const UNFINISHED_SDK_PREFIX: &str = "[sdk, unfinished] ";
-
-/// The start of the line with which the client names the leader in its log.
-const LEADER_PREFIX: &str = "anachron: leader ";
-
-/// The configuration of one host: its name, commands, environment and initial files.
+/// The options of one run.
 #[derive(Clone, Debug, Default)]
 #[non_exhaustive]
-pub struct HostSpec {
-    /// The host name.
-    pub name: String,
-    /// A shell command that prepares the disk before the first start.
-    pub setup: Option<String>,
-    /// If set, `setup` runs only once, for all runs that share this cache. It must not contact another host.
-    pub setup_cache: Option<SetupCache>,
-    /// The shell command that runs at every boot.
-    pub run: String,
-    /// Whether the `run` command is started again if it exits.
-    pub restarts: bool,
-    /// Whether a file's new length can survive a power loss without its data.
-    pub has_writeback_journal: bool,
-    /// Whether the seed preempts the threads of the `run` command.
-    pub preempts: bool,
-    /// The environment of both commands, to which `HOST`, `IP`, `DATA`, `HOME`, `PWD`, `TMPDIR` and the
-    /// variables of the Antithesis SDKs are added.
-    pub environment: Vec<(OsString, OsString)>,
-    /// The relative paths and contents of the files that the disk starts with. They are not restored if the disk is
-    /// erased, which happens before `setup` runs and in a crash that wipes the disk.
-    pub files: &'static [(&'static str, &'static str)],
-    /// The host's private root. Without one, it shares the machine's files.
-    pub root: Option<Root>,
+#[allow(clippy::struct_excessive_bools, reason = "the options are independent")]
+pub struct RunOptions {
+    /// Stops the run at this time, measured from the start of the workload, when the client prints its first line.
+    pub until: Option<Duration>,
+    /// A new or empty directory in which each host's disk remains after the run. By default, the disks are deleted.
+    pub data: Option<PathBuf>,
+    /// Whether to keep the packets for [`ClusterRun::write_capture`].
+    pub captures_packets: bool,
+    /// Whether to keep the system calls for [`ClusterRun::write_calls`].
+    pub traces_calls: bool,
+    /// Whether to return a run that has broken before its first operation, so that its trace can be written, instead of the error.
+    /// [`ClusterRun::boot_error`] then has the error.
+    pub keeps_failed_boot: bool,
+    /// Whether to record the files that the servers use, for a guided search.
+    traces_files: bool,
 }
 
-/// The directories of which a host gets a private, writable view.
-#[derive(Clone, PartialEq, Eq, Debug)]
-#[non_exhaustive]
-pub struct Root {
-    /// The canonical path of the directory that becomes `/`.
-    pub source: PathBuf,
-    /// The canonical path of the test's directory.
-    pub test_directory: PathBuf,
-    /// The path at which the host sees that directory.
-    pub test_mount: PathBuf,
-}
-
-/// The disk that one host's setup command has left. Clones share it.
-#[derive(Clone, Default)]
-pub struct SetupCache(
-    #[cfg(all(target_os = "linux", target_arch = "x86_64"))] std::sync::Arc<linux::setup::Slot>,
-);
-
-impl fmt::Debug for SetupCache {
-    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        formatter.write_str("SetupCache")
-    }
-}
-
-/// The reason that a run ended early.
-#[derive(Clone, PartialEq, Eq, Debug)]
-#[non_exhaustive]
-pub struct Termination {
-    /// The host whose command ended.
-    pub node: NodeId,
-    /// The command.
-    pub command: Command,
-    /// The time at which it ended.
-    pub time: VirtualTime,
-    /// Its exit code, unless it was killed.
-    pub code: Option<i32>,
-    /// Whether the supervisor killed it for exceeding a limit.
-    pub exceeded_limit: bool,
-    /// A description of how it ended, such as `exited with code 1`.
-    pub description: String,
-    /// A description of the thread and its stack, if the command was killed because it never blocked.
-    pub stack: Option<String>,
-}
-
-/// One of the commands that a host runs.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-#[non_exhaustive]
-pub enum Command {
-    /// [`HostSpec::setup`].
-    Setup,
-    /// The first start of [`HostSpec::run`].
-    FirstStart,
-    /// A later start of [`HostSpec::run`].
-    Restart,
-    /// A process that [`HostSpec::run`] has started.
-    Child,
-}
-
-/// A packet between two hosts.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-#[non_exhaustive]
-pub struct PacketRecord {
-    /// The time at which it was sent.
-    pub sent: VirtualTime,
-    /// The sender and the receiver.
-    pub hosts: [NodeId; 2],
-    /// The source and destination ports.
-    pub ports: [u16; 2],
-    /// The number of bytes of data.
-    pub length: usize,
-    /// Whether it reached the receiver. A packet that was in flight at the end of the run did not.
-    pub is_delivered: bool,
-}
-
-/// The result of one run. Times are measured from the boot of the hosts.
+/// A cluster file that is ready to run.
 #[derive(Clone, Debug)]
-#[non_exhaustive]
-pub struct Outcome {
-    /// A hash of the history without its memory addresses, and of the time, endpoints and length of every packet.
-    pub fingerprint: Fingerprint,
-    /// The client's standard output.
-    pub history: String,
-    /// The faults, boots, crashes and pauses, and a note for each line of a log. An aimed crash begins when it is triggered,
-    /// and an action when its command starts.
-    pub events: Vec<Event>,
-    /// The faults of the environment. One that targets the leader is replaced by what it did, which is nothing if there was no
-    /// leader.
-    pub faults: Vec<Fault>,
-    /// For each power loss, its time, its host and the changes that it undid.
-    pub power_losses: Vec<(VirtualTime, NodeId, Vec<LostChange>)>,
-    /// For each corruption, its time, its host and a description of the damage, unless there was no data to damage.
-    pub damages: Vec<(VirtualTime, NodeId, Option<String>)>,
-    /// The name of each action whose command has exited, and whether it succeeded.
-    pub actions: Vec<(String, bool)>,
-    /// For each exit of a server that is no failure, its time, its host and whether it causes a restart.
-    pub allowed_exits: Vec<(VirtualTime, NodeId, bool)>,
-    /// The packets between hosts, in the order in which they were sent.
-    pub traffic: Vec<PacketRecord>,
-    /// Those packets in the pcap format, if [`Options::captures_packets`] is set.
-    pub capture: Vec<u8>,
-    /// The time, host and description of each system call, if [`Options::traces_calls`] is set.
-    pub calls: Vec<(VirtualTime, NodeId, String)>,
-    /// The time, host, verb and path of each access to a file on a server's disk, if [`Options::traces_files`] is set.
-    pub file_accesses: Vec<(VirtualTime, NodeId, &'static str, PathBuf)>,
-    /// The time of the client's first line, if it printed one.
-    pub start: Option<VirtualTime>,
-    /// The time at which the client exited normally, if it did.
-    pub finish: Option<VirtualTime>,
-    /// The time at which the run ended after that, once the faults had healed and the servers had kept running.
-    pub recovery: Option<VirtualTime>,
-    /// The number of TCP sends that were split in two.
-    pub split_sends: u64,
-    /// The exit that ended the run early, if there was one.
-    pub termination: Option<Termination>,
-    /// The number of the last system call on the host of [`Options::breakpoint`], ignoring those of shells if there are others.
-    pub last_call: Option<u64>,
-    /// The number of packets between hosts.
-    pub packets: u64,
-    /// The executables, libraries and Java archives that the hosts tried to load.
-    pub binaries: BTreeSet<PathBuf>,
-    /// The other paths outside the hosts' disks that a program tried to read, such as scripts.
-    pub outside_reads: BTreeSet<PathBuf>,
-    /// The features of Linux that a program tried to use and that are not simulated.
-    pub unsupported: BTreeSet<&'static str>,
-    /// Notes on the patches to a program's code that could not be applied, and on threads that spin.
-    pub limitations: BTreeSet<String>,
-    /// The files outside the hosts' disks that a program tried to change.
-    pub outside_writes: BTreeSet<PathBuf>,
+pub struct Cluster {
+    path: PathBuf,
+    file: ClusterFile,
+    /// The interpreter for a Python client.
+    python: Option<PathBuf>,
+    limits: Limits,
 }
 
-/// Runs a cluster until the client has exited and the servers have recovered, a server exits unexpectedly, or the environment's
-/// duration has passed since the client's first line. Returns `None` if `interrupted` is set.
-///
-/// `environment` has one node per host and no clients, and its faults have fixed times and targets. Each host's disk is a
-/// subdirectory of `directory`, which must be empty. The disks are kept after the run, and the changes to a host's root
-/// are in `NAME.root`.
-///
-/// # Errors
-/// Fails if this machine cannot supervise programs, or if the directories cannot be written. A cached setup that
-/// contacts another host gives an error of kind [`io::ErrorKind::InvalidInput`] that has no OS error code, and so does
-/// a root without a shell. If a root cannot be mounted, the kind is [`io::ErrorKind::Unsupported`].
-pub fn simulate(
-    hosts: &[HostSpec],
-    environment: &Environment,
-    directory: &Path,
-    interrupted: &AtomicBool,
-) -> io::Result<Option<Outcome>> {
-    simulate_with(hosts, environment, Options::default(), directory, interrupted)
-}
+impl Cluster {
+    /// Reads a cluster file.
+    ///
+    /// # Errors
+    /// Fails if the file cannot be read or is invalid, or if its client needs Python and no interpreter is found.
+    pub fn load(path: impl AsRef<Path>) -> Result<Self, Error> {
+        let path = path.as_ref();
+        let unreadable = |source| Error::Read { path: path.to_owned(), source };
+        let text = fs::read_to_string(path).map_err(unreadable)?;
+        let absolute = std::path::absolute(path).map_err(unreadable)?;
+        let file = ClusterFile::parse(&text, absolute.parent().unwrap_or(&absolute)).map_err(Error::File)?;
+        let python = file.needs_python().then(python::find_interpreter).transpose()?;
+        Ok(Self { path: path.to_owned(), file, python, limits: Limits::default() })
+    }
 
-/// Like [`simulate`], with faults that only a host can implement, and tools for debugging. A fault may target the leader, which
-/// is the host that the client last named by logging `anachron: leader NAME`.
-///
-/// # Errors
-/// The same as [`simulate`].
-pub fn simulate_with(
-    hosts: &[HostSpec],
-    environment: &Environment,
-    options: Options,
-    directory: &Path,
-    interrupted: &AtomicBool,
-) -> io::Result<Option<Outcome>> {
-    #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
-    return linux::simulate(hosts, environment, options, directory, interrupted);
-    #[cfg(not(all(target_os = "linux", target_arch = "x86_64")))]
-    {
-        let _ = (hosts, environment, options, directory, interrupted);
-        Err(io::Error::other("simulating servers requires Linux on x86-64"))
+    /// Overrides a variable in the file's `env` table.
+    ///
+    /// # Errors
+    /// Fails if the table has no such variable, because a misspelled name would silently test the wrong configuration.
+    pub fn set_variable(&mut self, name: &str, value: &str) -> Result<(), Error> {
+        self.file.set_variable(name, value).map_err(|names| {
+            let hint = if names.is_empty() {
+                "add an `[env]` table with a default value".to_owned()
+            } else {
+                format!("the variables are: {}", names.join(", "))
+            };
+            Error::Invalid(format!("`{}` has no variable `{name}`\nhint: {hint}", display_path(&self.path)))
+        })
+    }
+
+    /// Overrides the guarantee that the file expects.
+    ///
+    /// # Errors
+    /// Fails if the guarantee does not apply to the file's model, or if its client prints no history.
+    pub fn set_guarantee(&mut self, guarantee: Guarantee) -> Result<(), Error> {
+        self.file.set_guarantee(guarantee).map_err(Error::Invalid)
+    }
+
+    /// Sets the limits for checking a history, and the number of threads for shrinking.
+    pub fn set_limits(&mut self, limits: Limits) {
+        self.limits = limits;
+    }
+
+    /// Returns the seed that the file specifies, or 0.
+    pub fn default_seed(&self) -> u64 {
+        self.file.seed.unwrap_or(0)
+    }
+
+    /// Runs one seed and checks its history.
+    ///
+    /// # Errors
+    /// Fails if the cluster does not start, if the client breaks before it has printed an operation, or on an interrupt.
+    pub fn run(
+        &self,
+        seed: u64,
+        options: &RunOptions,
+        interrupted: &AtomicBool,
+    ) -> Result<ClusterRun, Error> {
+        ClusterRun::new(self, self.file.plan(seed), seed, options, interrupted)
+    }
+
+    /// Plans a sweep, which runs seeds in parallel and can be saved, sharded and merged like a scenario's sweep.
+    ///
+    /// The options that select variants, parameters and metrics do not apply. A seed for which [`run`](Self::run) returns an
+    /// error counts as a run failure. The first seed is [repeated](ClusterRun::repeat), and so is each failing one unless it ends
+    /// the sweep.
+    ///
+    /// # Errors
+    /// Fails if an option is invalid, or if the sweep file is unusable or belongs to another sweep.
+    pub fn sweep(&self, options: &sweeps::Options) -> Result<Sweep, sweeps::Error> {
+        Ok(self.search(options, false, None)?.0)
+    }
+
+    /// Plans a sweep that has one row and no runner yet.
+    fn empty_sweep(
+        &self,
+        row: &str,
+        digest: &str,
+        options: &sweeps::Options,
+    ) -> Result<Sweep, sweeps::Error> {
+        let directory = self.file.directory.clone();
+        let programs = Programs { directory, scripts: None, repeatability: Repeatability::Required };
+        Sweep::with_rows((&self.name(), digest), &[row], &[&self.path], Some(&programs), options)
+    }
+
+    /// Returns the file's name without its extension or, for `cluster.toml`, the name of its directory.
+    fn name(&self) -> String {
+        let stem = self.path.file_stem().filter(|stem| *stem != "cluster");
+        stem.or(self.file.directory.file_name()).unwrap_or("cluster".as_ref()).to_string_lossy().into_owned()
+    }
+
+    /// Returns a hash of the file's settings, its variables and its Python client.
+    fn digest(&self) -> String {
+        let client = self.file.python_file().and_then(|path| fs::read_to_string(path).ok());
+        sha256((self.file.canonical_text() + &client.unwrap_or_default()).as_bytes())
+    }
+
+    fn hosts(&self, scenario: &Scenario, seed: u64) -> Vec<HostSpec> {
+        self.file.hosts(self.python.as_deref(), python::PACKAGE, scenario.duration, seed)
     }
 }

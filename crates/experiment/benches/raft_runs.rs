@@ -19,7 +19,6 @@ use std::time::Instant;
 use anachron_experiment::Experiment;
 use anachron_experiment::check::Limits;
 use anachron_scenario::Scenario;
-
 use common::cpu_seconds;
 
 const BASE_SCENARIO: &str = r#"{
@@ -63,14 +62,14 @@ const CATEGORIES: [(&str, &[&str]); 19] = [
     ("memory", &["mem", "_unaligned"]),
     ("fingerprint", &["hash", "Hash"]),
     ("checker", &["anachron_checker"]),
-    ("invariant monitor", &["anachron_watch"]),
+    ("invariant monitor", &["anachron_monitor"]),
     ("invariant monitor", &["AuditedLog"]),
     ("invariant monitor", &["RunObserver"]),
     ("random numbers", &["chacha"]),
     ("random numbers", &["anachron_node", "random"]),
     ("queue", &["anachron_sim", "queue"]),
     ("network", &["anachron_sim", "network"]),
-    ("network", &["anachron_world"]),
+    ("network", &["anachron_environment"]),
     ("clients", &["anachron_sim", "client"]),
     ("event loop", &["anachron_sim", "simulation"]),
     ("event loop", &["anachron_sim", "replicas"]),

@@ -26,13 +26,8 @@ mod trial;
 mod workload;
 
 use anachron_scenario::{Scenario, Variant};
-
-pub use crate::Coverage;
-use crate::Experiment;
-pub use crate::coverage::NamedSubjects;
-pub use crate::requirements::incomplete_after_healing;
-use crate::strategy::mode::options;
-use crate::strategy::{Mode, StrategyEntry};
+use anachron_strategies::mode::options;
+use anachron_strategies::{Mode, StrategyEntry};
 pub use chaos::CHAOS_VERSION;
 pub use check::Cause;
 pub use digest::Digest;
@@ -43,6 +38,11 @@ pub use migrate::with_stated_checks;
 pub use runner::{Case, Runner};
 pub use scenario::{ClusterConfig, cluster_configs, find, find_mode, scenarios};
 pub use trial::ProgramTrial;
+
+pub use crate::Coverage;
+use crate::Experiment;
+pub use crate::coverage::NamedSubjects;
+pub use crate::requirements::incomplete_after_healing;
 
 /// Returns a mode's strategy options for a cluster of `nodes` nodes, as they appear in a scenario.
 pub fn mode_options(mode: &Mode, nodes: u16) -> serde_json::Value {

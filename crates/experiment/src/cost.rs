@@ -7,13 +7,13 @@
 
 use anachron_scenario::Scenario;
 use anachron_sorted::SortedMap;
+use anachron_strategies::mode::{Cluster, options, with_value};
+use anachron_strategies::{Mode, StrategyEntry};
 use anachron_trace::{Endpoint, Event, EventKind, MessageId};
 use anachron_vocabulary::{NodeId, VirtualDuration, VirtualTime};
 use serde_json::json;
 
 use crate::run::with_storm_limit;
-use crate::strategy::mode::{Cluster, options, with_value};
-use crate::strategy::{Mode, StrategyEntry};
 use crate::{Experiment, ExperimentError};
 
 /// The cost of an operation.
@@ -68,7 +68,7 @@ pub fn measure(entry: &StrategyEntry, mode: &Mode, nodes: u16) -> Result<Costs, 
     let [write, read] = mode.object.operations();
     let mut options = options(mode, nodes);
     if mode.cluster == Cluster::Locks
-        && let Some(work_time) = entry.declared().option_for(crate::strategy::Purpose::WorkTime)
+        && let Some(work_time) = entry.declared().option_for(anachron_strategies::Purpose::WorkTime)
     {
         // The critical section must take no time and use no timer.
         options[work_time] = json!("0ms");

@@ -4,10 +4,9 @@ pub(crate) mod expression;
 
 use std::sync::OnceLock;
 
+use anachron_monitor::metrics::CollectorOptions;
 use anachron_scenario::{Scenario, Variant};
 use anachron_vocabulary::{Endpoint, VirtualDuration, VirtualTime};
-use anachron_watch::metrics::CollectorOptions;
-
 use expression::{Expression, Kind};
 
 /// The parts of a scenario that only metrics need.
@@ -21,7 +20,11 @@ pub(crate) struct Setup {
 }
 
 impl Setup {
-    pub(crate) fn new(declared: crate::strategy::Declared, scenario: &Scenario, variant: &Variant) -> Self {
+    pub(crate) fn new(
+        declared: anachron_strategies::Declared,
+        scenario: &Scenario,
+        variant: &Variant,
+    ) -> Self {
         let mut collector = CollectorOptions::default();
         collector.start = VirtualTime::ZERO + scenario.measurement.warm_up.unwrap_or_default();
         collector.servers = declared.lock_servers(scenario, variant);

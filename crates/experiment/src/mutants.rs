@@ -13,6 +13,9 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use anachron_checker::VerdictKind;
 use anachron_checker::levels::State;
 use anachron_scenario::{Scenario, Variant, WriteError};
+use anachron_strategies::mode::Consistency;
+use anachron_strategies::{BugDoc, Mode, StrategyEntry, built_in_strategies};
+pub use exemptions::Exemption;
 use serde_json::Value as Json;
 
 use crate::Experiment;
@@ -21,10 +24,7 @@ use crate::campaign::{self, Cause, Generator, Runner};
 use crate::catalogue::{Case, Plan, verify};
 use crate::check::Limits;
 use crate::shrink::{Settings, ShrinkError, Shrinker, Shrunk, Size};
-use crate::strategy::mode::Consistency;
-use crate::strategy::{BugDoc, Mode, StrategyEntry, built_in_strategies};
 use crate::sweep::over_seeds;
-pub use exemptions::Exemption;
 
 /// A strategy with one injected bug.
 #[derive(Clone, Copy)]

@@ -3,19 +3,18 @@
 
 use anachron_scenario::{Bounds, Recovery, Scenario, Variant};
 use anachron_sim::SimulationSettings;
+use anachron_strategies::{
+    OptionError, Strategy, StrategyEntry, Survives, benchmark, built_in_strategies, configure, names,
+    obligations,
+};
 
 use crate::campaign::migrate::with_stated_checks;
 use crate::coverage::Checklist;
 use crate::measurement::Setup;
-use crate::metrics;
 use crate::requirements::{Requirements, Review, convergence};
 use crate::run::{check_options, find_anomaly, storm_limit};
-use crate::strategy::{
-    OptionError, Strategy, StrategyEntry, Survives, benchmark, built_in_strategies, configure, names,
-    obligations,
-};
 use crate::workload::declares_silence;
-use crate::{Experiment, ExperimentError};
+use crate::{Experiment, ExperimentError, metrics};
 
 impl Experiment {
     /// Prepares a variant that uses a built-in strategy.
@@ -104,7 +103,7 @@ impl Experiment {
                 &mut environment.clients,
             );
         }
-        crate::strategy::lists::validate(declared, scenario).map_err(ExperimentError::World)?;
+        anachron_strategies::lists::validate(declared, scenario).map_err(ExperimentError::World)?;
 
         let mut experiment = Self {
             strategy,

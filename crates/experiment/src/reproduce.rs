@@ -13,6 +13,7 @@ use std::sync::atomic::AtomicBool;
 
 use anachron_scenario::{Change, Document};
 use anachron_statistics::Estimate;
+use anachron_strategies::StrategyEntry;
 use serde::Deserialize;
 use serde_json::{Map, Value as Json};
 
@@ -20,7 +21,6 @@ use crate::Experiment;
 use crate::assess::AssessedRun;
 use crate::check::Limits;
 use crate::metrics::{Selection, Sums, Unit, built_in_metrics};
-use crate::strategy::StrategyEntry;
 
 /// A published value and the way to reproduce it.
 #[derive(Clone, PartialEq, Debug, Deserialize)]

@@ -6,10 +6,8 @@ mod promised;
 mod review;
 
 use anachron_scenario::{Against, Check, Scenario, Variant};
+use anachron_strategies::{Declared, Mode, StrategyEntry};
 use anachron_vocabulary::VirtualTime;
-
-use crate::judge::Policy;
-use crate::strategy::{Declared, Mode, StrategyEntry};
 pub use probes::incomplete_after_healing;
 pub(crate) use probes::{
     EXTRA_RECOVERY, PROBE_CLIENTS, PROBE_PERIOD, is_probe_client, with_longer_deadlines, with_longer_recovery,
@@ -17,6 +15,8 @@ pub(crate) use probes::{
 pub use promised::Promised;
 pub(crate) use promised::home;
 pub(crate) use review::{FAULT_MODEL, Review};
+
+use crate::judge::Policy;
 
 /// What a scenario that is checked against a mode requires of a run. Any other is held to linearizability and its `expect`.
 #[derive(Clone, Copy, Debug)]

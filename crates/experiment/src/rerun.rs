@@ -7,10 +7,10 @@ use anachron_checker::{Budget, HistoryVerdict, VerdictKind, check_within};
 use anachron_history::{History, Record};
 use anachron_scenario::{Scenario, Variant};
 use anachron_sim::{Ending, Environment};
+use anachron_strategies::BugDoc;
 use anachron_trace::{Endpoint, Event, EventKind, MessageId, NoopObserver, Observer};
 use anachron_vocabulary::{ClientId, NodeId, OperationId, Outcome, VirtualDuration, VirtualTime};
 
-use crate::strategy::BugDoc;
 use crate::{Experiment, RunResult};
 
 /// The number of steps that all replays of a run may take together. Time is not a limit, so that a cause is reproducible.

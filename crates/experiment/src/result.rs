@@ -6,18 +6,17 @@ mod evidence;
 use anachron_checker::explain::AnomalyKind;
 use anachron_checker::{HistoryVerdict, VerdictKind};
 use anachron_history::ResponseStats;
+use anachron_monitor::metrics::TraceMetrics;
 use anachron_sim::{PANIC_INVARIANT, Run};
 use anachron_trace::Event;
-use anachron_watch::metrics::TraceMetrics;
-
-use crate::judge::{Findings, Problem};
-use crate::watch::InvariantViolation;
-use crate::workload::to_virtual_time;
-
 pub use assessment::{
     Assessment, DETERMINISM, Excused, Finding, Kind, LINEARIZABILITY, TEST_ERROR, UNANSWERED,
 };
 pub use evidence::{Evidence, Unanswered};
+
+use crate::judge::{Findings, Problem};
+use crate::watch::InvariantViolation;
+use crate::workload::to_virtual_time;
 
 /// The result of running one variant with one seed.
 #[derive(Clone, Debug)]

@@ -5,18 +5,18 @@ use std::sync::atomic::AtomicBool;
 
 use anachron_checker::explain::AnomalyKind;
 use anachron_checker::{CheckOptions, Model};
+use anachron_monitor::RunObserver;
+use anachron_monitor::metrics::{MetricsCollector, TraceMetrics};
 use anachron_scenario::{Endpoint, Expectation, Scenario, Variant};
 use anachron_sim::plan::{FaultPlan, RandomSchedule, Topology};
 use anachron_sim::{ClientPlan, Environment, FinalProbes, Run, SimulationSettings};
+use anachron_strategies::{Mode, OptionError, Strategy, StrategyEntry, did_you_mean};
 use anachron_trace::{BoundedRecorder, NoopObserver};
 use anachron_vocabulary::{VirtualDuration, VirtualTime};
-use anachron_watch::RunObserver;
-use anachron_watch::metrics::{MetricsCollector, TraceMetrics};
 
 use crate::coverage::{Checklist, Coverage, NamedSubjects};
 use crate::measurement::{CustomMetric, Setup};
 use crate::requirements::{Requirements, Review};
-use crate::strategy::{Mode, OptionError, Strategy, StrategyEntry, did_you_mean};
 use crate::watch::{InvariantMonitor, InvariantViolation};
 use crate::workload::workload_end;
 

@@ -5,11 +5,12 @@
 
 use std::fmt::Write as _;
 
+use anachron_strategies::mode::{Consistency, PaperCost, RequiredLinks};
+use anachron_strategies::{Mode, StrategyEntry, modes};
+
 use crate::ExperimentError;
 use crate::campaign::replay_args;
 use crate::cost::{Cost, CostRange, Costs, measure};
-use crate::strategy::mode::{Consistency, PaperCost, RequiredLinks};
-use crate::strategy::{Mode, StrategyEntry, modes};
 
 /// The cluster sizes for which costs are measured.
 pub const SIZES: [u16; 2] = [3, 5];

@@ -35,14 +35,11 @@ mod schedule;
 use std::ops::Range;
 
 use anachron_scenario::Scenario;
+use anachron_strategies::rng::{NOMINAL_TIMEOUT, Rng, Stream};
 use anachron_vocabulary::{VirtualDuration, VirtualTime};
-
 pub use kind::Kind;
 use pattern::Pattern;
-use crate::strategy::rng::{NOMINAL_TIMEOUT, Rng, Stream};
 use schedule::Schedule;
-
-
 
 /// A way to schedule the patterns of a run.
 #[derive(Clone, Copy)]

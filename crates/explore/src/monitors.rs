@@ -12,11 +12,11 @@
 
 use std::hash::Hash as _;
 
+use anachron_monitor::InvariantMonitor;
 use anachron_node::AuditedLog as _;
 use anachron_sim::{SUCCESSOR_COMPLETENESS, Successors};
 use anachron_trace::{Audit, Event, EventKind, FingerprintHasher, Observer as _};
 use anachron_vocabulary::{NodeId, VirtualTime};
-use anachron_watch::InvariantMonitor;
 
 use crate::cluster::hash_debug;
 use crate::id_map::IdMap;

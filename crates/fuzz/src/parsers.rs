@@ -11,9 +11,8 @@ use anachron_checker::proof::{Flaw, verify_counterexample, verify_linearization}
 use anachron_checker::{Budget, CheckOptions, Model, Verdict, VerdictKind, check_within};
 use anachron_experiment::Experiment;
 use anachron_experiment::check::Limits;
-use anachron_history::{
-    Format, History, LineReader, ParseError, ParsedLine, Record, parse, write_json_lines,
-};
+use anachron_formats::{Format, LineReader, ParseError, ParsedLine, parse, write_json_lines};
+use anachron_history::{History, Record};
 use anachron_report::certificate::Certificate;
 use anachron_scenario::Scenario;
 use anachron_vocabulary::{Operation, Outcome};

@@ -13,13 +13,12 @@
 //!
 //! A line is supported only if it is a read, write, enqueue or dequeue with the native field names of
 //! `anachron-formats`, and its values are integers, strings or `null`. This reader interprets such
-//! a line exactly as [`parse`](crate::parse()) does, and shares its JSON tokenizer. All other lines, and all
+//! a line exactly as [`parse`](anachron_formats::parse()) does, and shares its JSON tokenizer. All other lines, and all
 //! error messages, are left to `parse`.
 
 use anachron_vocabulary::Value;
 
-use crate::Names;
-use crate::Successes;
+use crate::{Names, Successes};
 
 /// The supported operations, and whether each observes the state.
 const KINDS: [(&str, bool); 4] = [("write", false), ("read", true), ("enqueue", false), ("dequeue", true)];

@@ -252,8 +252,9 @@ impl<'h> Register<'h> {
 
 #[cfg(test)]
 mod tests {
+    use anachron_formats::parse;
+
     use super::*;
-    use crate::parse;
 
     /// Measures comma-separated operations of the form `f value call return`. A return time of `-` means that
     /// the operation never returns.

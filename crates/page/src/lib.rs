@@ -56,7 +56,6 @@ use anachron_history::History;
 use anachron_report::{Failure, ReportInput};
 use anachron_trace::Fingerprint;
 use anachron_vocabulary::{NodeId, OperationId, VirtualTime};
-
 pub use figure::{ScriptFigure, timeline_svg};
 pub use hosts::HostActivity;
 pub use html::{ASSETS, ENGINE_SCRIPT_BYTES, LOGO, engine_script, read_data};
@@ -134,7 +133,7 @@ pub struct Coverage {
     pub account: anachron_report::notice::Account,
     /// The times of a recorded history's events, if its timestamps are event numbers.
     #[doc(hidden)] // internal, but `anachron` re-exports the type
-    pub event_times: anachron_history::format::EventTimes,
+    pub event_times: anachron_formats::EventTimes,
     /// The figure of a script's steps, which replaces the timeline.
     #[doc(hidden)] // internal, but `anachron` re-exports the type
     pub script: Option<ScriptFigure>,

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use anachron_history::format::EventTimes;
+use anachron_formats::EventTimes;
 use anachron_history::{History, Names, Record};
 use anachron_sorted::{SortedMap, SortedSet};
 use anachron_vocabulary::{OperationId, Outcome};

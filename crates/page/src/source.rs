@@ -3,7 +3,8 @@
 //! The controls that edit, rerun, shrink or explore all use the WebAssembly module, which supports only the
 //! built-in strategies and models. A report without a source has none of these controls.
 
-use anachron_history::{History, write_json_lines};
+use anachron_formats::write_json_lines;
+use anachron_history::History;
 use anachron_report::custom;
 use anachron_report::jsonl::json_value;
 use anachron_vocabulary::Value;
@@ -97,7 +98,7 @@ mod tests {
     #[test]
     fn unsupported_history_is_not_editable() {
         let line = br#"{"client": "A", "operation": "write", "argument": 1, "call": 0, "return": 10}"#;
-        let history = &anachron_history::parse(line, None).unwrap().history;
+        let history = &anachron_formats::parse(line, None).unwrap().history;
         let options = &CheckOptions::new(Model::Register);
         assert!(is_editable(Source::History { history, options }));
 

@@ -1,95 +1,88 @@
-//! Runs node programs, written in any language, as replicas in the simulator.
+//! Tests node programs that speak Maelstrom's protocol. The module `anachron::programs` has its public names, and an example.
 //!
 //! This crate is internal to Anachron, and may change in any release. Programs should depend on `anachron`.
-//!
-//! Nodes use Maelstrom's protocol: one JSON object per line on standard input and output. Each runs
-//! unmodified under its own [supervisor](anachron_cell), so a run is reproducible from its seed.
-//!
-//! | Topic | Location |
-//! |---|---|
-//! | Running a cluster | `simulation.rs` |
-//! | The adapter from a process to a replica | `node.rs`; `node/setup.rs` for `init` and `topology` |
-//! | Running without a supervisor | `lockstep.rs` in virtual time, `live.rs` in real time, and `child.rs` for both |
-//! | Client requests and responses | `client.rs`, `workload.rs` and `schema.rs`; `consumer.rs` for `kafka` |
-//! | Sending only integers as keys and values | `integers.rs` |
-//! | Mirroring a node's writes and syncs in the simulator's journal, for disk faults | `disks.rs` |
-//! | Services available to nodes | `service.rs` |
-//! | Counting and recording messages | `journal.rs` |
-//! | Log lines, tracebacks and sanitizer reports | `stderr.rs` |
-//! | Detecting message storms | `storm.rs` |
-//! | Generating operations and faults | `test.rs`, `generator.rs` and `test/faults.rs` |
-//! | Tracking the faults that are active | `disruption.rs` |
-//! | Converting between tests and scenario files | `scenario.rs` |
-//! | Workload-specific checkers | `check.rs`; the `checker` crate for `lin-kv` and transactions |
-//! | Finding the messages that lead to a counterexample | `awaited.rs`, `causality.rs` and `propagation.rs` |
-//! | Exporting a history for `anachron check` | `export.rs` |
-//!
-//! # Differences from Maelstrom
-//!
-//! The reference is Maelstrom on Jepsen 0.3.7 and Elle 0.2.2. After a *definite* error, an operation did not take effect. After
-//! any other error or a timeout, its result is *indefinite*: it may have taken effect. A *node error* is an unexpected exit or a
-//! violation of the protocol. Each of these files lists its differences:
-//!
-//! | Topic | Location |
-//! |---|---|
-//! | The process and its setup | `environment.rs`, `node/setup.rs` |
-//! | Messages, the network and services | `message.rs`, `node/routing.rs`, `service.rs` |
-//! | Partitions | `test/faults.rs` |
-//! | Clients and their requests | `test.rs`, `test/backlog.rs`, `generator.rs`, `consumer.rs` |
-//! | Checkers | `check.rs`, `check/liveness.rs`, `check/logs.rs`; `check/write_order.rs` for transactions |
-//! | Options and stored results | `programs/validation.rs` and `programs/store.rs` in the crate `anachron` |
 
-mod awaited;
-mod causality;
-mod check;
-mod child;
-mod client;
-mod consumer;
-mod disks;
-mod disruption;
-mod environment;
-mod export;
-mod generator;
-mod integers;
-mod journal;
+mod account;
+mod arguments;
+mod assessment;
+mod availability;
+mod caveats;
+mod consistency;
+mod html;
+mod invariants;
 mod json;
-mod last_lines;
-mod live;
-mod lockstep;
-mod log_limit;
-mod message;
-mod node;
-mod process;
-mod propagation;
-mod scenario;
-mod schema;
-mod service;
-mod shared_state;
-mod simulation;
-mod stderr;
-mod storm;
+mod liveness;
+mod logs;
+mod program;
+mod progress;
+mod recording;
+mod report;
+mod run;
+mod runtime;
+mod search;
+mod server;
+mod shrink;
+mod statistics;
+mod store;
+mod strategy;
+pub mod suite;
+mod swarm;
+mod table;
 mod test;
-mod topology;
-mod workload;
+mod timing;
+mod validation;
 
-pub use anachron_cell::{StartError, check_support};
-pub use awaited::awaited_messages;
-pub use causality::{causal_messages, summarize_message};
-pub use check::{
-    Finding, LIVENESS, Liveness, OperationStats, SetStats, check_history, check_liveness, check_write_order,
-    lacks_final_reads, operation_stats, set_stats,
-};
-pub use environment::NodeEnvironment;
-pub use export::write_history;
-pub use integers::{Substitutes, integer_keys};
-pub use journal::{JournalEntry, MessageCounts, NetStats, first_difference, with_service_messages};
-pub use live::Recording;
-pub use node::{IDLE_INVARIANT, Message, NO_VIRTUAL_TIME_HINT, Program, START_INVARIANT, Timer};
-pub use scenario::{final_reads_start, from_file_form, to_file_form};
-pub use shared_state::{ProgramConfig, SharedState};
-pub use simulation::{RunOptions, simulate, simulate_with};
-pub use stderr::{Diagnostic, DiagnosticKind, LogLine};
-pub use storm::loop_warning;
-pub use test::{Nemesis, Test, variant};
-pub use topology::Topology;
-pub use workload::Workload;
+use std::path::PathBuf;
+
+pub use anachron_experiment::campaign::Generator;
+use anachron_output::display_path;
+pub use anachron_vocabulary::Ratio;
+pub use consistency::ConsistencyModel;
+pub use program::Program;
+pub use progress::Progress;
+pub use run::TestRun;
+pub use search::SearchError;
+pub use server::Server;
+pub use test::{Latency, Test};
+
+pub use crate::runtime::{Nemesis, Topology, Workload};
+
+/// An error that prevents a program from being tested. A failed test is a [`TestRun`], not an error.
+#[derive(Debug, thiserror::Error)]
+#[non_exhaustive]
+pub enum Error {
+    /// The path does not exist.
+    #[error("program `{}` not found", display_path(.0))]
+    NotFound(PathBuf),
+    /// The path is a directory.
+    #[error("cannot run `{}`: it is a directory", display_path(.0))]
+    Directory(PathBuf),
+    /// The program cannot be started.
+    #[error("cannot run `{}`: {reason}", display_path(path))]
+    Start {
+        /// The path as it was given.
+        path: PathBuf,
+        /// The cause, which may be followed by a hint.
+        reason: String,
+    },
+    /// The program needs the supervisor, which is unavailable or was not selected.
+    #[error("cannot run `{}`: {reason}", display_path(path))]
+    Unsupported {
+        /// The path as it was given.
+        path: PathBuf,
+        /// The cause, followed by a hint.
+        reason: String,
+    },
+    /// The settings or the scenario cannot be used with this program or workload.
+    #[error("{0}")]
+    Invalid(String),
+    /// A live test has clock or pause faults.
+    #[error("clock and pause faults require virtual time, so a live test cannot inject them")]
+    NeedsVirtualTime,
+    /// The range of seeds is empty.
+    #[error("no seeds were run")]
+    NoSeeds,
+    /// The interrupt flag was set.
+    #[error("interrupted")]
+    Interrupted,
+}

@@ -1,343 +1,387 @@
-//! Generates a test's client operations and faults from a seed.
-//!
-//! ```text
-//! lin-kv, 5 nodes, 10 s, 100 operations per second, partitions, seed 17
-//! → 1,000 scheduled operations from 5 clients; a partition from 0.1 s to 4.2 s; …
-//! ```
-//!
-//! The result is an ordinary [`Scenario`], which can be saved, rerun and shrunk.
-//!
-//! # Differences from Maelstrom
-//!
-//! **Maelstrom:** The next operation goes to any free client, and none starts after `--time-limit`. After an indefinite result, a
-//! client gets a new ID, except in `lin-kv`, `unique-ids` and the transaction workloads.
-//!
-//! **Anachron:** Client IDs are fixed, and operations and keys are assigned in advance. If a node has several clients, about a
-//! quarter of its operations start together with the previous one.
-//!
-//! Maelstrom stops the nodes when the last operation completes. Anachron stops them one client timeout after the final reads
-//! start or, without any, after `--time-limit`. A node error before then fails the test.
+//! The settings of a test.
 
-mod backlog;
-mod faults;
+use std::ops::Range;
+use std::sync::atomic::AtomicBool;
+use std::time::Duration;
 
-use anachron_history::{History, Record};
-use anachron_node::Random;
-use anachron_scenario::{
-    AfterTimeout, ClientPlan, Cluster, Link, NodeChoice, Recovery, Retry, Scenario, ScriptedOperation,
-    Strategy, Variant,
+use anachron_environment::Distribution;
+use anachron_history_check::assertion::save_report;
+use anachron_history_check::check::analysis::Wording;
+use anachron_history_check::check::{IsolationLevel, Limits};
+use anachron_loader::PROGRAM_STRATEGY;
+use anachron_report::Style;
+use anachron_run::Status;
+use anachron_scenario::Scenario;
+use anachron_sweep::in_tests::{replay_command, replayed_generator, replayed_seed};
+use anachron_vocabulary::VirtualDuration;
+
+use super::recording::Detail;
+use super::swarm::reschedule_faults;
+use super::{
+    ConsistencyModel, Error, Generator, Nemesis, Program, Progress, Ratio, TestRun, Topology, Workload,
 };
-use anachron_sim::Distribution;
-use anachron_vocabulary::{Key, NodeId, Operation, Outcome, Ratio, VirtualDuration, VirtualTime};
-use anachron_world::Workload as ClientWorkload;
+use crate::runtime::{Test as TestGenerator, from_file_form, variant};
 
-use crate::check::timestamp;
-use crate::consumer::FINAL_POLL_LIMIT;
-use crate::generator::OperationGenerator;
-use crate::{SharedState, Workload};
+/// The message latency within a single machine. With zero latency, requests would never overlap.
+const LOCAL_LATENCY: Distribution =
+    Distribution::Uniform { low: VirtualDuration::micros(50), high: VirtualDuration::micros(500) };
 
-/// A class of faults to inject.
+/// The distribution of message latencies around their mean.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Nemesis {
-    /// Partitions the network into two sides, possibly with a bridge node, or isolates one node.
-    Partition,
-    /// Kills nodes and restarts them later.
-    Kill,
-    /// Kills nodes and restarts them immediately.
-    Restart,
-    /// Pauses nodes temporarily.
-    Pause,
-    /// Makes clocks jump and drift.
-    Clock,
-    /// Duplicates messages.
-    Duplicate,
+#[non_exhaustive]
+pub enum Latency {
+    /// The mean, plus up to 0.5 ms of jitter.
+    Constant,
+    /// Uniform from zero to twice the mean.
+    Uniform,
+    /// Exponential.
+    Exponential,
 }
 
-impl Nemesis {
-    /// All nemeses, with their command-line names.
-    pub const ALL: [(&'static str, Self); 6] = [
-        ("partition", Self::Partition),
-        ("kill", Self::Kill),
-        ("restart", Self::Restart),
-        ("pause", Self::Pause),
-        ("clock", Self::Clock),
-        ("duplicate", Self::Duplicate),
-    ];
+impl Latency {
+    /// Each distribution with its name on the command line.
+    pub const ALL: [(&'static str, Self); 3] =
+        [("constant", Self::Constant), ("uniform", Self::Uniform), ("exponential", Self::Exponential)];
 }
 
-/// The parameters of a test, as given on the command line.
+/// A test of a node program. The defaults are Maelstrom's.
 #[derive(Clone, Debug)]
+#[must_use]
+#[allow(clippy::struct_excessive_bools)] // the settings are independent
 pub struct Test {
-    /// The workload.
-    pub workload: Workload,
-    /// The node names.
-    pub nodes: Vec<String>,
-    /// The number of clients. Each sends its requests to one node.
-    pub clients: usize,
-    /// The mean interval between operations, or `None` to generate none.
-    pub pause: Option<VirtualDuration>,
-    /// How long clients send requests.
-    pub time: VirtualDuration,
-    /// The latency between nodes.
-    pub latency: Distribution,
-    /// The probability that a message between nodes is dropped.
-    pub loss: Ratio,
-    /// The faults to inject.
-    pub nemeses: Vec<Nemesis>,
-    /// The mean interval between faults.
-    pub nemesis_interval: VirtualDuration,
-    /// The number of keys that are active at a time.
-    pub keys: usize,
-    /// The maximum number of steps in a transaction.
-    pub steps: usize,
-    /// The number of writes to a key before it is replaced, in the transaction and `kafka` workloads.
-    pub writes: usize,
+    pub(super) program: Program,
+    pub(super) workload: Workload,
+    pub(super) topology: Topology,
+    /// The models that transactions must satisfy.
+    pub(super) models: Vec<ConsistencyModel>,
+    pub(super) availability: f64,
+    pub(super) limits: Limits,
+    pub(super) is_live: bool,
+    pub(super) allows_services: bool,
+    /// Whether invariants such as Election Safety apply to the state that nodes report about themselves.
+    pub(super) checks_reported_state: bool,
+    /// Whether a protocol's invariants apply to nodes that also report their logs or their data.
+    pub(super) checks_reported_logs: bool,
+    pub(super) has_log_times: bool,
+    /// The scenario to run with every seed. Without one, each seed generates its own.
+    pub(super) scenario: Option<Scenario>,
+    pub(super) scenario_generator: TestGenerator,
+    /// The fault generator, if the user chose one.
+    pub(super) fault_generator: Option<Generator>,
+    /// The total number of clients, which overrides `clients_per_node`.
+    pub(super) clients: Option<usize>,
+    pub(super) clients_per_node: usize,
+    pub(super) rate: f64,
+    /// The names of the operations to generate, or `None` for all.
+    pub(super) operations: Option<Vec<String>>,
 }
-
-/// The ID of the random stream for test generation, which is distinct from the simulator's streams.
-const STREAM: u64 = 0x74 << 56;
-
-/// The time allowed for nodes to converge after all faults end, before each client's final read.
-pub(crate) const QUIET_PERIOD: VirtualDuration = VirtualDuration::secs(10);
-
-/// The minimum time allowed for slow nodes to converge after the last acknowledged write.
-pub(crate) const MIN_QUIET_PERIOD: VirtualDuration = VirtualDuration::secs(5);
-
-/// Returns whether `operation` is a write that final reads must reflect.
-pub(crate) fn is_update(operation: &Operation) -> bool {
-    matches!(operation, Operation::Add(_) | Operation::Increment(_) | Operation::Enqueue(_))
-}
-
-/// Returns the acknowledgement time if `record` is an acknowledged update.
-pub(crate) fn update_ack_time(record: &Record) -> Option<VirtualTime> {
-    let end =
-        record.end.filter(|_| is_update(&record.operation) && matches!(record.outcome, Outcome::Ok(_)))?;
-    u64::try_from(end.0).ok().map(VirtualTime)
-}
-
-/// The time at which clients start, unless the nodes need longer to answer `init` and `topology`.
-const CLIENT_START: VirtualTime = VirtualTime(100_000_000);
-
-/// On average, one operation in this many is called at the same time as the previous one, by another client of the
-/// same node, if there is one.
-const BURST_ODDS: u64 = 4;
 
 impl Test {
-    /// Returns the clients' timeout.
-    fn timeout(&self) -> VirtualDuration {
-        match self.workload {
-            // The cast is safe, because a mean latency is a few seconds at most.
-            #[allow(clippy::cast_possible_truncation, clippy::cast_sign_loss)]
-            Workload::LinKv => {
-                VirtualDuration::secs(1).max(VirtualDuration(self.latency.mean() as u64).saturating_mul(10))
-            }
-            // One operation may involve several requests.
-            Workload::Kafka => FINAL_POLL_LIMIT + VirtualDuration::secs(1),
-            _ => VirtualDuration::secs(5),
+    /// Creates a test with five nodes (`n1` to `n5`), five operations per second for 60 s, and no faults.
+    pub fn new(program: Program, workload: Workload) -> Self {
+        let scenario_generator = TestGenerator {
+            workload,
+            nodes: (1..=5).map(|number| format!("n{number}")).collect(),
+            clients: 0,
+            pause: None,
+            time: VirtualDuration::secs(60),
+            latency: LOCAL_LATENCY,
+            loss: Ratio::ZERO,
+            nemeses: Vec::new(),
+            nemesis_interval: VirtualDuration::secs(10),
+            keys: if workload == Workload::LinKv { 2 } else { 10 },
+            steps: 4,
+            writes: 16,
+        };
+        Self {
+            program,
+            workload,
+            topology: Topology::Grid,
+            models: vec![IsolationLevel::STRICT_SERIALIZABLE.into()],
+            availability: 0.0,
+            limits: Limits::default(),
+            is_live: false,
+            allows_services: true,
+            checks_reported_state: true,
+            checks_reported_logs: true,
+            has_log_times: false,
+            scenario: None,
+            scenario_generator,
+            fault_generator: None,
+            clients: None,
+            clients_per_node: 1,
+            rate: 5.0,
+            operations: None,
         }
     }
 
-    /// Returns the time at which the final reads start in the result of [`scenario`](Self::scenario).
-    pub fn final_reads_start(&self) -> VirtualTime {
-        CLIENT_START + self.time + QUIET_PERIOD
+    /// Sets the number of nodes, which are named `n0`, `n1` and so on. The default nodes start at `n1` instead.
+    pub fn nodes(self, count: usize) -> Self {
+        self.node_names((0..count).map(|number| format!("n{number}")).collect())
     }
 
-    /// Returns the time at which the final reads start in a scenario of this test, whose clients may start
-    /// later than usual.
-    pub(crate) fn final_reads_start_in(&self, scenario: &Scenario) -> VirtualTime {
-        self.final_reads_start() + self.start_delay(scenario)
+    /// Sets the names of the nodes. A name consists of ASCII letters, digits, `-`, `_` and `.`, and must differ
+    /// from those of clients (`c0`, `c1`, …) and services.
+    pub fn node_names(mut self, names: Vec<String>) -> Self {
+        self.scenario_generator.nodes = names;
+        self
     }
 
-    /// Returns the time from which the reads in a run of `scenario` must reflect every update.
+    /// Sets the number of clients. The default is one per node.
+    pub fn clients(self, count: usize) -> Self {
+        Self { clients: Some(count), ..self }
+    }
+
+    /// Sets the number of clients for each node.
+    pub fn clients_per_node(self, count: usize) -> Self {
+        Self { clients: None, clients_per_node: count, ..self }
+    }
+
+    /// Sets the number of operations per second, across all clients.
+    pub fn rate(self, rate: f64) -> Self {
+        Self { rate, ..self }
+    }
+
+    /// Restricts the workload to the operations with these [names](Workload::operation_names), such as `read` and `write`.
     ///
-    /// This is later than the start of the final reads if an update was acknowledged too late for nodes to
-    /// converge, which can happen in real time even [without a backlog](Self::without_backlog).
-    pub fn convergence_deadline(&self, scenario: &Scenario, history: &History) -> VirtualTime {
-        let start = self.final_reads_start_in(scenario);
-        // A final poll waits for the messages that have been acknowledged.
-        if self.workload == Workload::Kafka {
-            return start;
+    /// They keep their relative frequencies. The workload's final reads, if it has any, are still performed.
+    pub fn operations(self, names: impl IntoIterator<Item: Into<String>>) -> Self {
+        Self { operations: Some(names.into_iter().map(Into::into).collect()), ..self }
+    }
+
+    /// Sets whether nodes may use Maelstrom's services, such as `lin-kv`. By default they may.
+    pub fn allow_services(self, allows_services: bool) -> Self {
+        Self { allows_services, ..self }
+    }
+
+    /// Sets the duration of the workload, in virtual time.
+    pub fn duration(mut self, duration: Duration) -> Self {
+        self.scenario_generator.time = to_virtual(duration);
+        self
+    }
+
+    /// Sets the number of keys in use at a time. The default is 2 for `lin-kv`, and otherwise 10.
+    pub fn keys(mut self, count: usize) -> Self {
+        self.scenario_generator.keys = count;
+        self
+    }
+
+    /// Sets the maximum number of reads and writes per transaction. The default is 4.
+    pub fn max_transaction_length(mut self, length: usize) -> Self {
+        self.scenario_generator.steps = length;
+        self
+    }
+
+    /// Sets the number of writes after which the `kafka` and transaction workloads retire a key. The default is 16.
+    pub fn max_writes_per_key(mut self, writes: usize) -> Self {
+        self.scenario_generator.writes = writes;
+        self
+    }
+
+    /// Sets the latency of messages between nodes. A mean of zero selects the default, 0.05 to 0.5 ms.
+    pub fn latency(mut self, mean: Duration, distribution: Latency) -> Self {
+        let mean = to_virtual(mean);
+        self.scenario_generator.latency = match distribution {
+            _ if mean == VirtualDuration::ZERO => LOCAL_LATENCY,
+            Latency::Constant => Distribution::Shifted { by: mean, rest: Box::new(LOCAL_LATENCY) },
+            Latency::Uniform => {
+                Distribution::Uniform { low: VirtualDuration::ZERO, high: mean.saturating_mul(2) }
+            }
+            Latency::Exponential => Distribution::Exponential { mean },
+        };
+        self
+    }
+
+    /// Sets the fraction of messages between nodes that are dropped.
+    pub fn loss(mut self, loss: Ratio) -> Self {
+        self.scenario_generator.loss = loss;
+        self
+    }
+
+    /// Adds a kind of fault to inject.
+    pub fn nemesis(mut self, nemesis: Nemesis) -> Self {
+        self.scenario_generator.nemeses.push(nemesis);
+        self
+    }
+
+    /// Selects [`Generator::Classic`] and sets its mean time between faults, which is capped at a quarter of the duration. The
+    /// default is 10 s.
+    pub fn nemesis_interval(mut self, interval: Duration) -> Self {
+        self.scenario_generator.nemesis_interval = to_virtual(interval);
+        self.generator(Generator::Classic)
+    }
+
+    /// Sets how the nemeses are scheduled. The default is [`Generator::Swarm`].
+    ///
+    /// If partitions are the only nemesis, they always follow Maelstrom's schedule.
+    pub fn generator(self, generator: Generator) -> Self {
+        Self { fault_generator: Some(generator), ..self }
+    }
+
+    /// Sets the topology that the broadcast workload suggests to the nodes. The default is a grid.
+    pub fn topology(self, topology: Topology) -> Self {
+        Self { topology, ..self }
+    }
+
+    /// Sets the isolation level that transactions must satisfy. The default is strict serializability.
+    pub fn isolation(self, isolation: IsolationLevel) -> Self {
+        self.consistency_models([isolation.into()])
+    }
+
+    /// Sets several consistency models, all of which transactions must satisfy.
+    pub fn consistency_models(self, models: impl IntoIterator<Item = ConsistencyModel>) -> Self {
+        Self { models: models.into_iter().collect(), ..self }
+    }
+
+    /// Sets the fraction of operations that must succeed. The default is 0.
+    pub fn availability(self, availability: f64) -> Self {
+        Self { availability, ..self }
+    }
+
+    /// Sets the limits for checking each history, and the number of seeds that run in parallel.
+    pub fn limits(self, limits: Limits) -> Self {
+        Self { limits, ..self }
+    }
+
+    /// Sets whether the nodes run in real time. Such runs work on every platform, but cannot be replayed or shrunk.
+    pub fn live(mut self, is_live: bool) -> Self {
+        self.program.is_live = is_live;
+        Self { is_live, ..self }
+    }
+
+    /// Returns whether the nodes run in [lockstep](Program::lockstep), by request or because the supervisor is unavailable.
+    pub fn is_lockstep(&self) -> bool {
+        self.program.is_lockstep()
+    }
+
+    /// Sets whether each line of a [saved log](TestRun::write_logs) starts with its virtual time. By default, the
+    /// files hold exactly what the nodes wrote.
+    pub fn log_times(self, has_log_times: bool) -> Self {
+        Self { has_log_times, ..self }
+    }
+
+    /// Takes the nodes, clients and faults from a scenario, such as one from [`TestRun::shrink`], instead of generating them.
+    ///
+    /// If the scenario's first variant has the strategy `program`, a run must also meet its `available` expectations.
+    ///
+    /// # Errors
+    /// Fails if the workload cannot run or check the scenario's operations.
+    pub fn scenario(self, scenario: Scenario) -> Result<Self, Error> {
+        let scenario = from_file_form(self.workload, scenario).map_err(Error::Invalid)?;
+        self.program.node_config(&scenario, self.workload, self.topology, None).map_err(Error::Invalid)?;
+        Ok(Self { scenario: Some(scenario), ..self })
+    }
+
+    /// Returns the seed of the test's scenario, or 0 if it has none.
+    pub fn default_seed(&self) -> u64 {
+        self.scenario.as_ref().map_or(0, |scenario| scenario.variants[0].seed)
+    }
+
+    /// Returns a view of this test's progress, which another thread can display.
+    pub fn progress(&self) -> Progress {
+        self.program.progress()
+    }
+
+    /// Runs and checks one seed.
+    ///
+    /// # Errors
+    /// Fails if the settings are invalid or the program cannot start, or on an interrupt.
+    pub fn run<'a>(&'a self, seed: u64, interrupt: &'a AtomicBool) -> Result<TestRun<'a>, Error> {
+        self.run_with(self.fault_generator.unwrap_or(Generator::Swarm), seed, interrupt)
+    }
+
+    /// Returns the fault generator if it was chosen by default and affects the runs, so that a replay command must name it.
+    pub fn implicit_generator(&self) -> Option<Generator> {
+        let matters = self.scenario.is_none()
+            && self.scenario_generator.nemeses.iter().any(|&nemesis| nemesis != Nemesis::Partition);
+        (matters && self.fault_generator.is_none()).then_some(Generator::Swarm)
+    }
+
+    fn run_with<'a>(
+        &'a self,
+        faults: Generator,
+        seed: u64,
+        interrupt: &'a AtomicBool,
+    ) -> Result<TestRun<'a>, Error> {
+        if self.is_live && self.needs_virtual_time() {
+            return Err(Error::NeedsVirtualTime);
         }
-        let acknowledged = history.records.iter().filter_map(update_ack_time);
-        acknowledged.map(|time| time + MIN_QUIET_PERIOD).fold(start, VirtualTime::max)
-    }
-
-    /// Returns the duration of a scenario whose clients start at [`CLIENT_START`].
-    fn duration(&self) -> VirtualDuration {
-        let end =
-            if self.workload.has_final_reads() { self.final_reads_start() } else { CLIENT_START + self.time };
-        // Leave time for the last operation to complete.
-        end.since(VirtualTime::ZERO) + self.timeout()
-    }
-
-    fn start_delay(&self, scenario: &Scenario) -> VirtualDuration {
-        VirtualDuration(scenario.duration.0.saturating_sub(self.duration().0))
-    }
-
-    /// Returns a copy of `scenario` whose clients and faults start after the nodes' setup, or `None` if the run
-    /// that produced `shared` was not stopped by [`RunOptions::stop_if_late`](crate::RunOptions::stop_if_late).
-    pub fn with_later_start(&self, scenario: &Scenario, shared: &SharedState) -> Option<Scenario> {
-        let delay = VirtualDuration(shared.lock().setup_time?.0.next_multiple_of(CLIENT_START.0));
-        let mut later = scenario.clone();
-        for scripted in crate::scenario::scripted_operations(&mut later) {
-            scripted.at += delay;
+        if self.models.is_empty() {
+            return Err(Error::Invalid("at least one consistency model is required".to_owned()));
         }
-        for fault in &mut later.faults {
-            fault.at += delay;
-            fault.until = fault.until.map(|until| until + delay);
+        if let Some(scenario) = &self.scenario {
+            return TestRun::of_scenario(
+                self,
+                &self.with_program_variant(scenario)?,
+                seed,
+                Detail::Start,
+                interrupt,
+            );
         }
-        if !later.fault_plan.is_empty() {
-            later.fault_plan.from += delay;
-            later.fault_plan.until += delay;
+        let generator = self.validated_generator()?;
+        let mut scenario = generator.scenario_with_operations(seed, &self.validated_operations()?);
+        if faults != Generator::Classic {
+            reschedule_faults(&mut scenario, &generator.nemeses, seed);
         }
-        later.duration = self.duration() + self.start_delay(scenario) + delay;
-        Some(later)
+        let mut run = TestRun::generated(self, scenario, &generator, interrupt)?;
+        run.fault_generator = faults;
+        Ok(run)
     }
 
-    /// Generates the scenario for `seed`.
-    pub fn scenario(&self, seed: u64) -> Scenario {
-        self.scenario_with_operations(seed, self.workload.operation_names())
+    /// Returns a scenario whose first variant runs the program.
+    fn with_program_variant(&self, scenario: &Scenario) -> Result<Scenario, Error> {
+        if let Some(own) = scenario.variants.iter().find(|variant| variant.strategy.name == PROGRAM_STRATEGY)
+        {
+            return Ok(Scenario { variants: vec![own.clone()], ..scenario.clone() });
+        }
+        let mut only = variant(scenario.variants[0].seed);
+        // Grades depend on the runs of engine 3.
+        if !self.is_live && scenario.engine_version() > 3 {
+            only.strategy.options = self.program.measurements(self.workload)?.scenario_options(scenario);
+        }
+        Ok(Scenario { variants: vec![only], ..scenario.clone() })
     }
 
-    /// Like [`scenario`](Self::scenario), but generates only the operations with these `names`. They keep their
-    /// relative frequencies, and the workload keeps its final reads.
+    /// Asserts that every seed passes. If `ANACHRON_SEED` is set, only that seed is run, with the
+    /// generator that `ANACHRON_GENERATOR` names, if any.
     ///
     /// # Panics
-    /// Panics if `names` has none of the workload's [operations](Workload::operation_names).
-    pub fn scenario_with_operations(&self, seed: u64, names: &[&str]) -> Scenario {
-        assert!(
-            self.workload.operation_names().iter().any(|name| names.contains(name)),
-            "`names` must include an operation of the workload"
-        );
-        let mut random = Random::new(seed, STREAM);
-        let mut generator = OperationGenerator::new(self);
-        let mut scripts = vec![Vec::new(); self.clients];
-        let mut time = CLIENT_START;
-        // The time and first client of the current burst, in which clients of one node call concurrently.
-        let mut burst: Option<(VirtualTime, usize)> = None;
-        let mut client = 0;
-        while let Some(pause) = self.pause.filter(|_| time < CLIENT_START + self.time) {
-            let nodes = self.nodes.len();
-            let next_client_of_node =
-                if client + nodes < self.clients { client + nodes } else { client % nodes };
-            let at = if let Some((at, first)) = burst
-                && first != next_client_of_node
-                && random.below(BURST_ODDS) == 0
-            {
-                client = next_client_of_node;
-                at
-            } else {
-                client = usize::try_from(random.below(self.clients as u64))
-                    .expect("the index is less than the number of clients");
-                burst = Some((time, client));
-                time
-            };
-            let (key, operation) = generator.generate_one_of(names, &mut random);
-            scripts[client].push(ScriptedOperation { at, key, operation, node: None });
-            time += VirtualDuration(1 + random.below(pause.0.saturating_mul(2)));
-        }
-        if self.workload.has_final_reads() {
-            for script in &mut scripts {
-                let read = if self.workload == Workload::Kafka { Operation::Drain } else { Operation::Read };
-                let at = self.final_reads_start();
-                script.push(ScriptedOperation { at, key: Key(0), operation: read, node: None });
+    /// Panics with the explanation, the path of an HTML report and the seed if a run does not pass, which includes an undecided
+    /// run and one without successful operations. Like `anachron test`, it also fails if none of the listed faults occurred, or if
+    /// the test cannot run.
+    #[track_caller]
+    pub fn assert(&self, seeds: Range<u64>) {
+        let interrupt = AtomicBool::new(false);
+        let result = match (replayed_seed(), replayed_generator()) {
+            (Ok(Some(seed)), Ok(named)) => {
+                self.run_with(self.fault_generator.or(named).unwrap_or(Generator::Swarm), seed, &interrupt)
             }
-        }
-        let clients = scripts.into_iter().enumerate().map(|(number, script)| self.client(number, script));
-        let seconds = self.time.0 / 1_000_000_000;
-        let mut scenario = Scenario::new(self.workload.model(), self.nodes.len(), "program");
-        scenario.id = format!("test-{}", self.workload);
-        scenario.title = format!("{} on {} nodes for {seconds} s", self.workload, self.nodes.len());
-        "Clients send the workload's requests to nodes that run the program under test."
-            .clone_into(&mut scenario.setup);
-        anachron_scenario::DEPENDS_ON_PROGRAM.clone_into(&mut scenario.result);
-        "Generated by `anachron test`.".clone_into(&mut scenario.source);
-        scenario.keys = generator.keys();
-        scenario.cluster = self.cluster();
-        scenario.clients = clients.collect();
-        faults::add_faults(self, seed, &mut scenario);
-        // A nemesis kills processes, as in Maelstrom, and cuts no power.
-        scenario.simulation.program_disk = Some(false);
-        scenario.duration = self.duration();
-        scenario.recovery = Recovery { heal: false, settle: VirtualDuration::secs(2) };
-        scenario.variants = vec![variant(seed)];
-        scenario
-    }
-
-    /// Returns a copy of `scenario` without the operations that clients could not start in time, or `None` if
-    /// there was no backlog that could affect the verdict.
-    ///
-    /// If nodes are slower than the request rate, clients would otherwise still be working through their
-    /// scripts when the final reads should start. In `lin-kv` and the transaction workloads, they would use
-    /// keys that faster clients have retired.
-    pub fn without_backlog(&self, scenario: &Scenario, history: &History) -> Option<Scenario> {
-        let called_at_or_after = |time: VirtualTime, record: &Record| record.call >= timestamp(time.0);
-        if !self.workload.has_dedicated_checker() {
-            return backlog::thin_slow_clients(scenario, history, self.time);
-        }
-        if !self.workload.has_final_reads() {
-            return None;
-        }
-        let cutoff = VirtualTime(self.final_reads_start_in(scenario).0 - MIN_QUIET_PERIOD.0);
-        let time_limit = CLIENT_START + self.start_delay(scenario) + self.time;
-        let mut has_backlog = history.records.iter().filter_map(update_ack_time).any(|end| end > cutoff);
-        let mut shorter = scenario.clone();
-        for (index, client) in shorter.clients.iter_mut().enumerate() {
-            let ClientWorkload::Script(script) = &mut client.workload else { continue };
-            let called: Vec<&Record> =
-                history.records.iter().filter(|record| record.client.index() == index).collect();
-            let in_time = called.iter().filter(|record| !called_at_or_after(time_limit, record)).count();
-            let scheduled = script.len() - 1;
-            has_backlog |= called.len() < scheduled
-                || called[..scheduled].iter().any(|record| called_at_or_after(cutoff, record));
-            script.drain(in_time.min(scheduled)..scheduled);
-        }
-        has_backlog.then_some(shorter)
-    }
-
-    fn client(&self, index: usize, script: Vec<ScriptedOperation>) -> ClientPlan {
-        ClientPlan {
-            name: format!("c{}", index + 1),
-            workload: ClientWorkload::Script(script),
-            choice: NodeChoice::Fixed(NodeId::from_index(index % self.nodes.len())),
-            timeout: self.timeout(),
-            retry: Retry {
-                attempts: 1,
-                backoff: Distribution::ZERO,
-                backoff_multiplier: None,
-                max_backoff: None,
-                after_timeout: AfterTimeout::GiveUp,
-                lock_retry_interval: None,
-                deadline: None,
+            (Ok(None), _) => match self.search_until_failure(seeds, &interrupt, &|| {}) {
+                Ok((run, totals)) if run.status() == Status::Pass && totals.status() != Status::Pass => {
+                    let account = totals.account(false);
+                    panic!("{}\n{}", account.headline(Style::default()), account.all_remarks())
+                }
+                result => result.map(|(run, _)| run),
             },
-        }
+            (Err(message), _) | (_, Err(message)) => panic!("{message}"),
+        };
+        let run = match result {
+            Ok(run) if run.status() == Status::Pass => return,
+            Ok(run) => run,
+            Err(error) => panic!("{error}"),
+        };
+        let command = replay_command(run.fault_generator, run.seed());
+        let text = run.text(Wording::default()).unwrap_or_else(|error| format!("{error}\n"));
+        let report = save_report(|file| run.write_html(command.clone(), file));
+        let replay = if self.is_live { String::new() } else { format!("\nReplay: {command}") };
+        panic!("seed {} failed\n{text}{report}{replay}", run.seed());
     }
 
-    fn cluster(&self) -> Cluster {
-        let mut cluster = Cluster::with_nodes(self.nodes.len());
-        cluster.nodes.clone_from(&self.nodes);
-        // With a constant latency, Maelstrom delivers messages in order. A link whose latency is a fixed delay plus
-        // jitter is therefore FIFO too.
-        let fifo = match self.latency {
-            Distribution::Constant(_) | Distribution::Shifted { .. } => true,
-            Distribution::Uniform { low, .. } => low > VirtualDuration::ZERO,
-            _ => false,
-        };
-        cluster.network.between_nodes =
-            Link { drop: self.loss, fifo, ..Link::reliable(self.latency.clone()) };
-        // The link between a client and its node has no latency, because longer operations can hide anomalies.
-        cluster.network.with_clients = Link::reliable(Distribution::ZERO);
-        cluster
+    pub(super) fn workload_duration(&self) -> VirtualDuration {
+        self.scenario.as_ref().map_or(self.scenario_generator.time, |scenario| scenario.duration)
     }
 }
 
-
-
-/// Returns a test scenario's only variant, in which the nodes run the program.
-pub fn variant(seed: u64) -> Variant {
-    let mut variant = Variant::new("program", Strategy::named("program"));
-    "The node program passed with `--bin`".clone_into(&mut variant.title);
-    variant.result = Some(anachron_scenario::DEPENDS_ON_PROGRAM.to_owned());
-    variant.seed = seed;
-    variant
+fn to_virtual(duration: Duration) -> VirtualDuration {
+    VirtualDuration(u64::try_from(duration.as_nanos()).unwrap_or(u64::MAX))
 }

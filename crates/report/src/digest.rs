@@ -6,7 +6,8 @@
 
 use std::io::{self, Write};
 
-use anachron_history::{History, write_operations};
+use anachron_formats::write_operations;
+use anachron_history::History;
 use anachron_trace::Fingerprint;
 
 const MULTIPLIERS: [u64; 2] = [0x9E37_79B9_7F4A_7C15, 0xC2B2_AE3D_27D4_EB4F];
@@ -72,8 +73,10 @@ pub(crate) fn digest(history: &History) -> Fingerprint {
 
 #[cfg(test)]
 mod tests {
+    use anachron_formats::{ReadOptions, parse_with};
+    use anachron_history::TimeUnit;
+
     use super::*;
-    use anachron_history::{ReadOptions, TimeUnit, parse_with};
 
     /// The expected value is the hash in `docs/course/proof.json`.
     #[test]

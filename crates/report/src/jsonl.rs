@@ -10,7 +10,8 @@
 use std::fmt::Write as _;
 
 use anachron_checker::Extent;
-use anachron_history::{Format, History, TimeUnit, parse};
+use anachron_formats::{Format, parse};
+use anachron_history::{History, TimeUnit};
 use anachron_vocabulary::{Operation, OperationId, Outcome, Reply, Value, VirtualTime};
 use serde_json::{Map, Value as Json, json};
 

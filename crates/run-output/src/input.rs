@@ -1,12 +1,12 @@
 //! The data that the text of a run is rendered from.
 
-use anachron_check::check::analysis::Isolation;
 use anachron_checker::VerdictKind;
+use anachron_environment::{ClientPlan, Workload};
+use anachron_history_check::check::analysis::Isolation;
 use anachron_report::notice::Notice;
 use anachron_report::script::StepAccount;
 use anachron_report::{Cause, Failure, ReportInput};
 use anachron_scenario::Script;
-use anachron_world::{ClientPlan, Workload};
 
 use crate::Comparison;
 

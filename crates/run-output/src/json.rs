@@ -1,6 +1,6 @@
 //! Renders the details of a run as JSON Lines.
 
-use anachron_check::check::analysis::Evidence;
+use anachron_history_check::check::analysis::Evidence;
 use anachron_report::{Cause, Failure, FailureTrace, ReportInput, Style, jsonl};
 
 /// Returns a record for each operation and each step of the walkthrough, and then for the explanation and the `failure`.

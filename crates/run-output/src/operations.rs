@@ -2,10 +2,10 @@
 
 use std::ops::RangeInclusive;
 
+use anachron_environment::Workload;
 use anachron_report::Style;
 use anachron_report::text::paragraph;
 use anachron_vocabulary::{Outcome, VirtualTime};
-use anachron_world::Workload;
 
 use crate::Run;
 

@@ -1,6 +1,6 @@
 //! Renders the run of a script of steps.
 
-use anachron_check::check::analysis::Wording;
+use anachron_history_check::check::analysis::Wording;
 use anachron_report::script::{events_text, qualification, steps_text};
 use anachron_report::text::paragraph;
 use anachron_report::{Cause, FailureTrace, ReportContent, Style};

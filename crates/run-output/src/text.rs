@@ -1,8 +1,8 @@
 //! Renders a run as text: the verdict, any other failures, the timeline, the counterexample and its cause.
 
-use anachron_check::check::analysis::{Evidence, Isolation, Wording};
-use anachron_check::check::{IsolationLevel, Model, Verdict, VerdictKind};
 use anachron_history::Record;
+use anachron_history_check::check::analysis::{Evidence, Isolation, Wording};
+use anachron_history_check::check::{IsolationLevel, Model, Verdict, VerdictKind};
 use anachron_report::notice::Notice;
 use anachron_report::number::count;
 use anachron_report::text::{paragraph, sanitize};

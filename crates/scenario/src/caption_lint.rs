@@ -7,9 +7,9 @@
 use std::collections::BTreeSet;
 use std::ops::Range;
 
+use anachron_environment::Workload;
 use anachron_sorted::SortedSet;
 use anachron_vocabulary::{CaptionSegment, Value};
-use anachron_world::Workload;
 use serde_json::Value as Json;
 
 use crate::caption::split_caption;

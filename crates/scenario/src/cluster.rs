@@ -2,10 +2,10 @@
 
 use std::collections::BTreeMap;
 
-use anachron_vocabulary::{Endpoint, NodeId, Ratio};
-use anachron_world::{
+use anachron_environment::{
     AfterTimeout, ClientPlan, ClockSettings, DiskSettings, Distribution, Link, NodeChoice, Retry, Workload,
 };
+use anachron_vocabulary::{Endpoint, NodeId, Ratio};
 
 use crate::regions::Regions;
 use crate::resolve::client::{DEFAULT_ATTEMPTS, DEFAULT_BACKOFF, DEFAULT_TIMEOUT};

@@ -56,6 +56,13 @@ mod steps;
 mod suggest;
 mod variant;
 
+pub use anachron_environment::script::{Script, StepOutcome};
+pub use anachron_environment::{
+    AfterTimeout, ClientPlan, ClockSettings, DiskSettings, FaultPlan, LATEST_ENGINE, Link, NodeChoice,
+    OperationKind, OperatorAction, Retry, ScheduledFault, ScriptedOperation, SimulationSettings,
+};
+// Re-exports of the shared types that appear in a scenario.
+pub use anachron_vocabulary::{CaptionSegment, Endpoint, OperationFact, Placeholder};
 pub use canonical::canonical_json;
 pub use change::Change;
 pub use checks::{Against, Check, Checks};
@@ -75,13 +82,6 @@ pub use suggest::nearest;
 pub use variant::{
     Available, Bounds, Completes, Expectation, ExpectedLevel, ExpectedVerdict, Occurs, Quantity, SeedRange,
     Strategy, Variant,
-};
-// Re-exports of the shared types that appear in a scenario.
-pub use anachron_vocabulary::{CaptionSegment, Endpoint, OperationFact, Placeholder};
-pub use anachron_world::script::{Script, StepOutcome};
-pub use anachron_world::{
-    AfterTimeout, ClientPlan, ClockSettings, DiskSettings, FaultPlan, LATEST_ENGINE, Link, NodeChoice,
-    OperationKind, OperatorAction, Retry, ScheduledFault, ScriptedOperation, SimulationSettings,
 };
 
 /// The `result` text of a scenario that was generated for a node program, whose result is not known in advance.

@@ -2,8 +2,8 @@
 
 use std::fmt;
 
+use anachron_environment::OperationKind;
 use anachron_vocabulary::{Operation, Value};
-use anachron_world::OperationKind;
 use serde::Deserialize;
 
 /// The data type of a scenario's objects. The names match the checker's models.

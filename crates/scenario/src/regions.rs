@@ -5,8 +5,8 @@
 use std::collections::BTreeMap;
 use std::sync::LazyLock;
 
+use anachron_environment::{Distribution, Link};
 use anachron_vocabulary::{Endpoint, VirtualDuration};
-use anachron_world::{Distribution, Link};
 use serde::Deserialize;
 
 use crate::Network;

@@ -2,11 +2,11 @@
 
 use std::collections::BTreeMap;
 
-use anachron_vocabulary::{CaptionSegment, ClientId, Endpoint, Key, NodeId, Value, VirtualDuration};
-use anachron_world::{
+use anachron_environment::{
     ClientPlan, Distribution, Environment, FaultPlan, FinalProbes, LinkOverride, OperatorAction,
     ScheduledFault, Workload,
 };
+use anachron_vocabulary::{CaptionSegment, ClientId, Endpoint, Key, NodeId, Value, VirtualDuration};
 use serde::{Deserialize, Serialize};
 
 use crate::caption::split_caption;

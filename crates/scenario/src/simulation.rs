@@ -10,8 +10,8 @@
 //! # Ok::<(), anachron_scenario::ScenarioErrors>(())
 //! ```
 
+use anachron_environment::SimulationSettings;
 use anachron_vocabulary::VirtualDuration;
-use anachron_world::SimulationSettings;
 use serde::{Deserialize, Serialize};
 
 use crate::{Model, Scenario};

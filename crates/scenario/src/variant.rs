@@ -1,7 +1,7 @@
 //! Variants: the strategies that a scenario runs, and their expected results.
 
+use anachron_environment::{NodeChoice, OperatorAction};
 use anachron_vocabulary::{ClientId, Value, VirtualDuration, VirtualTime};
-use anachron_world::{NodeChoice, OperatorAction};
 use serde::Deserialize;
 use serde::de::{Deserializer, Error as _};
 

@@ -3,9 +3,9 @@
 //! The streams of a client call its operations in order of arrival. The times depend only on the seed and are generated on
 //! demand, so a backlog takes no memory, and metrics can generate the same times again.
 
+use anachron_environment::UNIQUE_VALUES_PER_CLIENT;
 use anachron_node::Random;
 use anachron_vocabulary::{ClientId, VirtualDuration, VirtualTime};
-use anachron_world::UNIQUE_VALUES_PER_CLIENT;
 
 use crate::streams::Streams;
 use crate::{ClientPlan, Distribution, Workload};

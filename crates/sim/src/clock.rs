@@ -2,9 +2,9 @@
 
 use std::cell::Cell;
 
+use anachron_environment::Magnitude;
 use anachron_node::Random;
 use anachron_vocabulary::{VirtualDuration, VirtualTime};
-use anachron_world::Magnitude;
 
 use crate::Environment;
 

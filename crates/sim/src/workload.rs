@@ -3,9 +3,9 @@
 use std::rc::Rc;
 use std::sync::Arc;
 
+use anachron_environment::UNIQUE_VALUES_PER_CLIENT;
 use anachron_node::Random;
 use anachron_vocabulary::{Clause, ClientId, Interactive, Key, NodeId, Operation, Step, Value, VirtualTime};
-use anachron_world::UNIQUE_VALUES_PER_CLIENT;
 
 use crate::streams::derive_bits;
 use crate::{Generated, OperationKind, ScriptedOperation, Values, Workload};

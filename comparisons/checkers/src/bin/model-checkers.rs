@@ -13,8 +13,8 @@ use std::borrow::Cow;
 use std::collections::BTreeMap;
 
 use anachron_experiment::explore::{Outcome, Settings, explore};
-use anachron_experiment::strategy::built_in_strategies;
 use anachron_scenario::Scenario;
+use anachron_strategies::built_in_strategies;
 use stateright::actor::register::{RegisterActor, RegisterMsg};
 use stateright::actor::{Actor, ActorModel, Id, Network, Out};
 use stateright::semantics::LinearizabilityTester;

@@ -5,21 +5,21 @@ use std::sync::atomic::AtomicBool;
 use std::time::Duration;
 
 use anachron_analysis::{ScenarioRun, investigation, node_names, views};
-use anachron_check::assertion::{report_path, save_report};
 use anachron_experiment::assess::{AssessedRun, Assessment, Assessor, Recording, Requirements};
 use anachron_experiment::catalogue::{declare_failure, declare_idle_parts};
 use anachron_experiment::shrink::{Settings, Shrinker, Shrunk};
 use anachron_experiment::{Experiment, RunResult};
+use anachron_history_check::assertion::{report_path, save_report};
+use anachron_output::write_numbered;
 use anachron_page::Page;
 use anachron_report::number::count;
 use anachron_report::{Cause, FailureTrace, ReportInput, Style, Window, timeline};
 use anachron_scenario::{Against, Checks};
+use anachron_sweep::in_tests::{replay_command, replayed_generator, replayed_seed, with_watchdog};
 use anachron_trace::{MAX_EVENTS, TraceLimits};
 
 use super::campaign::Plan;
 use super::{Campaign, Failure, FailureKind, Findings, Generator, Scenario};
-use crate::output::write_numbered;
-use crate::sweeps::in_tests::{replay_command, replayed_generator, replayed_seed, with_watchdog};
 
 // The limits on shrinking. Tests are usually unoptimized, and a timely result matters more than a minimal one.
 const MAX_SHRINK_RUNS: u64 = 8_000;

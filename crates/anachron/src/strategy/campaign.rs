@@ -7,14 +7,14 @@ use std::time::Duration;
 use anachron_experiment::assess::{Assessor, Policy, Recording, Requirements, SeedSearch};
 use anachron_experiment::campaign::{Case, Generator, Runner, scenarios, with_stated_checks};
 use anachron_experiment::check::Limits;
-use anachron_experiment::strategy::mode::Convergence;
 use anachron_experiment::{Experiment, ExperimentError};
 use anachron_scenario::{Against, Expectation, ExpectedVerdict, Variant};
 use anachron_sim::{Control, Environment};
+use anachron_strategies::mode::Convergence;
+use anachron_sweep::{ANSWERED, Entry, Tally};
 use anachron_trace::NoopObserver;
 
 use super::{Configured, Declared, Failure, Findings, Mode, Model, Replica, Retries, Scenario, Strategy};
-use crate::sweeps::{ANSWERED, Entry, Tally};
 
 /// The number of seeds that are run unless [`Campaign::seeds`] is called.
 const DEFAULT_SEEDS: u64 = 200;
@@ -334,7 +334,7 @@ fn strategy_name(type_name: &str) -> String {
         }
         name.push(character.to_ascii_lowercase());
     }
-    if anachron_experiment::strategy::is_built_in(&name) {
+    if anachron_strategies::is_built_in(&name) {
         format!("{PLACEHOLDER}-{name}")
     } else if name.is_empty() {
         PLACEHOLDER.to_owned()

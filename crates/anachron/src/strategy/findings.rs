@@ -6,12 +6,11 @@ use std::fmt;
 use anachron_experiment::assess::{Assessment, Finding, Kind, LINEARIZABILITY, Severity};
 use anachron_experiment::campaign::{Cause, Coverage};
 use anachron_report::number::{count, thousands};
+use anachron_sweep::coverage_text::coverage_lines;
+use anachron_sweep::grouping::group;
+use anachron_sweep::{Entry, coverage_text};
 
 use super::Model;
-use crate::coverage_text;
-use crate::coverage_text::coverage_lines;
-use crate::grouping::group;
-use crate::sweeps::Entry;
 
 /// The results of a campaign.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]

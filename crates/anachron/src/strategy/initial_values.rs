@@ -1,6 +1,6 @@
 //! Runs a strategy that does not know its scenario's initial values.
 
-use anachron_experiment::strategy::starting_from_null;
+use anachron_strategies::starting_from_null;
 
 use super::{Model, OptionError, Options, Strategy};
 

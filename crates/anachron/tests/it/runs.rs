@@ -7,7 +7,8 @@ use std::sync::atomic::AtomicBool;
 use anachron::check::{AnomalyKind, Checker, Verdict, VerdictKind};
 use anachron::runs::{Error, Report, Runner, ShrinkError, Status};
 use anachron::scenarios::{Change, Source};
-use anachron_experiment::strategy::{self, StrategyEntry};
+use anachron_strategies as strategy;
+use anachron_strategies::StrategyEntry;
 
 static NEVER_INTERRUPTED: AtomicBool = AtomicBool::new(false);
 

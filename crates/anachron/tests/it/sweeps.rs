@@ -10,7 +10,7 @@ use anachron::scenarios::{Change, Source};
 use anachron::sweeps::{
     Comparison, Error, Limits, Merge, MergeProblem, Mismatch, Options, Parameter, Results, Storage, Sweep,
 };
-use anachron_experiment::strategy::{StrategyEntry, built_in_strategies};
+use anachron_strategies::{StrategyEntry, built_in_strategies};
 
 fn scenario() -> Source {
     Source::load("lost-acked-write-on-failover").expect("a built-in scenario")

@@ -76,7 +76,7 @@ fn scenario(bug: Bug, faults: &[Json], has_disk: bool) -> Json {
 fn schedule(case: &str, parameters: &Json) -> Vec<Json> {
     let name = case.split(' ').next().unwrap();
     let mut faults = vec![json!({"at": "250ms", name: parameters})];
-    if !anachron_world::FaultType::find(name).unwrap().is_instantaneous {
+    if !anachron_environment::FaultType::find(name).unwrap().is_instantaneous {
         faults[0]["lasting"] = "350ms".into();
     }
     // Only a restart shows these.
@@ -116,7 +116,7 @@ static PYTHON: std::sync::LazyLock<String> = std::sync::LazyLock::new(|| {
 fn failing_cases(bug: Bug) -> String {
     let cases: serde_json::Map<String, Json> = serde_json::from_str(FAULTS).unwrap();
     let tested: BTreeSet<_> = cases.keys().filter_map(|case| case.split(' ').next()).collect();
-    assert_eq!(tested, anachron_world::FAULTS.iter().map(|fault| fault.name).collect());
+    assert_eq!(tested, anachron_environment::FAULTS.iter().map(|fault| fault.name).collect());
     let mut failing = Vec::new();
     for (case, parameters) in &cases {
         let faults = schedule(case, parameters);

@@ -17,8 +17,7 @@
 use std::collections::VecDeque;
 use std::io::BufRead as _;
 
-use anachron_history::format::Successes;
-use anachron_history::{CompactEffect, CompactOperation, CompactReader};
+use anachron_history::{CompactEffect, CompactOperation, CompactReader, Successes};
 use anachron_vocabulary::Value;
 
 use super::{BulkVerdict, Summary};

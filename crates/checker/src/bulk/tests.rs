@@ -1,6 +1,7 @@
 //! Compares `BulkChecker` and `Prefilter` with the full check.
 
-use anachron_history::{CompactEffect, History, LineReader, Names, ParsedLine, write_json_lines};
+use anachron_formats::{LineReader, ParsedLine, write_json_lines};
+use anachron_history::{CompactEffect, History, Names};
 use anachron_vocabulary::{Key, Operation, Outcome, Reply, Value};
 
 use super::*;

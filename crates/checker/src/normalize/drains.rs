@@ -168,7 +168,7 @@ fn shift_timestamps(history: &mut History, drains: &[Drain]) {
 
 #[cfg(test)]
 mod tests {
-    use anachron_history::parse;
+    use anachron_formats::parse;
 
     use super::*;
     use crate::{CheckOptions, Model, VerdictKind, check};

@@ -4,7 +4,7 @@
 //! use anachron_checker::transactions::{IsolationChecker, IsolationLevel};
 //! use anachron_checker::{Budget, CheckOptions, Model, levels::State};
 //!
-//! let history = anachron_history::parse(br#"
+//! let history = anachron_formats::parse(br#"
 //! {"client":0,"f":"txn","arg":[["r","x",null],["w","y",1]],"ret":[null,null],"call":0,"return":9}
 //! {"client":1,"f":"txn","arg":[["r","y",null],["w","x",1]],"ret":[null,null],"call":1,"return":8}
 //! "#, None).unwrap().history;
@@ -56,25 +56,24 @@ mod verdict;
 mod weak;
 
 use anachron_history::History;
-
-use crate::{Budget, CheckOptions, InvalidOperation, Limit, SubhistoryVerdict, partition};
-use effort::Effort;
-use level::Definition;
-use observed::Observed;
-
 pub use anomaly::{Anomaly, Claims};
 pub use checker::IsolationChecker;
 pub use counterexample::IsolationCounterexample;
 pub use dependency::{Dependency, DependencyKind};
 pub(crate) use dependency::{as_elements as elements, read_values, steps, writes};
+use effort::Effort;
 pub use index::UnsupportedHistory;
 pub(crate) use level::Axioms;
+use level::Definition;
 pub use level::{IsolationLevel, Level};
 pub(crate) use misread::find_internal_contradiction;
 pub use misread::{Misread, MisreadKind};
+use observed::Observed;
 pub(crate) use reads::ReadAnomaly;
 pub use results::IsolationResults;
 pub(crate) use verdict::{check, weakest_counterexample};
+
+use crate::{Budget, CheckOptions, InvalidOperation, Limit, SubhistoryVerdict, partition};
 
 /// Tries to decide every [standard](IsolationLevel::STANDARD) level, until the budget or a search limit stops
 /// the check.

@@ -5,8 +5,8 @@ use std::fmt::Write as _;
 use anachron_checker::explain::{AnomalyKind, Fact, circled, explain_first};
 use anachron_checker::transactions::{Dependency, DependencyKind, Misread, MisreadKind};
 use anachron_checker::{CheckOptions, CounterexampleOperation, Model, OperationForm, check};
+use anachron_formats::parse;
 use anachron_history::TimeUnit::{EventIndex, Nanoseconds, Unstated};
-use anachron_history::format::parse;
 
 use crate::notation::{all_operations, explain_from_start, history, id, subject, value};
 

@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 
 use anachron_checker::explain::{AnomalyKind, Subject, explain};
 use anachron_checker::{Budget, CheckOptions, Model, Start, VerdictKind, check, combine, partition, proof};
-use anachron_history::parse;
+use anachron_formats::parse;
 
 use crate::notation::shared_dir;
 

@@ -101,7 +101,7 @@ fn lagging_counter(rounds: usize, clients: i64) -> History {
         let times = format!(r#""call":{},"return":{}"#, time + 4, time + 6);
         writeln!(text, r#"{{"client":0,"f":"read","ret":{},{times}}}"#, total - 1).unwrap();
     }
-    anachron_history::parse(text.as_bytes(), None).unwrap().history
+    anachron_formats::parse(text.as_bytes(), None).unwrap().history
 }
 
 #[test]

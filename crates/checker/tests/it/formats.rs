@@ -3,7 +3,8 @@
 
 use anachron_checker::testing::TestRng;
 use anachron_checker::{CheckOptions, Model, VerdictKind, check, naive};
-use anachron_history::{History, ReadOptions, Record, Timestamp, parse_with};
+use anachron_formats::{ReadOptions, parse_with};
+use anachron_history::{History, Record, Timestamp};
 use anachron_vocabulary::{ClientId, Key, Operation, Outcome, Reply, Value};
 use serde_json::json;
 
@@ -223,7 +224,7 @@ fn every_format_gives_the_verdict_of_the_original() {
             let mut options = ReadOptions::default();
             options.names = mapping.parse().unwrap_or_default();
             options.keys =
-                if text.contains("\t:invoke") { anachron_history::Keys::Tuples } else { options.keys };
+                if text.contains("\t:invoke") { anachron_formats::Keys::Tuples } else { options.keys };
             match parse_with(text.as_bytes(), &options) {
                 Ok(parsed) => {
                     let verdict =

@@ -2,7 +2,7 @@
 
 use anachron_checker::proof::verify;
 use anachron_checker::{CheckOptions, Model, VerdictKind, check};
-use anachron_history::parse;
+use anachron_formats::parse;
 
 /// For each model, a valid and an invalid sequential history that distinguish it from the other models.
 const EXAMPLES: [(Model, &str, &str); 19] = [

@@ -116,7 +116,7 @@ fn sessions_connect_independent_registers() {
             format!(r#"{{"client":{client},"f":"txn","arg":[{step}],"ret":[{result}],"call":5,"return":5}}"#)
         });
         let history =
-            anachron_history::parse(lines.join("\n").as_bytes(), None).expect("transactions").history;
+            anachron_formats::parse(lines.join("\n").as_bytes(), None).expect("transactions").history;
         assert_eq!(check_and_verify(&history, &CheckOptions::new(Model::Transactions)).kind(), expected);
     }
 }

@@ -5,7 +5,7 @@ use anachron_checker::testing::TestRng;
 use anachron_checker::{
     Budget, CheckOptions, Event, Model, Specification, Verdict, VerdictKind, check, check_specification,
 };
-use anachron_history::parse;
+use anachron_formats::parse;
 
 /// The times at which an operation is called, takes effect and returns.
 struct Timing {

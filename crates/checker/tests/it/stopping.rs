@@ -101,7 +101,7 @@ fn a_stopped_search_for_an_initial_value_is_not_a_violation() {
                    {"client": 0, "operation": "read", "result": 9, "call": 4, "return": 9}
                    {"client": 1, "operation": "write", "argument": 9, "call": 5, "return": 6}
                    {"client": 2, "operation": "read", "result": 5, "call": 5, "return": 9}"#;
-    let history = anachron_history::parse(lines.as_bytes(), None).unwrap().history;
+    let history = anachron_formats::parse(lines.as_bytes(), None).unwrap().history;
     let options = CheckOptions::new(Model::CasRegister).any_initial();
     assert_eq!(check(&history, &options).unwrap().kind(), VerdictKind::Linearizable);
     let results = stopped_results(|budget| check_within(&history, &options, budget).unwrap().kind());
@@ -142,7 +142,7 @@ fn repeated_elements_take_few_minimization_steps() {
             )
         };
         let lines: Vec<String> = rounds.chain(ending).enumerate().map(line).collect();
-        let history = anachron_history::parse(lines.join("\n").as_bytes(), None).unwrap().history;
+        let history = anachron_formats::parse(lines.join("\n").as_bytes(), None).unwrap().history;
         let options = CheckOptions::new(model);
         let (verdict, polls) =
             stop_at(usize::MAX, |budget| check_within(&history, &options, budget).unwrap());

@@ -162,7 +162,7 @@ fn sequential(operations: &[&str]) -> History {
         format!("{{\"client\":0,{fields},\"call\":{},\"return\":{}}}\n", 2 * number, 2 * number + 1)
     };
     let text: String = operations.iter().enumerate().map(line).collect();
-    anachron_history::parse(text.as_bytes(), None).expect("a valid history").history
+    anachron_formats::parse(text.as_bytes(), None).expect("a valid history").history
 }
 
 #[test]

@@ -122,7 +122,7 @@ fn each_set_is_checked_separately_and_only_if_it_grows() {
     ] {
         let text = format!("A: s.add(1) @0-1 s.read():{{1}} @2-3 {operations}");
         assert_eq!(
-            check(&anachron_history::parse(text.as_bytes(), None).unwrap().history).state,
+            check(&anachron_formats::parse(text.as_bytes(), None).unwrap().history).state,
             state,
             "{text}"
         );

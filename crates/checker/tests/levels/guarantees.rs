@@ -93,7 +93,7 @@ fn check_delivery(operations: &str) -> (State, Option<AnomalyKind>) {
         serde_json::json!({ "client": index, "f": f, field: value, "outcome": outcome, "call": call, "return": end }).to_string() + "\n"
     };
     let text: String = operations.split(' ').enumerate().map(line).collect();
-    let history = anachron_history::parse(text.as_bytes(), None).unwrap().history;
+    let history = anachron_formats::parse(text.as_bytes(), None).unwrap().history;
     let result = check("at-least-once", &history, &CheckOptions::new(Model::Queue));
     (result.state, result.anomaly)
 }

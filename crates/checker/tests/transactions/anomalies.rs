@@ -9,7 +9,8 @@ use anachron_checker::transactions::Level::{
 };
 use anachron_checker::transactions::{Level, classify};
 use anachron_checker::{Budget, CheckOptions, Model, partition};
-use anachron_history::{History, parse};
+use anachron_formats::parse;
+use anachron_history::History;
 use anachron_vocabulary::{Operation, Outcome, Reply};
 
 /// A description, the transactions, the weakest violated level and the strongest level that holds.

@@ -8,7 +8,8 @@ use anachron_checker::levels::State;
 use anachron_checker::proof::verify;
 use anachron_checker::transactions::{IsolationResults, Level, classify};
 use anachron_checker::{Budget, CheckOptions, Model, VerdictKind, normalize, partition};
-use anachron_history::{History, parse};
+use anachron_formats::parse;
+use anachron_history::History;
 
 /// The levels that the table of cases lists, strongest first.
 const TABLE_LEVELS: [Level; 5] = [

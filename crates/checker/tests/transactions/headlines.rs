@@ -25,7 +25,7 @@ fn history_of(transactions: &[Transaction]) -> History {
         format!("c{client}: txn {read} {write} @{call}-{}\n", call + DURATION)
     };
     let text: String = transactions.iter().enumerate().map(line).collect();
-    anachron_history::parse(text.as_bytes(), None).expect("a valid history").history
+    anachron_formats::parse(text.as_bytes(), None).expect("a valid history").history
 }
 
 #[test]
@@ -99,7 +99,7 @@ fn a_lost_update_is_told_in_the_order_of_its_steps() {
             + &event("invoke", steps, "2")
             + &event("ok", result, "1")
             + &event("ok", result, "2");
-        let history = anachron_history::parse(text.as_bytes(), None).unwrap().history;
+        let history = anachron_formats::parse(text.as_bytes(), None).unwrap().history;
         let results = classify(&history, &options, &mut Budget::default()).unwrap();
         let headlines: Vec<String> = results
             .counterexamples()

@@ -5,7 +5,8 @@ use anachron_checker::proof::verify;
 use anachron_checker::testing::{TestRng, events, format_history};
 use anachron_checker::transactions::{IsolationLevel, classify};
 use anachron_checker::{Budget, CheckOptions, Model, VerdictKind, partition};
-use anachron_history::{History, parse};
+use anachron_formats::parse;
+use anachron_history::History;
 
 use crate::generator::random_history;
 

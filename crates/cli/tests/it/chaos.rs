@@ -10,8 +10,8 @@ use anachron::scenarios::{Change, Flags, Source};
 use anachron::strategy::{Check, Mode, StrategyEntry, built_in_strategies};
 use anachron_experiment::campaign::{Generator, Runner};
 use anachron_experiment::check::Limits;
-use anachron_experiment::strategy::modes_in;
 use anachron_scenario::Checks;
+use anachron_strategies::modes_in;
 use serde_json::{Value as Json, json};
 
 use crate::harness::{TestDir, anachron, runs_all_cases, saved_case};

@@ -466,7 +466,7 @@ fn library_matches_binary_on_repository_histories() {
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("../..");
     let directories = [
         "crates/cli/tests/data/histories",
-        "crates/history/tests/it/golden",
+        "crates/formats/tests/it/golden",
         "crates/report/tests/it/certificates",
         "docs",
         "fuzz/corpus",

@@ -3,7 +3,7 @@
 mod benchmark;
 mod fault_rows;
 
-use anachron_experiment::strategy::built_in_strategies;
+use anachron_strategies::built_in_strategies;
 use serde_json::Value as Json;
 
 use crate::harness::{TestDir, anachron};

@@ -6,7 +6,8 @@ use std::io::Write as _;
 
 use anachron_checker::Model;
 use anachron_checker::testing::{self, Shape, TestRng};
-use anachron_history::{History, Record, Timestamp, write_json_lines};
+use anachron_formats::write_json_lines;
+use anachron_history::{History, Record, Timestamp};
 use anachron_vocabulary::Outcome;
 use flate2::Compression;
 use flate2::write::GzEncoder;

@@ -11,7 +11,7 @@ use std::time::Duration;
 
 use anachron_checker::Model;
 use anachron_checker::testing::{Shape, initial, linearizable};
-use anachron_history::write_json_lines;
+use anachron_formats::write_json_lines;
 use flate2::Compression;
 use flate2::read::GzEncoder;
 

@@ -4,7 +4,7 @@
 
 use anachron::check::{Checker, Verdict};
 use anachron_checker::testing::TestRng;
-use anachron_history::{ReadOptions, read};
+use anachron_formats::{ReadOptions, read};
 use serde_json::{Value, json};
 
 const WORKLOADS: [&str; 6] = ["register", "queue", "counter", "set", "lock", "bank"];

@@ -12,14 +12,15 @@
 
 use std::sync::atomic::AtomicBool;
 
-use anachron_check_runner::runs::{Holds, first_violation};
+use anachron_budget::runs::{Holds, first_violation};
 use anachron_checker::explain::{Explanation, explain_within};
 use anachron_checker::{Budget, CheckOptions, HistoryVerdict, Model, partition};
 use anachron_history::History;
+use anachron_monitor::metrics::TraceMetrics;
 use anachron_sim::{Environment, PANIC_INVARIANT, Run};
+use anachron_strategies::obligations::lists_invariant;
 use anachron_trace::{Activity, BoundedRecorder, Event, MAX_EVENTS, NoopObserver, Trace, TraceLimits};
 use anachron_vocabulary::{Outcome, Reply, Value, VirtualDuration, VirtualTime};
-use anachron_watch::metrics::TraceMetrics;
 
 use super::failures::{silent_since, unexpected_failures};
 use super::observer::ActivityObserver;
@@ -28,7 +29,6 @@ use super::{Assessment, Backlog, Evidence, Finding, Observed, convergence};
 use crate::check::{Limits, check_history};
 use crate::coverage::Coverage;
 use crate::run::REPLY_INVARIANT;
-use crate::strategy::obligations::lists_invariant;
 use crate::watch::{InvariantMonitor, InvariantViolation};
 use crate::workload::{response_stats, workload_end};
 use crate::{Experiment, RunResult};

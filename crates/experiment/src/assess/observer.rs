@@ -1,9 +1,9 @@
 //! Adds the simulator's record of faults and commands to the observers of a run.
 
+use anachron_monitor::RunObserver;
 use anachron_node::Claim;
 use anachron_trace::{Activity, Audit, Event, Observer, TraceLevel};
 use anachron_vocabulary::{NodeId, OperationId, VirtualTime};
-use anachron_watch::RunObserver;
 
 use super::states::CoverageObserver;
 

@@ -6,6 +6,7 @@ use std::sync::atomic::AtomicBool;
 use anachron_scenario::Scenario;
 use anachron_sim::{Environment, OperatorAction, Workload};
 use anachron_sorted::{SortedMap, SortedSet};
+use anachron_strategies::mode::{Cluster, Convergence};
 use anachron_trace::{Event, EventKind, MessageId, Observer};
 use anachron_vocabulary::{NodeId, OperatorCommand, VirtualDuration, VirtualTime};
 
@@ -13,7 +14,6 @@ use super::removed_nodes;
 use crate::Experiment;
 use crate::assess::{Kind, Promised, Requirements, Retry};
 use crate::requirements::{EXTRA_RECOVERY, PROBE_CLIENTS, PROBE_PERIOD, with_longer_recovery};
-use crate::strategy::mode::{Cluster, Convergence};
 
 /// The time after the faults by which every delayed message and sync has normally completed.
 const GRACE_PERIOD: VirtualDuration = VirtualDuration::secs(1);

@@ -4,12 +4,13 @@ use std::convert::Infallible;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Instant;
 
-use anachron_check_runner::runs::first_violation;
+use anachron_budget::runs::first_violation;
 use anachron_checker::explain::{AnomalyKind, classify};
 use anachron_checker::levels::{Level, State};
 use anachron_checker::{Budget, Guarantee, HistoryVerdict, VerdictKind};
 use anachron_history::{History, Record};
 use anachron_sim::{Environment, FinalState, Run};
+use anachron_strategies::mode::Convergence;
 use anachron_vocabulary::{Key, Value};
 
 use super::{
@@ -18,7 +19,6 @@ use super::{
 };
 use crate::check::Limits;
 use crate::requirements::{incomplete_after_healing, is_probe_client};
-use crate::strategy::mode::Convergence;
 use crate::{Experiment, RunResult};
 
 /// The rule of a finding about a guarantee that is weaker than linearizability.

@@ -7,12 +7,12 @@
 use anachron_history::History;
 use anachron_node::{Claim, LogOutline, VersionFact};
 use anachron_sim::Run;
+use anachron_strategies::description::Situation;
 use anachron_trace::{Activity, Audit, Event, EventKind, Observer, TraceLevel};
 use anachron_vocabulary::{NodeId, OperationId, VirtualTime};
 
 use crate::Coverage;
 use crate::assess::Backlog;
-use crate::strategy::description::Situation;
 use crate::watch::InvariantMonitor;
 
 const LEADER_CHANGE: &str = Situation::LEADER_CHANGE.name;

@@ -21,7 +21,15 @@ use std::ops::Range;
 use anachron_scenario::{Check, Checks, LATEST_ENGINE, Scenario};
 use anachron_sim::plan::FaultKind;
 use anachron_sim::{AmbushLimits, Fault, NodeChoice};
+use anachron_strategies::feature::FeatureDraw;
+use anachron_strategies::mode::{Cluster, Convergence, Retries};
+use anachron_strategies::rng::{Rng, Stream};
+use anachron_strategies::{Preserve, Purpose};
 use anachron_vocabulary::{NodeId, OperatorCommand, VirtualDuration, VirtualTime};
+pub(super) use fault_model::find_excess;
+use given::Assumption;
+pub(super) use given::Given;
+pub(super) use standby::promote_one_standby;
 
 use super::Generator;
 use super::behavior::Behavior;
@@ -31,15 +39,7 @@ use super::support::{Prepare, Support};
 use super::workload::probe_every_key;
 use crate::assess::removed_nodes;
 use crate::events::default_label;
-use crate::strategy::feature::FeatureDraw;
-use crate::strategy::mode::{Cluster, Convergence, Retries};
-use crate::strategy::{Preserve, Purpose};
-use crate::swarm::{Kind, Rng, Stream, Swarm};
-use given::Assumption;
-
-pub(super) use fault_model::find_excess;
-pub(super) use given::Given;
-pub(super) use standby::promote_one_standby;
+use crate::swarm::{Kind, Swarm};
 
 /// The version of `--chaos`. It increases whenever a change gives a seed another scenario.
 pub const CHAOS_VERSION: u32 = 3;

@@ -3,9 +3,9 @@
 use std::fmt;
 
 use anachron_checker::explain::AnomalyKind;
+use anachron_monitor::invariant_title;
 
 use crate::assess::{Assessment, Kind, LINEARIZABILITY};
-use crate::watch::invariant_title;
 
 /// The most specific symptom of a failing run, by which failures are grouped.
 ///

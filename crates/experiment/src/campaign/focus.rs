@@ -3,9 +3,10 @@
 //! Parameters that are sampled independently rarely suit each other. For example, a very short run tests something only if its
 //! clients are busy and its faults are frequent. A focus selects such a combination.
 
+use anachron_strategies::rng::Rng;
 use anachron_vocabulary::VirtualDuration;
 
-use crate::swarm::{Kind, Rng, Swarm};
+use crate::swarm::{Kind, Swarm};
 
 /// The faults that disturb an election, or make a node forget its part in one.
 const ELECTION_FAULTS: [Kind; 9] = [

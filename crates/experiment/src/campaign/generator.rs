@@ -6,6 +6,10 @@ use std::sync::OnceLock;
 use anachron_scenario::{Check, Checks, Expectation, ExpectedVerdict, Model, Scenario, Variant};
 use anachron_sim::plan::{Assumption, FaultEffect, FaultPlan};
 use anachron_sim::{Distribution, Fault, NodeChoice, OperationKind, Workload};
+use anachron_strategies::feature::FeatureDraw;
+use anachron_strategies::mode::{Clocks, Cluster, Consistency, Convergence, Level, Retries};
+use anachron_strategies::rng::{Rng, Stream};
+use anachron_strategies::{Declared, Mode};
 use anachron_vocabulary::{Endpoint, OperatorCommand, VirtualDuration, VirtualTime};
 
 use super::behavior::{Behavior, message_types, recovery_messages};
@@ -15,10 +19,7 @@ use super::trial::{ProgramTrial, Trial};
 use super::{CampaignScenario, workload};
 use crate::assess::removed_nodes;
 use crate::events::{broadcast, schedule};
-use crate::strategy::feature::FeatureDraw;
-use crate::strategy::mode::{Clocks, Cluster, Consistency, Convergence, Level, Retries};
-use crate::strategy::{Declared, Mode};
-use crate::swarm::{Kind, Rng, Stream, Swarm};
+use crate::swarm::{Kind, Swarm};
 
 /// The way in which a campaign generates operations and faults.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
@@ -452,7 +453,7 @@ impl SwarmScenarios<'_> {
         let is_confirmed = self.declared.built_in_name().is_some()
             || self.cache.support.get().is_some_and(Support::includes_lists);
         self.declared.data_type(&scenario.variants[0].strategy)
-            == Some(crate::strategy::DataType::StateMachine)
+            == Some(anachron_strategies::DataType::StateMachine)
             && is_confirmed
             && scenario.model == Model::Register
             && self.mode.is_linearizable()
@@ -466,7 +467,7 @@ pub(super) fn mix(seed: u64, text: &str) -> u64 {
 }
 
 fn has_learners(declared: Declared, scenario: &Scenario) -> bool {
-    let option = declared.option_for(crate::strategy::Purpose::Learners);
+    let option = declared.option_for(anachron_strategies::Purpose::Learners);
     option.is_some_and(|name| scenario.variants[0].strategy.options.contains_key(name))
 }
 

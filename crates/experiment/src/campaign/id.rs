@@ -4,11 +4,11 @@
 //! names, and `migrate.rs` migrates the files whose ID implied their checks. No other module parses such an ID.
 
 use anachron_scenario::Scenario;
+use anachron_strategies::{StrategyEntry, built_in_strategies};
 
 use super::scenario::{CLUSTERS, FALLBACK_CLUSTERS, PREFIX, mode_scenario_text};
 use super::{Generator, Runner, cluster_configs, find_mode};
 use crate::shrink::{REDUCED_SUFFIX, SMALLEST_SUFFIX};
-use crate::strategy::{StrategyEntry, built_in_strategies};
 
 /// The parts of a case's ID.
 pub(crate) struct CaseId<'a> {

@@ -5,11 +5,11 @@
 use std::borrow::Cow;
 
 use anachron_scenario::{Against, Check, Checks, Scenario, Variant};
+use anachron_strategies::obligations::may_lose_synced_data;
+use anachron_strategies::{Mode, StrategyEntry};
 
 use super::{CaseId, Generator, Runner, cluster_configs};
 use crate::shrink::{SMALLEST_SUFFIX, expecting_success};
-use crate::strategy::obligations::may_lose_synced_data;
-use crate::strategy::{Mode, StrategyEntry};
 
 /// Returns a scenario that states the checks of `variant`, if the scenario omits some that its ID implies. Returns any
 /// other scenario as it is. `entry` is the variant's strategy, if that is in a table.

@@ -2,10 +2,11 @@
 
 use anachron_scenario::Scenario;
 use anachron_sim::{Distribution, Fault, ScheduledFault, UnsyncedTail};
+use anachron_strategies::rng::Rng;
 use anachron_vocabulary::{NodeId, VirtualTime};
 
 use crate::events::default_label;
-use crate::swarm::{Rng, Swarm};
+use crate::swarm::Swarm;
 
 /// Kills processes that have unsynced records, and cuts their power soon after they restart. This exposes a
 /// node that acts on recovered records without syncing them.

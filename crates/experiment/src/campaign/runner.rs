@@ -5,6 +5,8 @@ use std::ops::Deref;
 use std::sync::atomic::AtomicBool;
 
 use anachron_scenario::{Check, Model, Scenario, Variant};
+use anachron_strategies::obligations::may_lose_synced_data;
+use anachron_strategies::{Declared, Mode, StrategyEntry, configure};
 
 use super::chaos::{Chaos, Drawn, Given, find_excess};
 use super::generator::{Cache, SwarmScenarios};
@@ -14,10 +16,7 @@ use super::{CampaignScenario, ClusterConfig, Generator, cluster_configs, scenari
 use crate::assess::{AssessedRun, Assessment, Assessor, Recording, Requirements};
 use crate::check::Limits;
 use crate::coverage::Agenda;
-use crate::shrink::without_bug;
-use crate::shrink::{Settings, ShrinkError, Shrinker, Shrunk, Size};
-use crate::strategy::obligations::may_lose_synced_data;
-use crate::strategy::{Declared, Mode, StrategyEntry, configure};
+use crate::shrink::{Settings, ShrinkError, Shrinker, Shrunk, Size, without_bug};
 use crate::{Experiment, ExperimentError};
 
 type Prepare<'a> = Box<dyn Fn(&Scenario, &Variant) -> Result<Experiment, ExperimentError> + Send + Sync + 'a>;

@@ -19,16 +19,16 @@
 //! These scenarios inject no lying syncs, lost disks or undetected corruption.
 
 use anachron_scenario::{Check, Checks, Model, Scenario};
+use anachron_strategies::mode::{
+    Clocks, Cluster, Consistency, Convergence, Crashes, Mode, Object, RequiredLinks, Retries, options,
+};
+use anachron_strategies::{
+    Declared, Purpose, StrategyEntry, built_in_strategies, configure, is_built_in, modes_in,
+};
 use serde_json::{Value as Json, json};
 
 use crate::ExperimentError;
 use crate::requirements::PROBE_CLIENTS;
-use crate::strategy::mode::{
-    Clocks, Cluster, Consistency, Convergence, Crashes, Mode, Object, RequiredLinks, Retries, options,
-};
-use crate::strategy::{
-    Declared, Purpose, StrategyEntry, built_in_strategies, configure, is_built_in, modes_in,
-};
 
 /// The prefix of the scenario IDs.
 pub(super) const PREFIX: &str = "campaign-";

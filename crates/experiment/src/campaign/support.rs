@@ -9,17 +9,17 @@ use std::sync::atomic::AtomicBool;
 use anachron_checker::VerdictKind;
 use anachron_scenario::{Model, Scenario, Variant};
 use anachron_sim::{Distribution, NodeChoice, ScriptedOperation, Workload, catch_panic};
+use anachron_strategies::prerequisites::Subject;
+use anachron_strategies::rng::{Rng, Stream};
+use anachron_strategies::{Declared, Mode};
 use anachron_vocabulary::{Key, Operation, Outcome, VirtualDuration, VirtualTime};
 
 use super::workload::Operations::{self, ListTransactions, Of, Strings};
 use super::{CampaignScenario, restarts};
 use crate::check::Limits;
-use crate::run::REPLY_INVARIANT;
-use crate::run::with_storm_limit;
+use crate::run::{REPLY_INVARIANT, with_storm_limit};
 use crate::shrink::without_bug;
-use crate::strategy::prerequisites::Subject;
-use crate::strategy::{Declared, Mode};
-use crate::swarm::{Rng, Stream, Swarm};
+use crate::swarm::Swarm;
 use crate::{Experiment, ExperimentError};
 
 /// Builds the experiment for a scenario.

@@ -11,18 +11,18 @@ use anachron_sim::{
     AfterTimeout, ClientPlan, Distribution, Environment, Fault, NodeChoice, ScheduledFault,
     ScriptedOperation, Workload,
 };
+use anachron_strategies::Mode;
+use anachron_strategies::mode::Cluster;
 use anachron_trace::TraceLevel;
 use anachron_vocabulary::{Endpoint, Key, NodeId, Operation, Outcome, Ratio, VirtualDuration, VirtualTime};
+pub use program::ProgramTrial;
+pub(super) use program::Restart;
 
 use super::behavior::run_observed;
 use super::support::Prepare;
 use crate::Experiment;
 use crate::events::scheduled;
 use crate::shrink::without_bug;
-use crate::strategy::Mode;
-use crate::strategy::mode::Cluster;
-pub use program::ProgramTrial;
-pub(super) use program::Restart;
 
 /// The time to elect a leader for which the generator's durations are written.
 const NOMINAL_ELECTION: VirtualDuration = VirtualDuration::millis(200);

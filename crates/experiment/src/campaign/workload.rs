@@ -4,10 +4,10 @@ use std::sync::Arc;
 
 use anachron_scenario::{Model, Scenario};
 use anachron_sim::{Generated, OperationKind, ScriptedOperation, Values, Workload};
+use anachron_strategies::rng::Rng;
 use anachron_vocabulary::{Clause, Interactive, Key, Operation, Step, Value, VirtualDuration};
 
 use crate::requirements::is_probe_client;
-use crate::swarm::Rng;
 
 /// The number of operations to which a run is limited if the checker must search for their order.
 const MAX_SEARCHED_OPERATIONS: usize = 90;

@@ -12,9 +12,11 @@
 use std::sync::atomic::AtomicBool;
 
 use anachron_checker::VerdictKind;
+use anachron_monitor::invariant_title;
 use anachron_scenario::{
     Available, Change, Completes, Expectation, ExpectedVerdict, Occurs, Scenario, SeedRange,
 };
+use anachron_strategies::obligations::lists_invariant;
 use anachron_vocabulary::{ClientId, VirtualTime};
 use serde_json::Value as Json;
 
@@ -23,8 +25,6 @@ use super::{Case, Mismatch, Plan, Verification, idle_parts, verify_default_seed}
 use crate::assess::{Assessment, Assessor, LINEARIZABILITY, Severity};
 use crate::check::Limits;
 use crate::run::Prepare;
-use crate::strategy::obligations::lists_invariant;
-use crate::watch::invariant_title;
 use crate::{CoverageWarning, ExperimentError};
 
 /// The number of operations in one variant's runs up to which saving waits for them all, which takes a few seconds.

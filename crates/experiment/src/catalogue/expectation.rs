@@ -7,9 +7,12 @@ use anachron_checker::explain::AnomalyKind;
 use anachron_checker::levels::{Level, LevelResults, StalenessBound, State, classify_with_verdict};
 use anachron_checker::proof::{Flaw, Verifier};
 use anachron_checker::{Budget, VerdictKind};
+use anachron_monitor::invariant_title;
 use anachron_scenario::{
     Bounds, Completes, Expectation, ExpectedLevel, ExpectedVerdict, Occurs, Quantity, Variant,
 };
+use anachron_strategies::mode::{Consistency, Convergence};
+use anachron_strategies::obligations::lists_invariant;
 use anachron_vocabulary::VirtualDuration;
 
 use super::{Case, Mismatch};
@@ -18,9 +21,6 @@ use crate::assess::{self, Assessment, Evidence, Finding, Kind, Problem, Requirem
 use crate::check::Limits;
 use crate::metrics::bounds::to_number;
 use crate::metrics::{Metrics, Sums, Unit};
-use crate::strategy::mode::{Consistency, Convergence};
-use crate::strategy::obligations::lists_invariant;
-use crate::watch::invariant_title;
 use crate::{Experiment, RunResult, find_anomaly};
 
 /// The [`Mismatch::field`] of a run that has panicked, or has violated an invariant that its variant does not list.

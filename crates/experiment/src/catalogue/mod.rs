@@ -28,16 +28,8 @@ use std::sync::atomic::AtomicBool;
 
 use anachron_scenario::{ExpectedVerdict, Scenario, Variant};
 use anachron_sorted::{SortedMap, SortedSet};
+use anachron_strategies::StrategyEntry;
 use anachron_trace::Fingerprint;
-
-use crate::assess::{
-    Assessor, Evidence, Finding, Findings, Policy, Problem, Severity, Unanswered, Variants, judge,
-};
-use crate::check::Limits;
-use crate::run::Prepare;
-use crate::strategy::StrategyEntry;
-use crate::{Coverage, Experiment, RunResult};
-
 pub use declare::{Declarations, declare_failure, declare_idle_parts, declare_outcomes};
 pub use expectation::check_expectations;
 pub use idle::idle_parts;
@@ -46,6 +38,13 @@ pub use parallel::verify;
 pub(crate) use parallel::verify_default_seed;
 pub use reference::has_reference_operations;
 pub use sample::SAMPLE_SIZE;
+
+use crate::assess::{
+    Assessor, Evidence, Finding, Findings, Policy, Problem, Severity, Unanswered, Variants, judge,
+};
+use crate::check::Limits;
+use crate::run::Prepare;
+use crate::{Coverage, Experiment, RunResult};
 
 /// A variant to verify.
 pub struct Case<'s> {

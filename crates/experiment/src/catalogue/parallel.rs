@@ -4,8 +4,10 @@ use std::ops::{ControlFlow, Range};
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 
 use anachron_checker::explain::AnomalyKind;
+use anachron_monitor::invariant_title;
 use anachron_scenario::{Occurs, SeedRange};
 use anachron_sorted::SortedSet;
+use anachron_strategies::obligations::lists_invariant;
 
 use super::expectation::{
     INVARIANTS_FIELD, check_certificate_and_levels, check_result, is_known, reports_invariants_as_failures,
@@ -15,9 +17,7 @@ use super::{Case, Mismatch, Plan, Verification, Warning};
 use crate::RunResult;
 use crate::assess::{Assessment, Assessor, Problem, Severity};
 use crate::check::Limits;
-use crate::strategy::obligations::lists_invariant;
 use crate::sweep::in_batches;
-use crate::watch::invariant_title;
 
 /// The number of seeds in one unit of work.
 const BATCH_SIZE: u8 = 32;

@@ -11,11 +11,11 @@
 use std::collections::BTreeMap;
 
 use anachron_scenario::{Check, Scenario};
+use anachron_strategies::separate_tests::SeparateTests;
+use anachron_strategies::{Declared, Promises, Survives};
 use serde::{Deserialize, Serialize};
 
 use super::{Coverage, SearchNote};
-use crate::strategy::separate_tests::SeparateTests;
-use crate::strategy::{Declared, Promises, Survives};
 
 // The names of the notes on what the options rule out.
 pub(super) const SITUATIONS_OFF: &str = "situations-off";

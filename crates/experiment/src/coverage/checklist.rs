@@ -12,6 +12,7 @@ use anachron_scenario::{
 use anachron_sim::plan::{RandomEntry, RandomSchedule};
 use anachron_sim::{Fault, OperationKind, Workload};
 use anachron_sorted::SortedMap;
+use anachron_strategies::Declared;
 use anachron_trace::{Activity, Idle, Limitation};
 use anachron_vocabulary::{Operation, OperatorCommand, Outcome};
 use serde::{Deserialize, Serialize};
@@ -22,7 +23,6 @@ use super::vacuity::WorkloadShape;
 use super::warnings::{self, reason_name};
 use super::{Counts, Coverage};
 use crate::RunResult;
-use crate::strategy::Declared;
 
 /// The number of unsuccessful acquires at the end of a history from which a lock counts as abandoned. Fewer may be a deliberate
 /// test of mutual exclusion.

@@ -3,10 +3,10 @@
 use anachron_history::Record;
 use anachron_scenario::{Scenario, Variant};
 use anachron_sim::{Fault, OperationKind, Workload};
+use anachron_strategies::{Declared, Roles};
 use anachron_vocabulary::{Operation, Outcome, Reply};
 
 use super::warnings::{NEVER_SWAPPED, SAW_NO_UPDATE, UNCONTENDED};
-use crate::strategy::{Declared, Roles};
 
 /// The number of generated compare-and-sets from which it is no accident that none has swapped.
 const SIGNIFICANT_ATTEMPTS: usize = 10;

@@ -7,9 +7,9 @@
 
 use std::mem::discriminant;
 
+use anachron_monitor::{INVARIANTS, Invariant, invariant_title, is_promise};
 use anachron_node::Claim;
 use anachron_sim::{Duties, PROMISE_KEEPING, SUCCESSOR_COMPLETENESS, obligations_of};
-use anachron_watch::{INVARIANTS, Invariant, invariant_title, is_promise};
 
 /// What decides how far a search checks each invariant.
 #[derive(Clone, Debug, Default)]

@@ -17,24 +17,24 @@ mod simplify;
 use std::fmt::Write as _;
 
 use anachron_explore::{Bounds, Call, Input, Nodes, Plan, Search, Setup};
+pub use anachron_explore::{Clocks, Outcome, PathStep, Progress, Report, Violation};
 use anachron_node::{Answer, Request, RequestId};
 use anachron_scenario::{NodeChoice, Scenario, Variant};
 use anachron_sim::Workload;
 use anachron_sorted::SortedSet;
+use anachron_strategies::mode::{Consistency, Level, Mode, options};
+use anachron_strategies::obligations::includes_obligations;
+use anachron_strategies::{StrategyEntry, mode};
 use anachron_vocabulary::{ClientId, NodeId, Operation, OperatorCommand, Reply, Value};
-
-use crate::check::Limits;
-use crate::run::check_options;
-use crate::shrink::Failure;
-use crate::strategy::StrategyEntry;
-use crate::strategy::mode::{self, Consistency, Level, Mode, options};
-use crate::strategy::obligations::includes_obligations;
-use crate::{Experiment, ExperimentError};
-pub use anachron_explore::{Clocks, Outcome, PathStep, Progress, Report, Violation};
 use checker::IncrementalChecker;
 use invariants::InvariantScope;
 use schedule::{Path, schedule_path};
 use simplify::simplify_scenario;
+
+use crate::check::Limits;
+use crate::run::check_options;
+use crate::shrink::Failure;
+use crate::{Experiment, ExperimentError};
 
 /// The number of states after which a search with delayed syncs stops, unless crashes are allowed.
 const DELAYED_SYNC_STATES: usize = 50_000;
@@ -168,7 +168,7 @@ impl ClientCall {
 
 /// Model-checks one variant of a scenario.
 ///
-/// `strategies` is [`built_in_strategies`](crate::strategy::built_in_strategies) or a custom table. `should_continue` is called
+/// `strategies` is [`built_in_strategies`](anachron_strategies::built_in_strategies) or a custom table. `should_continue` is called
 /// periodically, and stops the search by returning `false`. A result of [`Outcome::Sound`] implies that
 /// every operation completed on some path.
 ///

@@ -15,6 +15,7 @@ use anachron_sim::{
     ScheduledFault, ScriptedOperation, Workload,
 };
 use anachron_sorted::SortedMap;
+use anachron_strategies::StrategyEntry;
 use anachron_trace::EventKind;
 use anachron_vocabulary::{Endpoint, NodeId, OperatorCommand, VirtualDuration, VirtualTime};
 
@@ -22,7 +23,6 @@ use super::ClientCall;
 use crate::Experiment;
 use crate::events::{crash, default_label, scheduled};
 use crate::shrink::expecting_success;
-use crate::strategy::StrategyEntry;
 
 /// The latency of a message that is not delayed.
 const LATENCY: VirtualDuration = VirtualDuration::millis(1);

@@ -2,9 +2,9 @@
 
 use anachron_scenario::{Scenario, Variant};
 use anachron_sim::AfterTimeout;
+use anachron_strategies::{Declared, Purpose};
 
 use crate::ExperimentError;
-use crate::strategy::{Declared, Purpose};
 
 /// Returns the offsets of the nodes' wall clocks in each search. There is at least one.
 ///

@@ -5,11 +5,11 @@ use std::sync::atomic::AtomicBool;
 use anachron_explore::Violation;
 use anachron_history::Record;
 use anachron_scenario::{Scenario, Variant};
+use anachron_strategies::StrategyEntry;
 
 use crate::Experiment;
 use crate::check::Limits;
 use crate::shrink::{Failure, declare_results, describe_scenario};
-use crate::strategy::StrategyEntry;
 
 /// Returns the simplified scenario and its failure, or `None` if its run does not reproduce the violation.
 pub(super) fn simplify_scenario(

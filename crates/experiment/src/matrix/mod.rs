@@ -9,10 +9,8 @@ mod scenario;
 mod survey;
 
 use anachron_checker::levels::Level;
-
-use crate::strategy::mode::{Consistency, Convergence};
-use crate::strategy::{Mode, StrategyEntry};
-
+use anachron_strategies::mode::{Consistency, Convergence};
+use anachron_strategies::{Mode, StrategyEntry};
 pub use scenario::{FaultPattern, MatrixScenario, Nodes, check_support};
 pub use survey::{SEEDS, row};
 

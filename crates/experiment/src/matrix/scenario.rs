@@ -15,10 +15,10 @@
 //! the workers, one of which is partitioned with the minority, and the resource is always reachable.
 
 use anachron_scenario::Scenario;
+use anachron_strategies::mode::{Clocks, Cluster, Crashes, Object, options, with_value};
+use anachron_strategies::{Mode, StrategyEntry, is_built_in, modes, modes_in};
 use serde_json::{Value as Json, json};
 
-use crate::strategy::mode::{Clocks, Cluster, Crashes, Object, options, with_value};
-use crate::strategy::{Mode, StrategyEntry, is_built_in, modes, modes_in};
 use crate::{Experiment, ExperimentError};
 
 /// The number of replicas.

@@ -5,13 +5,13 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use anachron_checker::levels::{Level, State, classify_with_verdict};
 use anachron_checker::{Budget, VerdictKind};
 use anachron_history::History;
+use anachron_strategies::mode::{Cluster, Object};
+use anachron_strategies::{Mode, StrategyEntry};
 use anachron_vocabulary::{Operation, Outcome};
 
 use super::scenario::{NODES, PROBE_PREFIX};
 use super::{Cell, CellStatus, FaultPattern, Guarantee, MatrixScenario, Nodes, Row, Witness};
 use crate::check::Limits;
-use crate::strategy::mode::{Cluster, Object};
-use crate::strategy::{Mode, StrategyEntry};
 use crate::{Experiment, ExperimentError, RunResult};
 
 /// The default number of seeds for `matrix-faults`.

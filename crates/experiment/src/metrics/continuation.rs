@@ -5,9 +5,9 @@
 use std::sync::atomic::AtomicBool;
 
 use anachron_history::{History, Record};
+use anachron_monitor::metrics::Attempt;
 use anachron_sim::{Ending, Environment};
 use anachron_vocabulary::{NodeId, VirtualDuration};
-use anachron_watch::metrics::Attempt;
 
 use super::observed::Requests;
 use crate::workload::workload_records;

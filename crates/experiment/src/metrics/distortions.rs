@@ -14,6 +14,7 @@
 use std::collections::BTreeMap;
 
 use anachron_sim::{ClientPlan, NodeChoice, Workload};
+use anachron_strategies::description::Routing;
 use anachron_vocabulary::{Operation, Outcome, VirtualDuration};
 
 use super::caveats::{CONTEXT, Context};
@@ -23,7 +24,6 @@ use super::scope::{split_prefix, split_window};
 use super::table::{Compute, LATENCY, proportion};
 use super::{MetricValue, Metrics, Sums};
 use crate::Experiment;
-use crate::strategy::description::Routing;
 
 /// The figure whose presence says that `--benchmark` would change the workload. It is a figure because a merge has only the sums.
 const HAS_REMEDY: &str = "has-remedy";

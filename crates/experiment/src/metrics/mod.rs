@@ -34,18 +34,16 @@ mod waits;
 use std::collections::BTreeMap;
 use std::sync::atomic::AtomicBool;
 
+pub use anachron_monitor::metrics::TraceMetrics;
 use anachron_sim::{OperationKind, Workload};
 use anachron_sorted::SortedSet;
-
-pub use anachron_watch::metrics::TraceMetrics;
+use clients::OUTCOMES;
 pub use distortions::Distortion;
+use scope::{Group, Scope, split_prefix};
 pub use scope::{expand_groups, split_window};
 pub use selection::Selection;
 pub use sums::{Pairs, Statistic, Sums, Unit};
 pub use table::{MetricDoc, built_in_metrics};
-
-use clients::OUTCOMES;
-use scope::{Group, Scope, split_prefix};
 
 pub use crate::measurement::CustomMetric;
 use crate::{Experiment, RunResult};

@@ -7,9 +7,9 @@ use std::sync::atomic::AtomicBool;
 use anachron_checker::Model;
 use anachron_history::staleness::{self, DataType, Staleness};
 use anachron_history::{History, Record};
+use anachron_monitor::metrics::Attempt;
 use anachron_sim::Arrivals;
 use anachron_vocabulary::{ClientId, NodeId, Outcome};
-use anachron_watch::metrics::Attempt;
 
 use super::versions::Samples;
 use crate::workload::{end_of, workload_end, workload_records};

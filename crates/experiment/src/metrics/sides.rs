@@ -4,7 +4,7 @@
 //! that gives up on the minority and succeeds at the majority therefore counts against the one, and for the other. An answer
 //! that comes only after the partition has healed is no credit to either.
 
-use anachron_watch::metrics::{Attempt, Side};
+use anachron_monitor::metrics::{Attempt, Side};
 
 use super::MetricValue;
 use super::clients::OperationSet;

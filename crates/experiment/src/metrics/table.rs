@@ -5,12 +5,12 @@
 //! ```
 //!
 //! Commands, sweeps, plots, scenarios and the Python package all use this table. Data that is not in the
-//! history comes from the trace metrics in [`RunResult::seen`](crate::RunResult::seen), which `crates/watch/src/metrics.rs` collects
+//! history comes from the trace metrics in [`RunResult::seen`](crate::RunResult::seen), which `crates/monitor/src/metrics.rs` collects
 //! during the run.
 
 use anachron_checker::VerdictKind;
+use anachron_monitor::metrics::{IDLE_PERIOD, Sent, Side};
 use anachron_vocabulary::VirtualDuration;
-use anachron_watch::metrics::{IDLE_PERIOD, Sent, Side};
 
 use super::clients::{OperationSet, completed, faulty, queued, throughput};
 use super::scope::{Group, Scope};

@@ -2,11 +2,10 @@
 
 use anachron_scenario::{Against, Scenario, Variant, parse_duration};
 use anachron_sim::Distribution;
+use anachron_strategies::mode::Convergence;
+use anachron_strategies::{Declared, StrategyEntry};
 use anachron_vocabulary::{Ratio, VirtualDuration};
 use serde_json::Value as Json;
-
-use crate::strategy::mode::Convergence;
-use crate::strategy::{Declared, StrategyEntry};
 
 /// The longest delay or timeout after which a long recovery is certainly enough.
 const MAX_DELAY: VirtualDuration = VirtualDuration::secs(1);

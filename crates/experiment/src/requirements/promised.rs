@@ -6,11 +6,11 @@
 use anachron_checker::explain::AnomalyKind;
 use anachron_scenario::{Check, Checks, Model, Scenario, Variant};
 use anachron_sim::{AfterTimeout, ClientPlan, NodeChoice, Values, Workload};
+use anachron_strategies::mode::{Consistency, Convergence, Level, Retries};
+use anachron_strategies::{Declared, Mode, Promises, Purpose};
 use anachron_vocabulary::Operation;
 
 use super::{Requirements, is_probe_client};
-use crate::strategy::mode::{Consistency, Convergence, Level, Retries};
-use crate::strategy::{Declared, Mode, Promises, Purpose};
 
 /// What a configuration promises beyond the guarantee of its mode.
 #[derive(Clone, Copy, Debug)]

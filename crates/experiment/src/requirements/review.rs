@@ -6,11 +6,11 @@
 use std::sync::Arc;
 
 use anachron_scenario::{Checks, Scenario, Variant};
+use anachron_strategies::Declared;
+use anachron_strategies::obligations::includes_obligations;
+use anachron_strategies::separate_tests::SeparateTests;
 
 use crate::coverage::{Agenda, SearchNote};
-use crate::strategy::Declared;
-use crate::strategy::obligations::includes_obligations;
-use crate::strategy::separate_tests::SeparateTests;
 use crate::watch::{InvariantMonitor, InvariantViolation};
 
 /// The name of the warning that a run has more faults than its strategy tolerates.

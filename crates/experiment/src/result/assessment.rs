@@ -4,11 +4,11 @@ use std::fmt;
 
 use anachron_checker::explain::AnomalyKind;
 use anachron_history::History;
+use anachron_monitor::invariant_title;
 use anachron_vocabulary::{NodeId, OperationId, VirtualTime};
 
 use super::Evidence;
 use crate::judge::{Findings, Policy, Problem, Severity, judge};
-use crate::watch::invariant_title;
 
 /// The rule of a finding about the linearizability verdict.
 pub const LINEARIZABILITY: &str = "Linearizability";

@@ -3,12 +3,12 @@
 use std::sync::atomic::AtomicBool;
 
 use anachron_scenario::{ExpectedVerdict, Scenario, Variant};
+use anachron_strategies::StrategyEntry;
 
 use crate::Experiment;
 use crate::assess::Assessor;
 use crate::catalogue::{Case, declare_failure, declare_idle_parts, declare_outcomes, verify_default_seed};
 use crate::check::Limits;
-use crate::strategy::StrategyEntry;
 
 /// The reason in the entries of `allow_idle` that a shrunk scenario gets.
 pub const KEPT_BY_SHRINKING: &str = "Shrinking kept it.";

@@ -9,17 +9,16 @@ use anachron_scenario::{
     Variant,
 };
 use anachron_sim::{Fault, ScheduledFault, Workload};
+use anachron_strategies::Declared;
 use anachron_vocabulary::{ClientId, Operation, OperationId, OperatorCommand, VirtualDuration, VirtualTime};
 
 use super::search::Search;
 use super::strategy::without_bug;
 use super::values::renumber_values;
 use super::{Failure, Prepare, SMALLEST_SUFFIX, Shrinker};
-use crate::assess::Kind;
-use crate::assess::Unanswered;
+use crate::assess::{Kind, Unanswered};
 use crate::check::Limits;
 use crate::events::default_label;
-use crate::strategy::Declared;
 use crate::{Experiment, RunResult};
 
 /// Returns a copy of `variant` that expects a passing run, so that no run failure is suppressed as expected.

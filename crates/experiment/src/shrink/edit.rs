@@ -5,6 +5,7 @@ use anachron_scenario::{
 };
 use anachron_sim::Workload;
 use anachron_sorted::SortedMap;
+use anachron_strategies::{Declared, Purpose};
 use anachron_vocabulary::{
     Clause, ClientId, Interactive, Key, NodeId, Operation, OperatorCommand, Value, VirtualDuration,
     VirtualTime,
@@ -12,7 +13,6 @@ use anachron_vocabulary::{
 use serde_json::Value as Json;
 
 use crate::events::default_label;
-use crate::strategy::{Declared, Purpose};
 
 /// Returns the number of scripted operations.
 pub(super) fn operation_count(scenario: &Scenario) -> usize {

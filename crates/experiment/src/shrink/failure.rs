@@ -3,11 +3,12 @@
 use std::fmt;
 
 use anachron_checker::explain::AnomalyKind;
+use anachron_monitor::invariant_title;
 use anachron_sim::PANIC_INVARIANT;
 
 use super::describe::capitalize;
 use crate::assess::{Assessment, Finding, Kind};
-use crate::watch::{INVARIANTS, invariant_title, violation_label};
+use crate::watch::{INVARIANTS, violation_label};
 use crate::{Experiment, RunResult};
 
 /// How a run fails.

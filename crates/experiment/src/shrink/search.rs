@@ -8,10 +8,10 @@ use std::sync::{Mutex, OnceLock, PoisonError};
 use std::thread;
 
 use anachron_scenario::Scenario;
+use anachron_strategies::Declared;
 
 use super::{Assess, Settings, Size, budgeted};
 use crate::assess::{Assessment, Finding};
-use crate::strategy::Declared;
 
 /// The state of a search for a smaller failing scenario.
 #[allow(clippy::struct_excessive_bools)] // the flags are independent

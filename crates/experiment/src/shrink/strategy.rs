@@ -6,6 +6,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use anachron_checker::VerdictKind;
 use anachron_scenario::{Against, Check, Checks, Scenario, Variant};
 use anachron_sim::{Ending, Fault, catch_panic};
+use anachron_strategies::Mode;
 
 use super::search::Search;
 use super::{
@@ -18,7 +19,6 @@ use crate::assess::{
 use crate::campaign::migrate::with_stated_checks;
 use crate::check::Limits;
 use crate::rerun::STEPS_PER_OPERATION;
-use crate::strategy::Mode;
 use crate::{Experiment, ExperimentError};
 
 /// The number of runs to spend on one failing seed before trying another that fails in the same way.

@@ -6,10 +6,11 @@
 
 use anachron_scenario::Scenario;
 use anachron_sim::{Distribution, Fault};
+use anachron_strategies::rng::{Rng, Stream};
 use anachron_vocabulary::{NodeId, VirtualDuration};
 
 use super::schedule::Schedule;
-use super::{Kind, Rng, Stream, Swarm};
+use super::{Kind, Swarm};
 
 /// The highest latency of a healthy link.
 const MAX_HEALTHY_LATENCY: VirtualDuration = VirtualDuration::millis(10);

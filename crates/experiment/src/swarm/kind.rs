@@ -3,10 +3,11 @@
 use anachron_scenario::Scenario;
 use anachron_sim::plan::{Assumption, FaultEffect, FaultType};
 use anachron_sim::{Distribution, Fault, UnsyncedTail};
+use anachron_strategies::rng::Rng;
 use anachron_vocabulary::{Endpoint, NodeId};
 
+use super::Swarm;
 use super::pattern::{Pattern, ratio};
-use super::{Rng, Swarm};
 
 /// A kind of fault or operator action.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

@@ -1,10 +1,11 @@
 //! Fault patterns: a kind of fault with parameters that stay fixed throughout a run.
 
 use anachron_sim::{Distribution, Fault, UnsyncedTail};
+use anachron_strategies::rng::Rng;
 use anachron_vocabulary::{Endpoint, NodeId, Ratio, VirtualDuration};
 
 use super::kind::Site;
-use super::{Kind, Rng, Swarm};
+use super::{Kind, Swarm};
 
 /// One kind of fault with its duration, rate, severity and targets.
 #[derive(Clone, Debug)]

@@ -4,10 +4,11 @@ mod inject;
 
 use anachron_scenario::Scenario;
 use anachron_sim::{Fault, UnsyncedTail};
+use anachron_strategies::rng::Rng;
 use anachron_vocabulary::{NodeId, Ratio, VirtualDuration, VirtualTime};
 
 use super::pattern::{Links, Pattern, ratio};
-use super::{Kind, Rng, Swarm};
+use super::{Kind, Swarm};
 
 /// The percentage of partitions in which one node reaches both sides.
 const BRIDGE_PERCENT: u64 = 20;

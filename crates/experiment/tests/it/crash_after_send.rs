@@ -20,15 +20,14 @@ use std::ops::ControlFlow;
 use std::sync::atomic::AtomicBool;
 
 use anachron_checker::VerdictKind;
-use anachron_experiment::Experiment;
-use anachron_experiment::campaign;
 use anachron_experiment::check::{check_history, cores};
-use anachron_experiment::strategy::mode::{Cluster, Convergence, Crashes, Mode, Object};
-use anachron_experiment::strategy::{StrategyEntry, modes};
 use anachron_experiment::sweep::in_order;
 use anachron_experiment::watch::InvariantMonitor;
+use anachron_experiment::{Experiment, campaign};
 use anachron_scenario::Scenario;
 use anachron_sim::{Distribution, Environment, Fault, ScheduledFault, UnsyncedTail};
+use anachron_strategies::mode::{Cluster, Convergence, Crashes, Mode, Object};
+use anachron_strategies::{StrategyEntry, modes};
 use anachron_trace::{EventKind, Recorder};
 use anachron_vocabulary::{Endpoint, NodeId, VirtualDuration, VirtualTime};
 use serde_json::{Value as Json, json};

@@ -3,16 +3,16 @@
 use std::collections::BTreeSet;
 use std::sync::OnceLock;
 
-use serde_json::json;
-
-use anachron_scenario::{Scenario, Variant};
-use anachron_experiment::strategy::description::{Description, OptionRow, Promises, Range, Subject};
-use anachron_experiment::strategy::draw::{Preserve, draw_options, draw_order};
 use anachron_experiment::campaign::{CHAOS_VERSION, Generator, Runner};
-use anachron_experiment::strategy::description::{Purpose, ValueType, option_docs};
-use anachron_experiment::strategy::mode::{Convergence, Retries};
-use anachron_experiment::strategy::{Configure, Mode, StrategyEntry, built_in_strategies, modes};
-use anachron_experiment::strategy::rng::{Rng, Stream};
+use anachron_scenario::{Scenario, Variant};
+use anachron_strategies::description::{
+    Description, OptionRow, Promises, Purpose, Range, Subject, ValueType, option_docs,
+};
+use anachron_strategies::draw::{Preserve, draw_options, draw_order};
+use anachron_strategies::mode::{Convergence, Retries};
+use anachron_strategies::rng::{Rng, Stream};
+use anachron_strategies::{Configure, Mode, StrategyEntry, built_in_strategies, modes};
+use serde_json::json;
 
 /// The drawn options on which some promise depends.
 const AFFECT_PROMISES: [&str; 14] = [
@@ -40,7 +40,7 @@ fn scenario(entry: &StrategyEntry, mode: &Mode, has_crash: bool) -> Scenario {
     let file = json!({
         "model": "key-value",
         "cluster": {"nodes": mode.cluster.names(5)},
-        "strategy": {"name": entry.name, "options": anachron_experiment::strategy::mode::options(mode, 5)},
+        "strategy": {"name": entry.name, "options": anachron_strategies::mode::options(mode, 5)},
         "clients": [{"name": "c", "workload": {"operations": 9, "mix": {"read": 1, "write": 1, "delete": 1}}}],
         "faults": faults,
         "operator": promotions,

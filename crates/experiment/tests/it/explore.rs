@@ -9,10 +9,10 @@ use anachron_experiment::campaign::mode_options;
 use anachron_experiment::explore::{
     Exploration, Outcome, Scope, Settings, Start, Violation, explore, explore_with_scope,
 };
-use anachron_experiment::strategy::mode::Object;
-use anachron_experiment::strategy::{Mode, StrategyEntry, built_in_strategies};
-use anachron_experiment::watch::invariant_title;
+use anachron_monitor::invariant_title;
 use anachron_scenario::Scenario;
+use anachron_strategies::mode::Object;
+use anachron_strategies::{Mode, StrategyEntry, built_in_strategies};
 use serde_json::json;
 
 /// Model-checks the first variant of a scenario exhaustively.

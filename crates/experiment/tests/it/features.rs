@@ -8,9 +8,9 @@ use anachron_experiment::assess::{Assessment, Assessor, Kind, Recording};
 use anachron_experiment::campaign::builtin_scenario_text;
 use anachron_experiment::check::Limits;
 use anachron_experiment::shrink::{self, Shrinker};
-use anachron_experiment::strategy::Configured;
 use anachron_node::{Context, Disk, OperatorCommand, Replica, Request, View};
 use anachron_scenario::{Scenario, Variant};
+use anachron_strategies::Configured;
 use anachron_vocabulary::{Key, NodeId, Value, VirtualTime};
 use serde_json::{Value as Json, json};
 

@@ -5,15 +5,15 @@ use std::sync::atomic::AtomicBool;
 
 use anachron_experiment::Experiment;
 use anachron_experiment::campaign::{self, Cause, Coverage, Generator, Runner};
-use anachron_experiment::strategy::description::{DataType, Description, Promises, Subject};
-use anachron_experiment::strategy::{
-    Configured, Mode, OptionError, Options, Strategy, StrategyEntry, built_in_strategies, modes,
-};
 use anachron_node::{
     Answer, AuditedLog, Context, Disk, DiskError, DiskErrorAction, Position, Refusal, Replica, Request,
     RequestId, View, Voters,
 };
 use anachron_scenario::{Model, Scenario};
+use anachron_strategies::description::{DataType, Description, Promises, Subject};
+use anachron_strategies::{
+    Configured, Mode, OptionError, Options, Strategy, StrategyEntry, built_in_strategies, modes,
+};
 use anachron_trace::EventKind;
 use anachron_vocabulary::{Key, NodeId, Operation, Reply, Value};
 

@@ -9,8 +9,8 @@ use anachron_experiment::Experiment;
 use anachron_experiment::assess::{Expectation, Findings, Policy, Problem, Requirements, Severity, judge};
 use anachron_experiment::catalogue::{Case, Mismatch, Plan, verify};
 use anachron_experiment::check::Limits;
-use anachron_experiment::strategy::built_in_strategies;
 use anachron_scenario::Scenario;
+use anachron_strategies::built_in_strategies;
 use serde_json::{Value as Json, json};
 
 const COMMANDS: [(&str, Policy); 4] = [

@@ -6,10 +6,10 @@ use std::collections::BTreeMap;
 
 use anachron_experiment::Experiment;
 use anachron_experiment::campaign::mode_options;
-use anachron_experiment::strategy::{Mode, StrategyEntry, modes};
 use anachron_node::Random;
 use anachron_scenario::Scenario;
 use anachron_sim::catch_panic;
+use anachron_strategies::{Mode, StrategyEntry, modes};
 use serde_json::{Value as Json, json};
 
 const DEFAULT_SEEDS: u64 = 12;

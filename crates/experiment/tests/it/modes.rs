@@ -13,9 +13,9 @@ use std::collections::BTreeSet;
 
 use anachron_checker::VerdictKind;
 use anachron_experiment::campaign::{self, Generator, Runner};
-use anachron_experiment::strategy::mode::Consistency;
-use anachron_experiment::strategy::{Mode, StrategyEntry, built_in_strategies, modes};
 use anachron_experiment::strategy_overview::{self, CostComparison};
+use anachron_strategies::mode::Consistency;
+use anachron_strategies::{Mode, StrategyEntry, built_in_strategies, modes};
 use anachron_vocabulary::Outcome;
 
 use crate::{cause, run_case};

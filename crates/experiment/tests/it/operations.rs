@@ -1,11 +1,10 @@
 //! Compares the declared operations with those that the nodes accept.
 
+use anachron_experiment::Experiment;
+use anachron_scenario::Scenario;
+use anachron_strategies::{Options, built_in_strategies};
 use anachron_vocabulary::Outcome;
 use serde_json::json;
-
-use anachron_scenario::Scenario;
-use anachron_experiment::strategy::{Options, built_in_strategies};
-use anachron_experiment::Experiment;
 
 #[test]
 fn strategy_is_refused_exactly_if_its_nodes_reject_the_update() {
@@ -22,8 +21,8 @@ fn strategy_is_refused_exactly_if_its_nodes_reject_the_update() {
         ("transactions", "txn"),
     ];
     let plain = built_in_strategies().iter().map(|entry| json!(entry.name));
-    let with_sets = ["leaderless", "multi-leader"]
-        .map(|name| json!({"name": name, "options": {"siblings": "union"}}));
+    let with_sets =
+        ["leaderless", "multi-leader"].map(|name| json!({"name": name, "options": {"siblings": "union"}}));
     let mut refusals = 0;
     for strategy in plain.chain(with_sets) {
         for (model, update) in updates {
@@ -40,11 +39,8 @@ fn strategy_is_refused_exactly_if_its_nodes_reject_the_update() {
             let entry = built_in_strategies().iter().find(|entry| entry.name == variant.strategy.name);
             let entry = entry.expect("a built-in strategy");
             let options = Options::new(entry, &scenario, &variant.strategy).expect("known options");
-            let run = entry
-                .configure
-                .call(&options)
-                .expect("valid options")
-                .run(&scenario.environment(variant));
+            let run =
+                entry.configure.call(&options).expect("valid options").run(&scenario.environment(variant));
             let succeeds = matches!(run.history.records[0].outcome, Outcome::Ok(_));
             assert_eq!(Experiment::new(&scenario, variant).is_ok(), succeeds, "{strategy} {update}");
             refusals += usize::from(!succeeds);

@@ -6,10 +6,10 @@
 //! `PARTITIONS=1000 cargo test --release -p anachron-experiment --test it partial_partitions` samples more.
 
 use anachron_experiment::Experiment;
-use anachron_experiment::strategy::mode::{Mode, Object, RequiredLinks};
-use anachron_experiment::strategy::{StrategyEntry, modes};
 use anachron_node::Random;
 use anachron_scenario::Scenario;
+use anachron_strategies::mode::{Mode, Object, RequiredLinks};
+use anachron_strategies::{StrategyEntry, modes};
 use anachron_vocabulary::Outcome;
 use serde_json::{Value as Json, json};
 

@@ -1,13 +1,10 @@
 //! Compares the declared prerequisites with what the simulator does.
 
-use anachron_scenario::Change;
-use serde_json::json;
-
-use anachron_scenario::{Scenario, Variant};
-use serde_json::Value as Json;
-use anachron_experiment::strategy::prerequisites::Inactive;
 use anachron_experiment::Experiment;
-use anachron_experiment::strategy::{OptionType, StrategyEntry, built_in_strategies};
+use anachron_scenario::{Change, Scenario, Variant};
+use anachron_strategies::prerequisites::Inactive;
+use anachron_strategies::{OptionType, StrategyEntry, built_in_strategies};
+use serde_json::{Value as Json, json};
 
 /// Returns a scenario with failovers and lost messages. Its second variant rejects the first one's options.
 fn base(strategy: &str) -> Json {

@@ -4,10 +4,10 @@ use std::collections::BTreeMap;
 use std::sync::atomic::AtomicBool;
 
 use anachron_checker::VerdictKind;
-use anachron_experiment::strategy::built_in_strategies;
 use anachron_experiment::{Experiment, ExperimentError};
 use anachron_scenario::{Scenario, ScriptedOperation};
 use anachron_sim::Workload;
+use anachron_strategies::built_in_strategies;
 use anachron_vocabulary::{Key, Operation, Outcome, Reply, VirtualTime};
 
 use crate::single_threaded;

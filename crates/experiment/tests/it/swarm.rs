@@ -6,11 +6,11 @@ use std::sync::atomic::AtomicBool;
 use anachron_experiment::Experiment;
 use anachron_experiment::campaign::{self, Cause, Coverage, Generator, Runner};
 use anachron_experiment::shrink::Settings;
-use anachron_experiment::strategy::mode::{Clocks, Crashes};
-use anachron_experiment::strategy::{built_in_strategies, modes};
 use anachron_experiment::swarm::{Kind, Swarm};
 use anachron_scenario::{Model, Scenario};
 use anachron_sim::Fault;
+use anachron_strategies::mode::{Clocks, Crashes};
+use anachron_strategies::{built_in_strategies, modes};
 use anachron_trace::Fingerprint;
 use anachron_vocabulary::VirtualTime;
 

@@ -10,8 +10,8 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::{env, fs};
 
 use anachron_experiment::campaign::{builtin_scenario_id, builtin_scenario_text};
-use anachron_experiment::strategy::modes;
 use anachron_fuzz::target;
+use anachron_strategies::modes;
 use serde_json::{Value, json};
 
 use crate::corpus::root;

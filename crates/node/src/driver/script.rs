@@ -149,7 +149,7 @@ impl Command {
             [first, ..] if COMMANDS.split(", ").any(|known| known == first) => {
                 return Err(format!(
                     "invalid arguments for `{first}`\nhint: see the command table in the documentation of \
-                     `anachron_node::driver`"
+                     `crate::driver`"
                 ));
             }
             _ => return Err(format!("unknown command\nhint: valid commands are {COMMANDS}")),

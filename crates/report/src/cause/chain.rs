@@ -2,9 +2,9 @@
 
 use std::cell::RefCell;
 
+use anachron_environment::Environment;
 use anachron_sorted::SortedSet;
 use anachron_vocabulary::{NodeId, OperationId, VirtualTime};
-use anachron_world::Environment;
 
 use super::faults::Faults;
 use super::settings::Setting;

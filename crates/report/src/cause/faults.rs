@@ -3,9 +3,9 @@
 use std::collections::BTreeSet;
 use std::ops::RangeInclusive;
 
+use anachron_environment::{Fault, FaultEffect, Magnitude};
 use anachron_trace::{Endpoint, Loss};
 use anachron_vocabulary::{ClientId, NodeId, OperationId, VirtualTime};
-use anachron_world::{Fault, FaultEffect, Magnitude};
 
 use super::Priority;
 use super::chain::{Chain, Clause};

@@ -2,8 +2,8 @@
 
 use std::fmt;
 
+use anachron_environment::{Fault, FaultEffect};
 use anachron_sorted::SortedSet;
-use anachron_world::{Fault, FaultEffect};
 
 use super::chain::Chain;
 use super::faults::Faults;

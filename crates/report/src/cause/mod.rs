@@ -28,17 +28,17 @@ mod update;
 mod violation;
 
 use anachron_checker::{HistoryVerdict, VerdictKind};
+use anachron_environment::Environment;
 use anachron_history::History;
 use anachron_vocabulary::{NodeId, OperationId, VirtualTime};
-use anachron_world::Environment;
-
-use crate::text::paragraph;
-use crate::timeline::TimelineInput;
-use crate::{ReportInput, Style, Window, verdict};
 use chain::Chain;
 pub use decisions::decisions;
 use mechanism::Mechanism;
 use replay::Topic;
+
+use crate::text::paragraph;
+use crate::timeline::TimelineInput;
+use crate::{ReportInput, Style, Window, verdict};
 
 /// The maximum number of lines in a cause.
 pub const MAX_CAUSE_LINES: usize = 10;

@@ -5,10 +5,10 @@
 //! data's path are then candidates, and a replay can only acquit one.
 
 use anachron_checker::{HistoryVerdict, VerdictKind};
+use anachron_environment::{Distribution, Environment, Fault, Link, Workload};
 use anachron_history::{History, Record};
 use anachron_sorted::SortedMap;
 use anachron_vocabulary::{OperationId, Outcome, Reply};
-use anachron_world::{Distribution, Environment, Fault, Link, Workload};
 
 use super::chain::{Chain, Clause, MAX_VALUE_WIDTH};
 use super::faults::Faults;

@@ -1,7 +1,7 @@
 //! Finds the settings of a cluster that act like permanent faults, such as message loss and clock offsets.
 
+use anachron_environment::{Environment, FaultEffect, Link};
 use anachron_vocabulary::{NodeId, Ratio};
-use anachron_world::{Environment, FaultEffect, Link};
 
 use super::chain::Chain;
 

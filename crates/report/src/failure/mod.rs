@@ -23,15 +23,15 @@ mod wording;
 
 use std::sync::Arc;
 
+use anachron_environment::script::Script;
 use anachron_trace::Investigation;
 use anachron_vocabulary::{Key, NodeId, OperationId, Value, VirtualTime};
-use anachron_world::script::Script;
+use derivation::Derivation;
+pub use trace::FailureTrace;
 
 use crate::Style;
 use crate::style::Ink;
 use crate::text::{paragraph, sanitize};
-use derivation::Derivation;
-pub use trace::FailureTrace;
 
 /// A failure of a property other than linearizability.
 #[derive(Clone, PartialEq, Eq, Debug)]

@@ -10,11 +10,12 @@
 mod history;
 mod stage;
 
+use anachron_environment::script::{Script, StepAction};
 use anachron_node::{Datum, Property};
 use anachron_sorted::SortedSet;
 use anachron_trace::{Endpoint, Loss};
 use anachron_vocabulary::{ClientId, Value, VirtualTime};
-use anachron_world::script::{Script, StepAction};
+pub use history::HistoryLine;
 
 use super::rejections::term_of;
 pub use super::states::{Cell, NodeState, StateTable};
@@ -23,7 +24,6 @@ use crate::phrases::{Phrases, carried_entries, list};
 use crate::trace_index::{Delivery, Message, grants_vote};
 use crate::walkthrough::Walkthrough;
 use crate::{ReportInput, Style};
-pub use history::HistoryLine;
 
 /// The number of arrows above which a step only counts its messages. A wait has fewer, because it can have thousands.
 const MAX_ARROWS: usize = 30;

@@ -1,10 +1,10 @@
 //! Says how a step changed the nodes and the network.
 
+use anachron_environment::script::StepAction;
 use anachron_node::{Datum, Property};
 use anachron_sorted::SortedMap;
 use anachron_trace::{Endpoint, EventKind, Loss};
 use anachron_vocabulary::NodeId;
-use anachron_world::script::StepAction;
 
 use super::statement::{Act, Action, Statement};
 use super::{Interval, StepAccount, states};

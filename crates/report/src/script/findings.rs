@@ -3,9 +3,9 @@
 
 use std::collections::BTreeSet;
 
+use anachron_environment::script::{Claim, Expectation, Script, ScriptStep, StepAction};
 use anachron_trace::{StepFinding, StepProblem};
 use anachron_vocabulary::VirtualTime;
-use anachron_world::script::{Claim, Expectation, Script, ScriptStep, StepAction};
 
 use super::StepAccount;
 use crate::Style;

@@ -1,9 +1,8 @@
 //! Says what a step did to leases and their fencing tokens.
 
+use anachron_environment::script::StepAction;
 use anachron_node::{Datum, Property, StepFact};
 use anachron_trace::EventKind;
-
-use anachron_world::script::StepAction;
 
 use super::Interval;
 use super::statement::{Act, Action};

@@ -21,17 +21,17 @@ mod states;
 mod votes;
 mod wording;
 
+use anachron_environment::script::{Script, ScriptStep, StepAction};
 use anachron_node::Datum;
 use anachron_trace::EventKind;
 use anachron_vocabulary::{Key, NodeId, Value, VirtualTime};
-use anachron_world::script::{Script, ScriptStep, StepAction};
+pub use findings::{add_findings, qualification};
+pub use states::without_dot;
 
 use crate::phrases::{Phrases, list};
 use crate::text::{pad, paragraph, sanitize, width};
 use crate::trace_index::{Message, Step, TraceIndex};
 use crate::{CauseLine, ReportInput, Style};
-pub use findings::{add_findings, qualification};
-pub use states::without_dot;
 
 /// The widest step that has its description beside it, as a fraction of the line.
 const MAX_STEP_SHARE: usize = 2;

@@ -1,10 +1,10 @@
 //! Says what became of the clients' operations in a step, and why one stays open.
 
+use anachron_environment::script::StepAction;
 use anachron_history::Record;
 use anachron_node::{Datum, Property, StepFact};
 use anachron_trace::{Endpoint, Loss};
 use anachron_vocabulary::{NodeId, OperationId, Outcome, Reply};
-use anachron_world::script::StepAction;
 
 use super::statement::{Attempt, Obstacle, Spread, Statement, Wait};
 use super::{Interval, StepAccount};

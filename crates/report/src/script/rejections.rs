@@ -2,10 +2,10 @@
 //!
 //! The node states which rule applies. The terms, indices and versions that illustrate it come from the message and the node's state.
 
+use anachron_environment::script::StepAction;
 use anachron_node::{Datum, Property, StepFact};
 use anachron_sorted::SortedSet;
 use anachron_vocabulary::NodeId;
-use anachron_world::script::StepAction;
 
 use super::Interval;
 use super::statement::{Rejection, RejectionReason};

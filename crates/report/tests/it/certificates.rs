@@ -6,7 +6,7 @@
 use std::fs;
 use std::path::Path;
 
-use anachron_history::parse;
+use anachron_formats::parse;
 use anachron_report::certificate::Certificate;
 
 #[test]

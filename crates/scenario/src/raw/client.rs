@@ -1,7 +1,7 @@
 //! The raw form of clients.
 
+use anachron_environment::{AfterTimeout, OperationKind, Values};
 use anachron_vocabulary::Value;
-use anachron_world::{AfterTimeout, OperationKind, Values};
 use serde::Deserialize;
 use serde::de::{self, MapAccess, SeqAccess};
 

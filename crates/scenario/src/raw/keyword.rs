@@ -3,7 +3,7 @@
 use std::fmt;
 use std::marker::PhantomData;
 
-use anachron_world::{AfterTimeout, OperationKind, UnsyncedTail};
+use anachron_environment::{AfterTimeout, OperationKind, UnsyncedTail};
 use serde::de::{self, Deserialize, Deserializer, Visitor};
 
 use crate::Model;

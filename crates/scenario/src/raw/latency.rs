@@ -1,6 +1,6 @@
 //! The raw form of a latency: `"2ms"`, or an object that names a distribution.
 
-use anachron_world::Distribution;
+use anachron_environment::Distribution;
 use serde::Deserialize;
 use serde::de::{self, MapAccess};
 

@@ -2,11 +2,11 @@
 
 use std::collections::BTreeMap;
 
-use anachron_vocabulary::{Key, NodeId, Operation, Value, VirtualDuration, VirtualTime};
-use anachron_world::{
+use anachron_environment::{
     AfterTimeout, ClientPlan, Distribution, Generated, NodeChoice, OperationKind, Retry, ScriptedOperation,
     Values, Workload,
 };
+use anachron_vocabulary::{Key, NodeId, Operation, Value, VirtualDuration, VirtualTime};
 
 use super::context::Context;
 use super::names::{Names, expand};
@@ -506,7 +506,7 @@ fn weighted_keys(cx: &mut Context<'_>, path: &Path, keys: &mut Keys, raw: &raw::
         Some(KeyChoice::Harmonic) => zipf_weights(names.len()),
         Some(KeyChoice::Zipf(exponent)) => {
             load::check_range(cx, &weights_path.field("zipf"), *exponent, 0.0..=10.0);
-            anachron_world::zipf_weights(names.len(), *exponent)
+            anachron_environment::zipf_weights(names.len(), *exponent)
         }
         Some(KeyChoice::Weights(weights)) => {
             if weights.len() != names.len() {

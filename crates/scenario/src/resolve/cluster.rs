@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 
+use anachron_environment::{ClockSettings, DiskSettings, Distribution};
 use anachron_vocabulary::{Endpoint, Ratio};
-use anachron_world::{ClockSettings, DiskSettings, Distribution};
 
 use super::context::Context;
 use super::latency;

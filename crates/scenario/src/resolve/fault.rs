@@ -1,7 +1,7 @@
 //! Resolves scheduled faults.
 
+use anachron_environment::{Distribution, FAULTS, Fault, FaultType, ScheduledFault, TargetType};
 use anachron_vocabulary::{NodeId, VirtualDuration, VirtualTime};
-use anachron_world::{Distribution, FAULTS, Fault, FaultType, ScheduledFault, TargetType};
 use serde::Deserialize;
 
 use super::context::Context;

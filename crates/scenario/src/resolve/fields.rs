@@ -1,10 +1,10 @@
 //! Implements [`Fields`] for a fault in a scenario file.
 //!
-//! `anachron_world` defines which fields each type of fault has and requests them one by one. This module
+//! `anachron_environment` defines which fields each type of fault has and requests them one by one. This module
 //! decodes and validates them, and rejects any field that was not requested.
 
+use anachron_environment::{Distribution, Fields, UnsyncedTail};
 use anachron_vocabulary::{Endpoint, NodeId, Ratio, VirtualDuration};
-use anachron_world::{Distribution, Fields, UnsyncedTail};
 use serde::de::DeserializeOwned;
 
 use super::cluster::{NO_LINK, any_link};

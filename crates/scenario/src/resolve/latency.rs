@@ -1,6 +1,6 @@
 //! Validates latency distributions.
 
-use anachron_world::Distribution;
+use anachron_environment::Distribution;
 
 use super::context::Context;
 use crate::path::Path;

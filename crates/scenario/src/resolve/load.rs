@@ -2,8 +2,8 @@
 
 use std::ops::RangeInclusive;
 
+use anachron_environment::{Rate, Workload};
 use anachron_vocabulary::{Key, VirtualDuration};
-use anachron_world::{Rate, Workload};
 
 use super::context::Context;
 use crate::path::Path;

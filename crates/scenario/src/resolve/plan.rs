@@ -1,9 +1,9 @@
 //! Resolves the fault plan, from which random faults are generated.
 
-use anachron_vocabulary::{NodeId, Ratio, VirtualDuration, VirtualTime};
-use anachron_world::{
+use anachron_environment::{
     Distribution, FAULTS, FaultPlan, FaultType, Fields as _, Interval, RandomEntry, RecurringFault, Scope,
 };
+use anachron_vocabulary::{NodeId, Ratio, VirtualDuration, VirtualTime};
 
 use super::context::Context;
 use super::fields::FieldReader;

@@ -1,8 +1,8 @@
 //! Resolves variants, their expectations and operator actions.
 
+use anachron_environment::OperatorAction;
 use anachron_sorted::SortedSet;
 use anachron_vocabulary::{Endpoint, NodeId, OperatorCommand, VirtualDuration, VirtualTime};
-use anachron_world::OperatorAction;
 
 use super::client::resolve_node_choice;
 use super::context::Context;

@@ -13,7 +13,7 @@ mod validator;
 use std::collections::BTreeSet;
 use std::fs;
 
-use anachron_world::{FAULTS, Scope};
+use anachron_environment::{FAULTS, Scope};
 use serde_json::{Value, json};
 
 use self::validator::Validator;

@@ -1,10 +1,10 @@
 //! Serializes clients, merging identical ones into groups.
 
-use anachron_vocabulary::{Clause, Interactive, Key, NodeId, Operation};
-use anachron_world::{
+use anachron_environment::{
     AfterTimeout, ClientPlan, Generated, NodeChoice, OperationKind, Retry, ScriptedOperation, Values,
     Workload,
 };
+use anachron_vocabulary::{Clause, Interactive, Key, NodeId, Operation};
 use serde_json::{Value as Json, json};
 
 use super::Object;

@@ -1,8 +1,8 @@
 //! Serializes nodes, regions, links, clocks and disks, omitting defaults.
 
+use anachron_environment::{ClockSettings, DiskSettings, FaultPlan, Link};
 use anachron_sorted::SortedMap;
 use anachron_vocabulary::Endpoint;
-use anachron_world::{ClockSettings, DiskSettings, FaultPlan, Link};
 use serde_json::{Value as Json, json};
 
 use super::Object;

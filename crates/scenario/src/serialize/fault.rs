@@ -2,8 +2,8 @@
 
 use std::cell::Cell;
 
+use anachron_environment::{Fault, FaultEffect, Field, ScheduledFault, TargetType};
 use anachron_vocabulary::{Endpoint, NodeId, VirtualTime};
-use anachron_world::{Fault, FaultEffect, Field, ScheduledFault, TargetType};
 use serde_json::{Value as Json, json};
 
 use super::names::{FIRST_FOLLOWER_ID, LEADER_ID, Names, REST_ID};

@@ -1,7 +1,7 @@
 //! Serializes the fault plan.
 
+use anachron_environment::{Distribution, FaultPlan, Interval, RandomEntry, Scope};
 use anachron_vocabulary::VirtualTime;
-use anachron_world::{Distribution, FaultPlan, Interval, RandomEntry, Scope};
 use serde_json::{Map, Value as Json, json};
 
 use super::Object;

@@ -1,7 +1,7 @@
 //! Serializes quantities without loss of precision: `"1.5s"`, `"1/100"`, `{"uniform": …}`.
 
+use anachron_environment::Distribution;
 use anachron_vocabulary::{Ratio, Value, VirtualDuration, VirtualTime};
-use anachron_world::Distribution;
 use serde_json::{Value as Json, json};
 
 /// Formats a duration in a suitable unit.

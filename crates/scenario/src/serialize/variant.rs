@@ -1,7 +1,7 @@
 //! Serializes variants, their expectations and operator actions.
 
+use anachron_environment::OperatorAction;
 use anachron_vocabulary::{Endpoint, NodeId, OperatorCommand};
-use anachron_world::OperatorAction;
 use serde_json::{Value as Json, json};
 
 use super::Object;

@@ -9,8 +9,8 @@
 //! | `timeout n1 reaching n3`, `timeout n1 reaching n3 n1` | `timeout n1 reaching n1 n3` |
 //! | `A reads X reaching all` | `A reads X` |
 
+use anachron_environment::script::{Script, StepAction};
 use anachron_vocabulary::{Endpoint, NodeId, VirtualDuration};
-use anachron_world::script::{Script, StepAction};
 
 use super::compile::Compiler;
 use crate::Scenario;

@@ -1,6 +1,6 @@
 //! Reads the clauses with which a step ends, such as `at n2` and `reaching n1`.
 
-use anachron_world::script::{Attempt, Reach, StepAction};
+use anachron_environment::script::{Attempt, Reach, StepAction};
 
 use super::compile::Compiler;
 use super::words::{LineError, Mark, Word, Words, quote};

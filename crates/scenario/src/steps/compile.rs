@@ -1,8 +1,8 @@
 //! Turns the lines of a script into its steps, and into the clients, faults and commands that those steps schedule.
 
+use anachron_environment::OperationKind;
+use anachron_environment::script::{Attempt, Script, ScriptStep, StepAction};
 use anachron_vocabulary::{ClientId, Endpoint, NodeId, VirtualDuration, VirtualTime};
-use anachron_world::OperationKind;
-use anachron_world::script::{Attempt, Script, ScriptStep, StepAction};
 use serde_json::{Value as Json, json};
 
 use super::clauses::CallContext;

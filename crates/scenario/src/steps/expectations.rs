@@ -1,8 +1,10 @@
 //! Reads what a script states about its run: the outcome of a step, and `expect` lines about the state after one.
 
+use anachron_environment::OperationKind;
+use anachron_environment::script::{
+    Claim, Expectation, StepAction, StepOutcome, StoredVersion, VersionClock,
+};
 use anachron_vocabulary::{Endpoint, Value};
-use anachron_world::OperationKind;
-use anachron_world::script::{Claim, Expectation, StepAction, StepOutcome, StoredVersion, VersionClock};
 use serde_json::Value as Json;
 
 use super::compile::Compiler;

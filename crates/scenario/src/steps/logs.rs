@@ -1,7 +1,7 @@
 //! Reads the `log` and `term` lines of a script, and rejects logs that no run of Raft can produce.
 
+use anachron_environment::script::GivenLogs;
 use anachron_vocabulary::NodeId;
-use anachron_world::script::GivenLogs;
 
 use super::words::{LineError, Words};
 

@@ -27,9 +27,9 @@ mod sentence;
 mod setup;
 mod words;
 
+use anachron_environment::script::Script;
+use anachron_environment::{Fault, OperationKind};
 use anachron_vocabulary::VirtualTime;
-use anachron_world::script::Script;
-use anachron_world::{Fault, OperationKind};
 use serde_json::{Value as Json, json};
 
 use self::compile::{Compiler, Element};

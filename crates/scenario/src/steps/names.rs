@@ -1,7 +1,7 @@
 //! Reads the nodes, clients and links that a step names.
 
+use anachron_environment::script::{Links, StepAction};
 use anachron_vocabulary::{ClientId, Endpoint, NodeId};
-use anachron_world::script::{Links, StepAction};
 
 use super::compile::{Client, Compiler};
 use super::words::{LineError, Mark, Word, Words};

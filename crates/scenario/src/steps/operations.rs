@@ -1,6 +1,6 @@
 //! Reads a client's operation, such as `writes X=5`, into the form that it has in a scenario's `clients`.
 
-use anachron_world::OperationKind;
+use anachron_environment::OperationKind;
 use serde_json::{Value as Json, json};
 
 use super::keys::{self, Access, KeyUse, Keys, Place};

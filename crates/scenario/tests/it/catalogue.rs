@@ -3,9 +3,9 @@
 use std::fs;
 use std::path::PathBuf;
 
+use anachron_environment::Workload;
 use anachron_scenario::{Document, ExpectedVerdict, NodeChoice, Scenario};
 use anachron_vocabulary::{ClientId, Key, NodeId, Operation, OperatorCommand, Value, VirtualTime};
-use anachron_world::Workload;
 
 pub(crate) fn catalogue_dir() -> PathBuf {
     PathBuf::from(concat!(env!("CARGO_MANIFEST_DIR"), "/../../scenarios"))

@@ -1,8 +1,8 @@
 //! Parsing of faults with random start times, faults that target the leader or clients, and client streams.
 
+use anachron_environment::{Distribution, Fault, FaultKind, Scope};
 use anachron_scenario::{Scenario, ScheduledFault};
 use anachron_vocabulary::{NodeId, VirtualDuration, VirtualTime};
-use anachron_world::{Distribution, Fault, FaultKind, Scope};
 
 /// Parses a scenario with these faults and extra fields. Returns the first error message on failure.
 fn parse(faults: &str, extra_fields: &str) -> Result<Scenario, String> {
@@ -110,8 +110,8 @@ fn streams_expand_to_separate_clients() {
         .clients
         .iter()
         .map(|client| match &client.workload {
-            anachron_world::Workload::Script(operations) => (&*client.name, operations.len()),
-            anachron_world::Workload::Generated(_) => panic!("expected a scripted workload"),
+            anachron_environment::Workload::Script(operations) => (&*client.name, operations.len()),
+            anachron_environment::Workload::Generated(_) => panic!("expected a scripted workload"),
         })
         .collect();
     assert_eq!(clients, [("A.1", 2), ("A.2", 1)]);

@@ -2,9 +2,9 @@
 
 use std::fs;
 
+use anachron_environment::{Distribution, Fault, FaultKind, RandomEntry, RecurringFault, Scope, Topology};
 use anachron_scenario::{ClientPlan, Scenario};
 use anachron_vocabulary::{Endpoint, VirtualDuration, VirtualTime};
-use anachron_world::{Distribution, Fault, FaultKind, RandomEntry, RecurringFault, Scope, Topology};
 
 use crate::catalogue::catalogue_dir;
 
@@ -133,7 +133,7 @@ fn one_shot_transaction_round_trips() {
     let text = r#"{"model": "transactions", "strategy": "transactions", "clients": [{"name": "A",
         "operations": [{"f": "txn", "one_shot": true, "arg": [["r", "0"], ["append", "1", 2]]}]}]}"#;
     let scenario = Scenario::parse(text).unwrap();
-    let anachron_world::Workload::Script(script) = &scenario.clients[0].workload else {
+    let anachron_environment::Workload::Script(script) = &scenario.clients[0].workload else {
         panic!("not a script")
     };
     let steps = [Step::Read("0".into()), Step::Append("1".into(), 2.into())];

@@ -3,10 +3,10 @@
 //! The simulator reports an [`Occasion`] wherever a fault could make a difference. Only the active faults that have not acted yet
 //! are compared with it, so most of a run pays for one test of an empty list.
 
+use anachron_environment::{DiskAccess, FaultEffect, Magnitude};
 use anachron_node::{ClockReads, IgnoredCommand};
 use anachron_trace::{Activity, Idle, Loss};
 use anachron_vocabulary::{ClientId, Endpoint, NodeId, VirtualTime};
-use anachron_world::{DiskAccess, FaultEffect, Magnitude};
 
 use super::Simulation;
 use crate::replicas::Replicas;

@@ -14,10 +14,10 @@ mod outcomes;
 
 use std::cmp::Reverse;
 
+use anachron_environment::script::{Attempt, GivenLogs, Links, Reach, Script, ScriptStep, StepAction};
 use anachron_node::{Answer, Refusal, StepFact};
 use anachron_trace::{Endpoint, EventKind, Loss, TraceLevel};
 use anachron_vocabulary::{ClientId, NodeId, VirtualDuration, VirtualTime};
-use anachron_world::script::{Attempt, GivenLogs, Links, Reach, Script, ScriptStep, StepAction};
 
 use self::outcomes::Outcomes;
 use super::activity::Occasion;

@@ -5,9 +5,9 @@
 //!
 //! The intended leader is favoured only by late boots and delayed messages, which every protocol must tolerate.
 
+use anachron_environment::WarmUp;
 use anachron_trace::{EventKind, TraceLevel};
 use anachron_vocabulary::{NodeId, VirtualDuration, VirtualTime};
-use anachron_world::WarmUp;
 
 use super::{SimEvent, Simulation};
 use crate::queue::Queue;

@@ -1,7 +1,7 @@
 //! Fields whose meaning depends on the entire file, or that remain ambiguous.
 
 use anachron::check::{AnomalyKind, Checker, Error, Input, ReadOptions, Style, Verdict};
-use anachron_history::{LineReader, Note};
+use anachron_formats::{LineReader, Note};
 
 use super::languages::offered_rules;
 use super::{checker, twins, verdict};

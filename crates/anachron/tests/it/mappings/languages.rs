@@ -122,7 +122,7 @@ fn outage_resembles_misses(calls: &[Call], serializer: &Serializer) -> bool {
 fn naive_verdict(calls: &[Call], model: Model) -> Verdict {
     let lines: String =
         calls.iter().enumerate().map(|(client, call)| call.to_native(client).to_string() + "\n").collect();
-    let history = anachron_history::parse(lines.as_bytes(), None).unwrap().history;
+    let history = anachron_formats::parse(lines.as_bytes(), None).unwrap().history;
     match naive::linearization(&history, &CheckOptions::new(model)) {
         _ if calls.iter().all(|call| call.timed_out) => Verdict::Empty,
         Some(_) => Verdict::Pass,

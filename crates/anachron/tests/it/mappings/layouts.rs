@@ -2,7 +2,7 @@
 
 use anachron::check::{Checker, Input, ReadOptions, Verdict};
 use anachron_checker::testing::{TestRng, cases};
-use anachron_history::{LineReader, ParsedLine};
+use anachron_formats::{LineReader, ParsedLine};
 use serde_json::{Map, Value, json};
 
 use super::{checker, verdict};

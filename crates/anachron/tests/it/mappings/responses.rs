@@ -1,7 +1,7 @@
 //! A missing key and a timeout, as programs write them.
 
 use anachron::check::{Certificate, Checker, Error, Input, ReadOptions, Verdict};
-use anachron_history::{LineReader, Note};
+use anachron_formats::{LineReader, Note};
 
 use super::languages::offered_rules;
 use super::serializers::{MISSING_KEY_ERRORS, OPAQUE_ERROR, UNRELATED_ERRORS};
@@ -194,7 +194,7 @@ fn a_flag_that_writes_leave_unset_is_the_result_of_a_delete() {
 fn a_put_that_may_have_applied_is_counted() {
     let maybe = "put 'value':'b','expected_version':0,'err':'ErrMaybe'";
     let text = flat(&format!("put 'value':'a','expected_version':0,'err':'OK'; {maybe}; {maybe}"));
-    let parsed = anachron_history::parse(text.as_bytes(), None).unwrap();
+    let parsed = anachron_formats::parse(text.as_bytes(), None).unwrap();
     assert_eq!((parsed.history.records.len(), parsed.history.clients.len()), (5, 2));
     assert!(parsed.notes.contains(&Note::SplitPuts { puts: 2, clients: 1 }), "{:?}", parsed.notes);
 }

@@ -1,7 +1,7 @@
 //! One correct and one broken history for each way of recording a condition or a result.
 
 use anachron::check::{Checker, Error, Model, ReadOptions, Report, Value, Verdict};
-use anachron_history::LineReader;
+use anachron_formats::LineReader;
 
 /// Expands `put 'arg':1; get 'ret':1` into sequential operations on one key.
 pub(crate) fn history(operations: &str) -> String {

@@ -1,7 +1,7 @@
 //! Fields whose names say nothing, so that only their values show whether they are metadata.
 
 use anachron::check::{Checker, Verdict};
-use anachron_history::LineReader;
+use anachron_formats::LineReader;
 
 use super::examples::{check, history};
 

@@ -1,8 +1,8 @@
 //! Tells the browser which lines of a script are which, so that it can edit the text without parsing it.
 
 use anachron_experiment::Experiment;
-use anachron_experiment::strategy::built_in_strategies;
 use anachron_scenario::{Scenario, Script, Strategy};
+use anachron_strategies::built_in_strategies;
 use serde_json::{Value as Json, json};
 
 use super::comments;

@@ -17,13 +17,13 @@ mod description;
 mod replica;
 
 fn main() -> std::process::ExitCode {
-    anachron_cli::main_with(&[description::ENTRY])
+    crate::main_with(&[description::ENTRY])
 }
 ";
 
 /// The packages that run for every seed of a search.
 const HOT_PACKAGES: [&str; 18] = [
-    "anachron-check-runner",
+    "anachron-budget",
     "anachron-checker",
     "anachron-experiment",
     "anachron-history",
@@ -33,8 +33,8 @@ const HOT_PACKAGES: [&str; 18] = [
     "anachron-sorted",
     "anachron-trace",
     "anachron-vocabulary",
-    "anachron-watch",
-    "anachron-world",
+    "anachron-monitor",
+    "anachron-environment",
     "hashbrown",
     "indexmap",
     "ppv-lite86",

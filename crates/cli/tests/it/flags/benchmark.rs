@@ -4,9 +4,9 @@
 //! therefore wait 44 ms, in a cluster of any size.
 
 use anachron::strategy::built_in_strategies;
-use anachron_experiment::strategy::mode::{Cluster, Object, PaperCost};
-use anachron_experiment::strategy::{Mode, modes_in};
 use anachron_node::Random;
+use anachron_strategies::mode::{Cluster, Object, PaperCost};
+use anachron_strategies::{Mode, modes_in};
 use serde_json::Value as Json;
 
 use super::{records, run};

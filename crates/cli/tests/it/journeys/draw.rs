@@ -5,7 +5,7 @@ use std::sync::LazyLock;
 
 use anachron::scenarios::CATALOGUE;
 use anachron::strategy::{StrategyEntry, built_in_strategies};
-use anachron_experiment::strategy::modes_in;
+use anachron_strategies::modes_in;
 
 use super::options::{COMMANDS, SAMPLES, options_of};
 use super::shell::PIPE;

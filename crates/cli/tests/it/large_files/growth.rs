@@ -6,7 +6,8 @@ use std::process::Command;
 
 use anachron_checker::testing::{Shape, inject_duplicate, inject_violation, linearizable};
 use anachron_checker::{CheckOptions, Guarantee, Model, VerdictKind, check, testing};
-use anachron_history::{History, Record, Timestamp, write_json_lines};
+use anachron_formats::write_json_lines;
+use anachron_history::{History, Record, Timestamp};
 use anachron_vocabulary::{ClientId, Key};
 
 use crate::harness::{TestDir, report_skip, runs_all_cases};

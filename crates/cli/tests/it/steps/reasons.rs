@@ -9,9 +9,9 @@ use std::sync::atomic::AtomicBool;
 
 use anachron::runs::Runner;
 use anachron::scenarios::Source;
-use anachron_experiment::strategy::built_in_strategies;
 use anachron_report::Style;
 use anachron_report::script::StepAccount;
+use anachron_strategies::built_in_strategies;
 
 use super::random::{self, Random};
 use super::{FAILOVER, SCRIPTS, assert_has, run};

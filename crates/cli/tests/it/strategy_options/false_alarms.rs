@@ -1,8 +1,8 @@
 //! No configuration of a correct strategy breaks a guarantee under `--chaos`.
 
 use anachron::strategy::{OptionDoc, StrategyEntry, built_in_strategies};
-use anachron_experiment::strategy::{OptionType, modes_in};
 use anachron_scenario::{Change, parse_duration};
+use anachron_strategies::{OptionType, modes_in};
 use serde_json::{Value as Json, json};
 
 use crate::harness::{anachron, runs_all_cases};

@@ -11,9 +11,10 @@ use anachron::scenarios::{Change, Flags, Source};
 use anachron::strategy::{Configure, Mode, OptionDoc, StrategyEntry, built_in_strategies};
 use anachron::studies::strategy_table;
 use anachron::sweeps::{Options, Sweep, text};
-use anachron_experiment::strategy::mode::Cluster;
-use anachron_experiment::strategy::{self, OptionType};
 use anachron_report::Style;
+use anachron_strategies as strategy;
+use anachron_strategies::OptionType;
+use anachron_strategies::mode::Cluster;
 
 use crate::harness::{TestDir, runs_all_cases};
 

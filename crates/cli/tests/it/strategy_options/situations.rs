@@ -1,7 +1,7 @@
 //! A search reaches or names each situation that its strategy lists.
 
 use anachron::strategy::{StrategyEntry, built_in_strategies};
-use anachron_experiment::strategy::modes_in;
+use anachron_strategies::modes_in;
 
 use super::false_alarms::{set, values};
 use crate::harness::{anachron, runs_all_cases};

@@ -5,8 +5,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use anachron::Scenario;
 use anachron::scenarios::{Flags, Source};
 use anachron::strategy::built_in_strategies;
-use anachron_experiment::strategy::modes_in;
 use anachron_scenario::ExpectedVerdict;
+use anachron_strategies::modes_in;
 use serde_json::{Value as Json, json};
 
 use super::record;

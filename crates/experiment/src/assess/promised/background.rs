@@ -8,6 +8,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use anachron_node::{AuditedVersion, VersionFact};
 use anachron_sim::{Ending, Environment, Run, VersionRules};
+use anachron_strategies::Declared;
 use anachron_trace::{Event, Observer, TraceLevel};
 use anachron_vocabulary::{Key, NodeId, Operation, Ratio, VirtualDuration, VirtualTime};
 
@@ -15,7 +16,6 @@ use super::progress::finding;
 use crate::Experiment;
 use crate::assess::Finding;
 use crate::coverage::SearchNote;
-use crate::strategy::Declared;
 
 /// The number of handoff intervals or grace periods that the work may take. A purge needs four.
 const ROUNDS: u64 = 20;

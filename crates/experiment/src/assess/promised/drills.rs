@@ -12,6 +12,7 @@ use std::sync::atomic::AtomicBool;
 use anachron_history::{History, Record};
 use anachron_scenario::{Scenario, Variant};
 use anachron_sim::{Environment, Run};
+use anachron_strategies::drill::DrillStep;
 use anachron_vocabulary::{NodeId, Outcome, Reply, VirtualDuration, VirtualTime};
 
 use super::progress::finding;
@@ -19,7 +20,6 @@ use super::timeline::{Node, NodePanic, Timeline};
 use crate::Experiment;
 use crate::assess::Finding;
 use crate::run::with_storm_limit;
-use crate::strategy::drill::DrillStep;
 
 /// The rule of a finding about a drill. Its time is zero, unless the run that has it is the drill's own.
 pub const DRILL: &str = "drill";

@@ -6,6 +6,7 @@ use anachron_checker::VerdictKind;
 use anachron_history::{History, Record};
 use anachron_sim::{Environment, Fault, FinalState, Run};
 use anachron_sorted::SortedMap;
+use anachron_strategies::{Promises, Survives};
 use anachron_vocabulary::{Key, NodeId, Operation, OperationId, Outcome, Reply, Value};
 
 use super::Promised;
@@ -13,7 +14,6 @@ use crate::Experiment;
 use crate::assess::{Finding, Kind, removes};
 use crate::check::{Limits, check_history};
 use crate::requirements::home;
-use crate::strategy::{Promises, Survives};
 use crate::workload::workload_records;
 
 const UPDATE_ORDER: &str = "Update Order";

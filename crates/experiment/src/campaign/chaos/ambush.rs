@@ -9,6 +9,8 @@ use anachron_scenario::{Check, Checks, Scenario};
 use anachron_sim::{
     AMBUSH_CUES, AfterTimeout, AmbushLimits, Distribution, Fault, NodeChoice, ScheduledFault, Workload,
 };
+use anachron_strategies::mode::Retries;
+use anachron_strategies::rng::{Rng, Stream};
 use anachron_trace::{Event, Observer, TraceLevel};
 use anachron_vocabulary::{Endpoint, NodeId, VirtualDuration, VirtualTime};
 
@@ -16,8 +18,6 @@ use super::situations::add_races;
 use super::{Chaos, Draft, Given, Theme, clients, divide};
 use crate::events::crash;
 use crate::run::storm_limit;
-use crate::strategy::mode::Retries;
-use crate::swarm::{Rng, Stream};
 
 /// The share of ambushes that may crash nodes. The others can draw the options that do not survive a crash.
 const CRASH_PERCENT: u64 = 80;

@@ -2,13 +2,13 @@
 
 use anachron_scenario::{Model, Scenario};
 use anachron_sim::{AfterTimeout, Distribution, Generated, NodeChoice, OperationKind, Values, Workload};
+use anachron_strategies::Mode;
+use anachron_strategies::mode::{Cluster, Retries};
+use anachron_strategies::rng::Rng;
 use anachron_vocabulary::{VirtualDuration, VirtualTime};
 
 use super::divide;
 use crate::campaign::workload::max_think_time;
-use crate::strategy::Mode;
-use crate::strategy::mode::{Cluster, Retries};
-use crate::swarm::Rng;
 
 /// The number of operations for which each client has time, however short the run is.
 const MIN_OPERATIONS: u64 = 8;

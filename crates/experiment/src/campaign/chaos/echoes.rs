@@ -4,13 +4,14 @@
 
 use anachron_scenario::Scenario;
 use anachron_sim::{Distribution, Fault};
+use anachron_strategies::mode::{Cluster, Crashes};
+use anachron_strategies::rng::{Rng, Stream};
 use anachron_vocabulary::{Endpoint, NodeId, Ratio, VirtualTime};
 
 use super::liveness::peers;
 use super::{Chaos, Draft, Theme};
 use crate::events::{crash, promote, schedule};
-use crate::strategy::mode::{Cluster, Crashes};
-use crate::swarm::{Kind, Rng, Stream};
+use crate::swarm::Kind;
 
 /// The share of runs in which the node is deposed and elected again, instead of restarted.
 const REELECTION_PERCENT: u64 = 35;

@@ -1,11 +1,11 @@
 //! Compares the faults that the user has named with those that a mode tolerates.
 
 use anachron_sim::Fault;
+use anachron_strategies::Mode;
+use anachron_strategies::mode::{Clocks, Crashes};
 use anachron_vocabulary::{NodeId, VirtualTime};
 
 use crate::Experiment;
-use crate::strategy::Mode;
-use crate::strategy::mode::{Clocks, Crashes};
 
 /// Returns why a run is outside a mode's fault model, if it is. `is_persistent` says whether nodes keep anything on disk.
 pub(in crate::campaign) fn find_excess(

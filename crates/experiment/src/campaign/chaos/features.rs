@@ -2,11 +2,11 @@
 
 use anachron_scenario::{Model, Scenario};
 use anachron_sim::{ClientPlan, Workload};
+use anachron_strategies::feature::FeatureDraw;
+use anachron_strategies::rng::{Rng, Stream};
 
 use super::{Chaos, Draft, Given, Theme};
 use crate::campaign::workload::Operations;
-use crate::strategy::feature::FeatureDraw;
-use crate::swarm::{Rng, Stream};
 
 /// The share of ambushes that have a feature, if the strategy lists any.
 const FEATURE_PERCENT: u64 = 60;

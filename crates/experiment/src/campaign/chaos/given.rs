@@ -5,18 +5,18 @@ mod assumptions;
 use anachron_scenario::{Model, Scenario, Variant, parse_duration};
 use anachron_sim::plan::{FaultEffect, FaultPlan, Interval, RandomEntry, Topology};
 use anachron_sim::{ClientPlan, Distribution, Workload};
+use anachron_strategies::description::Subject;
+use anachron_strategies::mode::{Cluster, Crashes, options};
+use anachron_strategies::rng::{Rng, Stream};
+use anachron_strategies::{DataType, Declared, Mode, Purpose, StrategyEntry, conventions};
 use anachron_vocabulary::{VirtualDuration, VirtualTime};
+pub(super) use assumptions::Assumption;
 use serde_json::Value as Json;
 
 use super::{COMMANDS, Draft, clients, divide};
 use crate::campaign::workload::{Operations, max_think_time};
 use crate::coverage::SearchNote;
-use crate::strategy::description::Subject;
-use crate::strategy::mode::{Cluster, Crashes, options};
-use crate::strategy::{DataType, Declared, Mode, Purpose, StrategyEntry, conventions};
-use crate::swarm::{Kind, Rng, Stream, Swarm};
-
-pub(super) use assumptions::Assumption;
+use crate::swarm::{Kind, Swarm};
 
 /// The fields that describe a run, as opposed to its strategy, texts and expectations.
 const ENVIRONMENT: [&str; 11] = [

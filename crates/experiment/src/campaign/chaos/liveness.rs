@@ -5,6 +5,9 @@
 
 use anachron_scenario::{Check, Model, Scenario};
 use anachron_sim::{AfterTimeout, ClientPlan, Distribution, Fault, NodeChoice, ScriptedOperation, Workload};
+use anachron_strategies::mode::{Cluster, Crashes, RequiredLinks, Retries};
+use anachron_strategies::rng::{Rng, Stream};
+use anachron_strategies::{Mode, Promises, Roles};
 use anachron_vocabulary::{
     Endpoint, Key, NodeId, Operation, OperatorCommand, Ratio, Step, VirtualDuration, VirtualTime,
 };
@@ -12,9 +15,7 @@ use anachron_vocabulary::{
 use super::{Chaos, Draft, clients, divide};
 use crate::events::{broadcast, crash, schedule};
 use crate::requirements::PROBE_CLIENTS;
-use crate::strategy::mode::{Cluster, Crashes, RequiredLinks, Retries};
-use crate::strategy::{Mode, Promises, Roles};
-use crate::swarm::{Kind, Rng, Stream};
+use crate::swarm::Kind;
 
 /// The time in which a cluster elects a leader, even after several split votes.
 const RECOVERY: VirtualDuration = VirtualDuration::millis(2_500);

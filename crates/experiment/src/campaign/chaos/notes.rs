@@ -3,14 +3,15 @@
 //! What the runs themselves have not done is known only afterwards, from their [`Coverage`](crate::Coverage).
 
 use anachron_scenario::{Check, Scenario};
+use anachron_strategies::description::{Need, Situation};
+use anachron_strategies::mode::{Cluster, RequiredLinks};
+use anachron_strategies::rng::{Rng, Stream};
 use anachron_vocabulary::{NodeId, VirtualTime};
 
 use super::{Chaos, Given};
 use crate::coverage::SearchNote;
 use crate::events::promote;
-use crate::strategy::description::{Need, Situation};
-use crate::strategy::mode::{Cluster, RequiredLinks};
-use crate::swarm::{Kind, Rng, Stream};
+use crate::swarm::Kind;
 
 /// The number of runs that are drawn, whichever seeds a search has, before a situation counts as unreachable.
 const REACHABILITY_DRAFTS: u64 = 200;

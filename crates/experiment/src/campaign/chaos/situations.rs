@@ -3,13 +3,14 @@
 
 use anachron_scenario::{Check, Scenario};
 use anachron_sim::{Distribution, Fault, NodeChoice, UnsyncedTail, Workload};
+use anachron_strategies::mode::Retries;
+use anachron_strategies::rng::{Rng, Stream};
 use anachron_vocabulary::{ClientId, Endpoint, NodeId, OperatorCommand, Ratio, VirtualDuration, VirtualTime};
 
 use super::{Chaos, Draft, Theme, clients, divide};
 use crate::campaign::generator::restore_membership;
 use crate::events::{broadcast, promote, schedule};
-use crate::strategy::mode::Retries;
-use crate::swarm::{Kind, Rng, Stream, Swarm};
+use crate::swarm::{Kind, Swarm};
 
 /// The probability that old messages arrive again when a round ends.
 const ECHO_PERCENT: u64 = 50;

@@ -4,9 +4,8 @@
 //! nodes could give one epoch two leaders, through no fault of the strategy. This operator therefore promotes only one standby.
 
 use anachron_scenario::Scenario;
+use anachron_strategies::{Declared, ManualFailover};
 use anachron_vocabulary::OperatorCommand;
-
-use crate::strategy::{Declared, ManualFailover};
 
 /// Aims all promotions at the first promoted node that is not the initial leader, if failover is manual.
 pub(in crate::campaign) fn promote_one_standby(declared: Declared, scenario: &mut Scenario) {

@@ -5,11 +5,12 @@
 use anachron_scenario::Scenario;
 use anachron_sim::plan::FaultEffect;
 use anachron_sim::{Distribution, Fault};
+use anachron_strategies::rng::{Rng, Stream};
 use anachron_vocabulary::{Endpoint, NodeId, OperatorCommand, VirtualDuration, VirtualTime};
 
 use super::{Chaos, Draft, Theme, divide};
 use crate::events::{broadcast, crash, promote, schedule};
-use crate::swarm::{Kind, Rng, Stream, Swarm};
+use crate::swarm::{Kind, Swarm};
 
 /// The probability of each fault or command that may accompany a takeover.
 const COMPANION_PERCENT: u64 = 40;

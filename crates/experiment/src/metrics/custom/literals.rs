@@ -1,12 +1,12 @@
 //! Rejects comparisons with a string that a field can never have, which would silently count nothing.
 
 use anachron_sim::OperationKind;
+use anachron_strategies::did_you_mean;
 
 use super::{CustomMetric, EVENT_FIELDS, OPERATION_FIELDS};
 use crate::Experiment;
 use crate::measurement::expression::{Expression, Operator};
 use crate::metrics::clients::OUTCOMES;
-use crate::strategy::did_you_mean;
 
 const EVENTS: &str = "call return sent delivered lost timer appended synced crashed booted paused resumed role applied \
                       facts step-fact note broken fault-begins fault-ends operator";

@@ -4,9 +4,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::AtomicBool;
 
 use anachron_experiment::Experiment;
-use anachron_experiment::strategy::Configured;
 use anachron_node::{Answer, Context, Disk, Replica, Request, View};
 use anachron_scenario::Scenario;
+use anachron_strategies::Configured;
 use anachron_trace::{Event, EventKind, Loss};
 use anachron_vocabulary::{Endpoint, Key, NodeId, Outcome, Reply, Value, VirtualDuration, VirtualTime};
 use serde_json::Value as Json;

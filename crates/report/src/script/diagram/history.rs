@@ -6,8 +6,8 @@
 //! c1 writes 1 (op1)   c2 writes 5 (op2)   reader reads 1 (op3) ✗   reader reads 5   reader reads 1 ✗
 //! ```
 
+use anachron_environment::script::Script;
 use anachron_vocabulary::Outcome;
-use anachron_world::script::Script;
 
 use crate::ReportInput;
 use crate::phrases::Phrases;

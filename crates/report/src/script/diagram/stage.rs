@@ -1,9 +1,9 @@
 //! Turns a script's run into a walkthrough with one step for each step of the script, so that it plays like a timed run.
 
+use anachron_environment::script::StepAction;
 use anachron_sorted::SortedMap;
 use anachron_trace::MessageId;
 use anachron_vocabulary::{OperationId, VirtualTime};
-use anachron_world::script::StepAction;
 
 use super::{Frame, Interval};
 use crate::Span;

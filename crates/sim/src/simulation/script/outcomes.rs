@@ -4,12 +4,12 @@
 
 use std::collections::BTreeMap;
 
+use anachron_environment::script::{
+    Claim, Expectation, Script, ScriptStep, StepAction, StepOutcome, StoredVersion, VersionClock,
+};
 use anachron_node::{Clock, Command, Datum, Property, Request, State, Writer};
 use anachron_trace::{Endpoint, StepFinding, StepProblem};
 use anachron_vocabulary::{ClientId, Key, NodeId, Operation, Outcome, Reply, Value};
-use anachron_world::script::{
-    Claim, Expectation, Script, ScriptStep, StepAction, StepOutcome, StoredVersion, VersionClock,
-};
 
 use super::Driver;
 

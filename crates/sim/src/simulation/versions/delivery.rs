@@ -2,8 +2,8 @@
 //!
 //! A write's dependencies are taken from what its coordinator has written or stores, and not from the vector that the coordinator sends.
 
+use anachron_environment::DeliveryOrder;
 use anachron_vocabulary::{Key, NodeId};
-use anachron_world::DeliveryOrder;
 
 use super::lineage::VersionIndex;
 use super::{Breach, DELIVERY_ORDER, VersionAudit};

@@ -43,18 +43,18 @@ mod tests;
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use anachron_environment::{CausalContext, Precision, Supersession, VersionRules};
 use anachron_node::{AuditedVersion, Clock, Names, Position, Request, RequestId, VersionFact};
 use anachron_trace::Rule;
 use anachron_vocabulary::{ClientId, Key, NodeId, Operation};
-use anachron_world::{CausalContext, Precision, Supersession, VersionRules};
+use lineage::{Lineage, Origin, VersionIndex};
+use reads::OpenRead;
+use storage::Storage;
 
 use super::rules::{
     CAUSAL_SUPERSESSION, CLOCK_CONDITION, DELETE_DURABILITY, DELIVERY_ORDER, READ_QUORUM, READ_REPAIR,
     REPLY_COMPLETENESS, TOMBSTONE_PURGE, VERSION_DURABILITY, VERSION_RETENTION, WRITE_QUORUM,
 };
-use lineage::{Lineage, Origin, VersionIndex};
-use reads::OpenRead;
-use storage::Storage;
 
 /// A violated rule, and what the node did.
 pub(super) type Breach = (Rule, String);

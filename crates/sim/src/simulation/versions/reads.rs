@@ -2,9 +2,9 @@
 
 use std::collections::BTreeMap;
 
+use anachron_environment::Repair;
 use anachron_node::{AuditedVersion, Request, RequestId};
 use anachron_vocabulary::{Key, NodeId};
-use anachron_world::Repair;
 
 use super::lineage::VersionIndex;
 use super::{Acknowledgement, Breach, READ_QUORUM, READ_REPAIR, REPLY_COMPLETENESS, VersionAudit};

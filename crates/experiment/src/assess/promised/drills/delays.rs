@@ -9,11 +9,11 @@
 use std::collections::BTreeMap;
 use std::sync::{Mutex, PoisonError};
 
+use anachron_strategies::{Mode, StrategyEntry};
 use anachron_vocabulary::VirtualTime;
 
 use super::{DRILL, finding};
 use crate::assess::Finding;
-use crate::strategy::{Mode, StrategyEntry};
 use crate::{Experiment, cost};
 
 /// The result for each mode that has been measured. It depends on no seed, so every seed can afford the check.
@@ -64,9 +64,10 @@ fn excess_delays(entry: &StrategyEntry, mode: &Mode) -> Option<String> {
 
 #[cfg(test)]
 mod tests {
+    use anachron_strategies::built_in_strategies;
+    use anachron_strategies::mode::PaperCost;
+
     use super::*;
-    use crate::strategy::built_in_strategies;
-    use crate::strategy::mode::PaperCost;
 
     #[test]
     fn every_mode_keeps_to_its_delays() {

@@ -6,11 +6,10 @@ use anachron_sim::{
     AfterTimeout, ClientPlan, DiskSettings, Distribution, Environment, Fault, Link, NodeChoice,
     OperatorAction, Retry, ScheduledFault, ScriptedOperation, UnsyncedTail, Workload,
 };
+use anachron_strategies::drill::DrillStep;
 use anachron_vocabulary::{
     Endpoint, Key, NodeId, Operation, OperatorCommand, Ratio, Value, VirtualDuration, VirtualTime,
 };
-
-use crate::strategy::drill::DrillStep;
 
 /// The time that a message or a sync takes, which is far below any timeout.
 const LATENCY: Distribution = Distribution::Constant(VirtualDuration::micros(10));

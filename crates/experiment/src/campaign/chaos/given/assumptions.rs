@@ -4,12 +4,12 @@
 
 use anachron_scenario::Model;
 use anachron_sim::{Distribution, Fault, Workload};
+use anachron_strategies::mode::{Cluster, Retries};
 use anachron_vocabulary::{ClientId, Endpoint, Ratio, VirtualDuration, VirtualTime};
 
 use super::{Given, NOMINAL_OPTION, as_duration, servers};
 use crate::campaign::chaos::{Draft, Theme};
 use crate::events::schedule;
-use crate::strategy::mode::{Cluster, Retries};
 
 /// The longest delay, at the nominal time scale, at which a healthy leader is never suspected.
 const MAX_STEADY_DELAY: VirtualDuration = VirtualDuration::millis(12);

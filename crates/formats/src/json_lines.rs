@@ -1,0 +1,601 @@
+//! Reads the native format: JSON Lines with one operation per line. See `docs/history-formats.md`.
+//!
+//! ```json
+//! {"client":0,"key":"x","f":"write","arg":1,"ret":null,"call":120,"return":180}
+//! ```
+//!
+//! | Field | Value |
+//! |---|---|
+//! | `client` | An integer or string; `7` and `"7"` are the same client. If no line has one, each operation gets a separate client. |
+//! | `key` | An integer or string. If missing or `null`, the key is the empty string. |
+//! | `f` | registers: `read` (`get`), `write` (`put`), `cas`, `append`, `delete`, `multi-read`, `multi-write`; transactions: `txn`; locks: `acquire`, `release`, with an owner `acquire-as`, `release-as`; semaphores: `acquire-permits`, `release-permits`; leadership: `claim`, `resign`; collections: `enqueue`, `dequeue`, `drain`, `push`, `pop`, `add`, `remove`, `contains`, `insert`, `extract-min`; counters: `increment`, `decrement`. See [`verb`](super::verb) for the other operations and for aliases. |
+//! | `arg` | The value to write or add; `[expected,new]` for `cas`; `["x","y"]` for `multi-read`; `{"x":1}` for `multi-write`; the candidate for `claim` and `resign`; steps such as `[["r","x",null],["w","y",1],["append","z",2]]` for `txn`; the owner for `acquire-as` and `release-as`; the amount or number of permits (1 if missing or `null`); an optional owner for `acquire`; an optional fencing token (an integer) or owner for `release`. Otherwise ignored. |
+//! | `ret` | The value read or removed (`null` if empty); the values of `multi-read`, in the order of `arg`; one value per step of `txn` (`null` for writes); the list of elements for `drain`; a boolean for `cas`, `contains`, `claim` and `resign`, and optionally for `add` and `remove`; optionally the count for `increment` and the fencing token for `acquire`. See [`results`](super::results) and [`disambiguate`](super::disambiguate) for other lock results. See [`updates`](super::updates) for the results of writes. |
+//! | `call`, `return` | 64-bit integers or decimals in the same unit, or RFC 3339 dates. `"return":null` means that the outcome is unknown. |
+//! | `outcome` | `ok`, `fail` (certainly did not take effect) or `unknown`. If missing, it is inferred from `return`. |
+//! | `time_unit` | `ns` on the first line causes times to be displayed with units, such as `22.1 ms`. |
+//!
+//! A call and its return may be on separate lines, so that a streaming reader knows which operations are
+//! pending:
+//!
+//! ```json
+//! {"event":"call","client":0,"key":"x","f":"write","arg":1,"call":120}
+//! {"event":"return","client":0,"ret":null,"return":180}
+//! ```
+//!
+//! A return completes its client's pending operation. Operations that are still pending at the end have an
+//! unknown outcome. A line with both `call` and `return` is a complete operation, even if its `event` is
+//! `call` or `return`.
+//!
+//! If no operation has `call` or `return`, the history has no clock: see [`clockless`](super::clockless).
+//!
+//! Blank lines and metadata are ignored. Duplicate fields are errors. A missing `return` is also an
+//! error, unless the line states that the operation did not succeed. If it were accepted, a misspelled
+//! `return` would make the outcome unknown and could turn a violation into a pass.
+
+mod plan;
+
+use std::cmp::Reverse;
+use std::collections::BinaryHeap;
+
+use anachron_history::record::{ClientOrder, OrderCheck};
+use anachron_history::{History, Malformed, Names, Record, Servers, TimeUnit, Timestamp};
+use anachron_syntax::error::{ParseResult, RawError, count_newlines, quoted};
+use anachron_syntax::node::Row;
+use anachron_syntax::template::{Captures, Slot, Templates};
+use anachron_vocabulary::command::{Guard, Returns};
+use anachron_vocabulary::{ClientId, Key, Operation, OperationId, Outcome, Reply, Value};
+use plan::{Call, Part, Plan, Return};
+
+use super::ambiguity::Interpretation;
+use super::bank::Span;
+use super::dialect::{Dialect, Timing};
+use super::guesses::{Guesses, Meaning};
+use super::interpreter::{Interpreter, TIMESTAMPS};
+use super::json_fields::Fields;
+use super::json_operation::{Calls, Invocation, Line, Response, parse_fields, parse_line, rescale};
+use super::naming::{names_option, quote_path};
+use super::nemesis::FaultEvent;
+use super::pairer::Caller;
+use super::source::Source;
+use super::updates::empty_strings_to_null;
+use super::verb::Verb;
+use super::zeros::{explains_zero, read_zero_as_absent};
+use super::{Ambiguities, Note, Parsed, ReadOptions, Reading};
+
+/// The approximate length in bytes of the shortest line that holds a timestamped operation. It keeps the
+/// preallocated memory proportional to the file size.
+const MIN_LINE_LENGTH: usize = 45;
+
+/// Reads all the records of `source`, which come from `texts`.
+pub(super) fn parse(
+    source: Source<'_>,
+    texts: &[(usize, &str)],
+    options: &ReadOptions,
+) -> ParseResult<Reading> {
+    let mut reader = Reader::default();
+    let mut ambiguities = Ambiguities::default();
+    let mut result = reader.read_until_explained(source, texts, options, &mut ambiguities);
+    if result.is_ok() && options.meanings.is_none() {
+        let decisions = reader.dialect.guesses.decide(Some(&reader.out.history), &options.names);
+        let has_new_meanings = !decisions.meanings(&[]).is_empty();
+        ambiguities.append(decisions);
+        if has_new_meanings {
+            result = reader.read_until_explained(source, texts, options, &mut ambiguities);
+        }
+    }
+
+    let notes = result.map_err(|error| {
+        match reader.dialect.omitted_value.and_then(|verb| explain_omitted_value(source, verb, options)) {
+            Some(omitted) => {
+                error.note(format!("if the operation found no value, pass {}", names_option(&omitted.rules)))
+            }
+            None => error,
+        }
+    })?;
+    if reader.out.history.records.is_empty() && reader.transfers.is_empty() {
+        let no_operation = || RawError::expected(texts[0].1.len(), "at least one operation");
+        return Err(reader.first_annotation.unwrap_or_else(no_operation));
+    }
+    let mut reading = reader.finish(options)?;
+    reading.parsed.notes.extend(notes.into_iter().chain(ambiguities.notes()));
+    reading.ambiguities.append(ambiguities);
+    Ok(reading)
+}
+
+/// Explains a lookup without a result as one that found nothing, if another of its kind has a result. `JSON.stringify` omits
+/// `undefined`, and Go may omit a zero value.
+#[cold]
+fn explain_omitted_value(source: Source<'_>, verb: Verb, options: &ReadOptions) -> Option<Interpretation> {
+    let mut dialect = Dialect::new(options);
+    dialect.timing = Timing::Undetermined;
+    let mut calls = Calls::default();
+    source.find_map(|row| {
+        let (Line::Operation { invocation, response: Some(response), .. }
+        | Line::Return { invocation, response, .. }) = parse_line(row, 0, &mut dialect, &mut calls).ok()?
+        else {
+            return None;
+        };
+        let has_value = matches!(response.outcome, Outcome::Ok(Reply::Value(value)) if value != Value::Null);
+        // A mapping may have renamed the field.
+        let has_path = source.mapping.is_none() || dialect.has_inferred_result();
+        (invocation.verb == verb && has_value && has_path).then(|| {
+            let rule = format!("{verb}.ret={} or null", quote_path(dialect.result_path()));
+            let premise = format!("a `{verb}` without {} found no value", quoted(dialect.result_path()));
+            // A standard or declared field is required. A response object that found nothing would be empty.
+            let is_optional = dialect.has_inferred_result() && !dialect.result_path().contains('.');
+            Interpretation::new(premise, rule).with(is_optional.then_some(Meaning::OmittedIsAbsent))
+        })
+    })
+}
+
+#[derive(Default)]
+struct Reader {
+    out: Interpreter,
+    dialect: Dialect,
+    /// The incremental check that no client has overlapping operations. It identifies operations by their
+    /// offsets in the text.
+    order: ClientOrder,
+    /// Whether the incremental order check was inconclusive, so that the entire history must be validated at
+    /// the end.
+    needs_validation: bool,
+    calls: Calls,
+    /// The error for the first line that is not an operation. It is reported if the file has no operations.
+    first_annotation: Option<RawError>,
+    /// The times at which transfers were called or returned, and whether each is a return.
+    transfers: Vec<(i64, bool)>,
+    faults: Vec<FaultEvent>,
+    servers: Servers,
+    /// The records that lack their boolean result, each with an error unless another field implies the result.
+    omitted_answers: Vec<(usize, ParseResult<()>)>,
+}
+
+impl Reader {
+    /// Reads the file with the meanings that have been chosen, and again whenever that shows that it needs another one.
+    fn read_until_explained(
+        &mut self,
+        source: Source<'_>,
+        texts: &[(usize, &str)],
+        options: &ReadOptions,
+        ambiguities: &mut Ambiguities,
+    ) -> ParseResult<Vec<Note>> {
+        loop {
+            let mut meanings = ambiguities.meanings(&[]);
+            meanings.extend(options.meanings.iter().flatten().cloned());
+            let result = self.read_all(source, texts, options, meanings.clone());
+            if let Some(explanation) = self.explain(source, options, result.is_err(), &meanings) {
+                ambiguities.settled.push(explanation);
+            } else if self.may_omit_zeros() {
+                // Without this meaning, the first omitted value is an error with a hint.
+                meanings.retain(|meaning| *meaning != Meaning::OmittedIsAbsent);
+                return self.read_all(source, texts, options, meanings);
+            } else {
+                return result;
+            }
+        }
+    }
+
+    /// Returns a meaning, other than the `known` ones, without which the file cannot be read as it was intended.
+    fn explain(
+        &self,
+        source: Source<'_>,
+        options: &ReadOptions,
+        has_failed: bool,
+        known: &[Meaning],
+    ) -> Option<Interpretation> {
+        let Dialect { guesses, omitted_value, is_porcupine, .. } = &self.dialect;
+        let history = &self.out.history;
+
+        // A stored word such as `ok` contradicts the other fields of its line if it is taken for an outcome.
+        let words = if has_failed { guesses.explain_error(source) } else { None };
+        let omitted = omitted_value.and_then(|verb| explain_omitted_value(source, verb, options));
+        // A client that goes on after an operation with the greatest return time has given up on it.
+        let may_overlap = has_failed || self.needs_validation && !is_porcupine;
+        let greatest = if may_overlap { guesses.times.infinite_return(history, |_| true) } else { None };
+        let never = greatest
+            .filter(|_| has_failed || history.validate().is_err())
+            .map(|times| times.other.with([Meaning::GreatestTimeIsNever]));
+
+        let mut explanations =
+            [words, guesses.explain_zero_status(source), omitted, never].into_iter().flatten();
+        explanations.find(|explanation| explanation.meanings.iter().any(|meaning| !known.contains(meaning)))
+    }
+
+    /// Returns whether an omitted value has been read as none, although it may be a stored zero, which Go omits too.
+    fn may_omit_zeros(&self) -> bool {
+        let guesses = &self.dialect.guesses;
+        guesses.assumes(&Meaning::OmittedIsAbsent)
+            && !guesses.has_zero_lookup
+            && self.out.history.records.iter().any(|record| explains_zero(&record.operation))
+    }
+
+    /// Reads every record from the start, with these meanings of the inferred fields. Returns notes on what was left out.
+    fn read_all(
+        &mut self,
+        mut source: Source<'_>,
+        texts: &[(usize, &str)],
+        options: &ReadOptions,
+        meanings: Vec<Meaning>,
+    ) -> ParseResult<Vec<Note>> {
+        *self = Self { dialect: Dialect::new(options), calls: Calls::for_clients(), ..Self::default() };
+        let lines = texts.iter().map(|(_, text)| count_newlines(text).min(text.len() / MIN_LINE_LENGTH) + 1);
+        self.out.history.records.reserve_exact(lines.sum());
+        self.dialect.timing = Timing::Undetermined;
+        self.dialect.takes_details = true;
+        // A template does not examine its times.
+        source.has_templates &= !meanings.contains(&Meaning::GreatestTimeIsNever);
+        self.dialect.guesses = Guesses::new(meanings);
+
+        let mut templates = Templates::new(source.rest.map(|rest| rest.lookahead));
+        source.for_each(&mut |row| {
+            self.read_row(row, &mut templates)?;
+            templates.read_following(row, |plan, captures| self.read_planned(plan, captures))
+        })
+    }
+
+    fn read_row(&mut self, row: &Row<'_>, templates: &mut Templates<'_, Plan>) -> ParseResult<()> {
+        let format = self.dialect.time_format;
+        let conventions = self.dialect.conventions();
+        let index = self.out.history.records.len();
+        let mut fields = Fields::default();
+        fields.locate(row, &mut self.dialect)?;
+        let line = parse_fields(row, &fields, index, &mut self.dialect, &mut self.calls)?;
+
+        let is_settled = self.dialect.conventions() == conventions;
+        if !is_settled {
+            templates.clear();
+        }
+        let learned = templates.learn(row, |draft| {
+            if is_settled { Plan::new(draft, row, &fields, &line, &self.dialect) } else { None }
+        });
+        if let Some((known, new)) = learned {
+            known.merge(new);
+        }
+
+        if self.dialect.time_format != format && self.dialect.time_format.scale() != format.scale() {
+            self.rescale_times(row.at)?;
+        }
+        match line {
+            Line::Operation {
+                invocation: Invocation { verb: Verb::Transfer, call, .. }, response, ..
+            } => {
+                self.transfers.push((call, false));
+                self.transfers.extend(response.and_then(|response| response.end).map(|end| (end, true)));
+            }
+            Line::Return { invocation: Invocation { verb: Verb::Transfer, .. }, response, .. } => {
+                self.transfers.extend(response.end.map(|end| (end, true)));
+            }
+            Line::Operation {
+                client,
+                invocation: Invocation { key, verb, operation, call, call_offset },
+                response,
+            } => {
+                // If the file has no clients, each operation gets a separate one.
+                let name = if self.dialect.has_clients == Some(false) && response.is_some() {
+                    (index + 1).to_string().into()
+                } else {
+                    client
+                };
+                let client = ClientId(self.out.history.clients.intern(&name));
+                let key = Key(self.out.history.keys.intern(&key));
+                let (end, outcome) =
+                    response.map_or((None, Outcome::Unknown), |response| self.complete(index, response));
+                let record = Record { client, key, operation, call: Timestamp(call), end, outcome };
+                self.push(record, verb, row.at, call_offset)?;
+            }
+            Line::Return { mark, invocation, response } => {
+                let completion = self.complete(mark, response);
+                self.close(mark, completion, invocation.verb, row.at);
+            }
+            Line::Fault(fault) => self.faults.push(fault),
+            Line::Annotation(error) => {
+                self.dialect.annotation_count += 1;
+                self.first_annotation.get_or_insert(error);
+            }
+        }
+        Ok(())
+    }
+
+    /// Reads a line that fits a template. Returns `false` if it needs the general reader after all.
+    #[inline]
+    fn read_planned(&mut self, plan: &Plan, captures: &Captures<'_>) -> ParseResult<bool> {
+        let at = captures.offset(plan.start);
+        let is_read = match &plan.part {
+            Part::Operation(call, response) => self.read_planned_call(call, Some(response), captures, at)?,
+            Part::Call(call) => self.read_planned_call(call, None, captures, at)?,
+            Part::Return(responses) => self.read_planned_return(responses, captures, at),
+        };
+        if is_read {
+            self.dialect.repeat_aliases(&plan.aliases);
+        }
+        Ok(is_read)
+    }
+
+    #[inline(always)]
+    #[allow(clippy::inline_always)] // each caller needs only some of the branches
+    fn read_planned_call(
+        &mut self,
+        plan: &Call,
+        response: Option<&Return>,
+        captures: &Captures<'_>,
+        at: usize,
+    ) -> ParseResult<bool> {
+        let format = self.dialect.time_format;
+        let Some(call) = format.read_capture(captures, Slot::Time) else { return Ok(false) };
+        let (end, outcome) = match response.map(|response| response.read(captures, format, call)) {
+            Some(Some(completion)) => completion,
+            Some(None) => return Ok(false),
+            None => (None, Outcome::Unknown),
+        };
+        let operation = plan.operation(captures);
+        let (verb, index, call_offset) =
+            (plan.verb, self.out.history.records.len(), captures.offset(plan.anchor));
+        let key = if plan.has_key { captures.word(Slot::Key) } else { "" };
+
+        if let Some(response) = response {
+            self.record_planned_response(index, response, captures);
+        } else {
+            let pending = Invocation {
+                key: key.to_owned().into(),
+                verb,
+                operation: operation.clone(),
+                call,
+                call_offset,
+            };
+            let caller = Caller::Client(captures.word(Slot::Client));
+            self.calls.call(caller, call_offset, (index, format.scale(), pending))?;
+            self.dialect.details.ack = None;
+        }
+        let Dialect { survey, details, .. } = &mut self.dialect;
+        survey.record(key, verb, &operation, &outcome, details);
+
+        let history = &mut self.out.history;
+        let client = ClientId(if plan.has_client {
+            captures.intern(Slot::Client, &mut history.clients)
+        } else {
+            history.clients.intern(&(index + 1).to_string())
+        });
+        let key = Key(if plan.has_key {
+            captures.intern(Slot::Key, &mut history.keys)
+        } else {
+            history.keys.intern(key)
+        });
+        self.push(
+            Record { client, key, operation, call: Timestamp(call), end, outcome },
+            verb,
+            at,
+            call_offset,
+        )?;
+        Ok(true)
+    }
+
+    fn read_planned_return(
+        &mut self,
+        responses: &[(Verb, Return)],
+        captures: &Captures<'_>,
+        at: usize,
+    ) -> bool {
+        let format = self.dialect.time_format;
+        let taken =
+            self.calls.take_with(Caller::Client(captures.word(Slot::Client)), |(_, scale, pending)| {
+                let (_, response) =
+                    responses.iter().find(|(verb, _)| *verb == pending.verb && *scale == format.scale())?;
+                Some((response, response.read(captures, format, pending.call)?))
+            });
+        let Some(((mark, _, pending), (response, completion))) = taken else { return false };
+
+        self.record_planned_response(mark, response, captures);
+        let Dialect { survey, details, .. } = &mut self.dialect;
+        survey.record(&pending.key, pending.verb, &pending.operation, &completion.1, details);
+        self.close(mark, completion, pending.verb, at);
+        true
+    }
+
+    #[inline]
+    fn record_planned_response(&mut self, index: usize, response: &Return, captures: &Captures<'_>) {
+        let ack = &mut self.dialect.details.ack;
+        if response.ack.is_some() || ack.is_some() {
+            ack.clone_from(&response.ack);
+        }
+        if response.has_server {
+            self.servers.set(OperationId::from_index(index), captures.word(Slot::Server));
+        }
+    }
+
+    /// Completes the operation at `index`, whose return is on a line of its own at offset `at`.
+    #[inline]
+    fn close(&mut self, index: usize, completion: (Option<Timestamp>, Outcome), verb: Verb, at: usize) {
+        let record = &mut self.out.history.records[index];
+        (record.end, record.outcome) = completion;
+        self.out.updates.record(index, verb, at, &mut self.dialect.details);
+        // The incremental order check has not seen this return.
+        self.needs_validation = true;
+    }
+
+    /// Adds the operation at offset `at`, whose call time is at `call_offset`.
+    #[inline(always)]
+    #[allow(clippy::inline_always)] // a record is expensive to move
+    fn push(&mut self, record: Record, verb: Verb, at: usize, call_offset: usize) -> ParseResult<()> {
+        match self.order.push(&record, at) {
+            OrderCheck::InOrder => {}
+            OrderCheck::Overlaps(earlier) if !self.dialect.is_porcupine => {
+                let name = self.out.history.client_name(record.client);
+                return Err(Caller::Client(name).overlap(call_offset, earlier));
+            }
+            OrderCheck::OutOfOrder | OrderCheck::Overlaps(_) => self.needs_validation = true,
+        }
+        self.out.push(record, verb, at, &mut self.dialect.details);
+        Ok(())
+    }
+
+    /// Reads omitted boolean results as `false` if the file has a field for them that is never `false`, as Go's `omitempty` does.
+    fn resolve_omitted_answers(&mut self) -> ParseResult<()> {
+        let mut omitted = std::mem::take(&mut self.omitted_answers);
+        if omitted.is_empty() {
+            return Ok(());
+        }
+        let records = &mut self.out.history.records;
+        let count = |answer| {
+            records.iter().filter(|record| record.outcome == Outcome::Ok(Reply::Answer(answer))).count()
+        };
+        let omitted_false = omitted
+            .iter()
+            .filter(|(id, _)| records[*id].outcome == Outcome::Ok(Reply::Answer(false)))
+            .count();
+        if count(false) > omitted_false || count(true) == 0 || !self.dialect.has_answer_field {
+            return omitted.drain(..).try_for_each(|(_, result)| result);
+        }
+        for (id, _) in omitted {
+            if let Outcome::Ok(Reply::Answer(answer)) = &mut records[id].outcome {
+                *answer = false;
+            }
+        }
+        Ok(())
+    }
+
+    /// Records what the response to operation `id` says besides its return time and outcome, and returns those.
+    #[inline]
+    fn complete(&mut self, id: usize, response: Response<'_>) -> (Option<Timestamp>, Outcome) {
+        if let Some(omitted) = self.dialect.omitted_answer.take() {
+            self.omitted_answers.push((id, omitted));
+        }
+        if let Some(version) = response.version {
+            self.out.rewriter.record_version(id, version);
+        }
+        if let Some(Ok(server)) = response.server.map(|node| node.identifier("a server")) {
+            self.servers.set(OperationId::from_index(id), &server);
+        }
+        (response.end.map(Timestamp), response.outcome)
+    }
+
+    /// Converts all earlier timestamps to the finer unit required by the first fractional timestamp, which is
+    /// on the line at `offset`.
+    #[cold]
+    fn rescale_times(&mut self, offset: usize) -> ParseResult<()> {
+        let scale = self.dialect.time_format.scale();
+        let times = self
+            .out
+            .history
+            .records
+            .iter_mut()
+            .flat_map(|record| std::iter::once(&mut record.call).chain(&mut record.end));
+        for time in times.map(|time| &mut time.0).chain(self.transfers.iter_mut().map(|(time, _)| time)) {
+            rescale(time, scale, offset)?;
+        }
+        self.faults.iter_mut().for_each(|fault| _ = rescale(&mut fault.at.0, scale, offset));
+        self.order = ClientOrder::default();
+        self.needs_validation = true;
+        Ok(())
+    }
+
+    fn finish(mut self, options: &ReadOptions) -> ParseResult<Reading> {
+        self.resolve_omitted_answers()?;
+        self.dialect.require_metadata()?;
+        if self.needs_validation {
+            match self.out.history.validate() {
+                Ok(()) => {}
+                Err(Malformed::OverlapWithinClient(..)) if self.dialect.is_porcupine => {
+                    reassign_clients(&mut self.out.history);
+                }
+                Err(Malformed::OverlapWithinClient(earlier, later)) => {
+                    let line = |id: OperationId| self.out.starts[id.index()];
+                    let client = self.out.history.client_name(self.out.history.record(later).client);
+                    return Err(Caller::Client(client).overlap(line(later), line(earlier)));
+                }
+                Err(Malformed::EndsBeforeCall(id) | Malformed::OkWithoutReturn(id)) => {
+                    unreachable!("operation {} was checked when it was read", id.0)
+                }
+            }
+        }
+        let Self { mut out, dialect, mut transfers, .. } = self;
+        let scale = dialect.time_format.scale();
+        out.history.time_unit =
+            if dialect.is_in_nanoseconds && scale == 1 { TimeUnit::Nanoseconds } else { TimeUnit::Unstated };
+        out.history.set_time_scale(scale);
+        out.has_tokens = dialect.has_tokens;
+        if !transfers.is_empty() {
+            anachron_sorted::ascending(&mut transfers);
+            for (time, is_return) in transfers {
+                out.transfers.push(time, is_return);
+            }
+            let span = |(record, &at): (&Record, _)| Span {
+                call: record.call.0,
+                end: record.end.unwrap_or(record.call).0,
+                at,
+            };
+            out.spans = out.history.records.iter().zip(&out.starts).map(span).collect();
+        }
+        let first = out.starts.first().copied().unwrap_or(0);
+        let is_clockless = dialect.timing == Timing::Clockless;
+        let mut reading = out.finish(dialect.notes(), is_clockless, options)?;
+        let Parsed { history, notes, initial_hint, .. } = &mut reading.parsed;
+        if notes.contains(&Note::SingleStepTransactions)
+            && let Some(ignored) = notes.iter().find(|note| matches!(note, Note::NotRead(_)))
+        {
+            // Register tests almost always have timestamps, so the ignored fields probably contain them.
+            return Err(RawError::expected(first, TIMESTAMPS).found("neither").note(format!(
+                "{ignored}; if these are the timestamps, pass `--names call=FIELD,return=FIELD`"
+            )));
+        }
+        if dialect.is_porcupine && is_key_value(history) {
+            *initial_hint = Some(Value::from(""));
+        } else if dialect.is_porcupine {
+            empty_strings_to_null(history);
+        }
+        if dialect.guesses.has_zero_lookup && !dialect.guesses.has_found_zero && !options.keeps_zeros {
+            read_zero_as_absent(&mut reading.parsed);
+        }
+        reading.parsed.faults = if is_clockless { Vec::new() } else { self.faults };
+        reading.parsed.servers = self.servers;
+        reading.timeout_mark = dialect.survey.timeout_mark();
+        reading.errors = dialect.errors;
+        reading.inferred = dialect.inferred;
+        Ok(reading)
+    }
+}
+
+/// Returns whether the history looks like Porcupine's key-value data, in which every key is initially `""`.
+/// Every operation must be a read, write or append on a named key, and every value written or read must be a
+/// string.
+pub(super) fn is_key_value(history: &History) -> bool {
+    let is_text = |value: &Value| matches!(value, Value::Text(_));
+    history.records.iter().all(|record| {
+        !history.key_name(record.key).is_empty()
+            && match (&record.operation, &record.outcome) {
+                (Operation::Read, Outcome::Ok(Reply::Value(value)))
+                | (Operation::Write(value) | Operation::Append(value), _) => is_text(value),
+                (operation, outcome) if let Some(command) = operation.as_command() => {
+                    is_text(&command.argument())
+                        && matches!(command.base, Operation::Write(_) | Operation::Append(_))
+                        && command.guard == Guard::Always
+                        && command.returns != Returns::Existed
+                        && *outcome != Outcome::Ok(Reply::Value(Value::Null))
+                }
+                (operation, _) => *operation == Operation::Read,
+            }
+    })
+}
+
+/// Reassigns clients so that concurrent operations have different ones. Porcupine ignores client IDs, so many
+/// programs set them all to 0.
+pub(super) fn reassign_clients(history: &mut History) {
+    let mut by_call: Vec<usize> = (0..history.records.len()).collect();
+    anachron_sorted::by_cached_key(&mut by_call, |&index| history.records[index].call);
+    history.clients = Names::default();
+    // The time at which each client becomes idle.
+    let mut idle: BinaryHeap<Reverse<(Timestamp, u32)>> = BinaryHeap::new();
+    for index in by_call {
+        let record = &mut history.records[index];
+        let client = match idle.peek() {
+            Some(&Reverse((time, client))) if time <= record.call => {
+                idle.pop();
+                client
+            }
+            _ => history.clients.intern(&history.clients.len().to_string()),
+        };
+        record.client = ClientId(client);
+        if let Some(returned) = record.returned() {
+            idle.push(Reverse((returned, client)));
+        }
+    }
+}

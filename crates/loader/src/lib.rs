@@ -1,0 +1,133 @@
+//! Finds a scenario among the built-in ones or in a file, and applies the user's changes. The module `anachron::scenarios` has its public names, and an example.
+//!
+//! This crate is internal to Anachron, and may change in any release. Programs should depend on `anachron`.
+
+/// Includes a text file, given its path from the top of the repository (see `build.rs`).
+macro_rules! embedded {
+    ($path:expr) => {
+        include_str!(concat!(env!("ANACHRON_EMBEDDED"), "/", $path))
+    };
+}
+
+mod built_in;
+mod chaos;
+mod conflicts;
+mod delays;
+mod directory;
+pub(crate) mod embedded;
+mod error;
+mod flag_lists;
+mod flags;
+mod names;
+mod number;
+mod operator;
+mod overrides;
+mod program;
+pub(crate) mod scripts;
+mod shell;
+mod source;
+
+pub use anachron_experiment::campaign::CHAOS_VERSION;
+#[doc(hidden)] // only for `anachron-cli`
+pub use anachron_scenario::counts;
+pub use anachron_scenario::{Change, ExpectedVerdict, ScenarioError, parse_duration};
+use anachron_scenario::{Scenario, ScenarioErrors};
+pub(crate) use built_in::{LECTURE_THEME, built_in_sources_matching, known_violations};
+pub use built_in::{built_in_ids, built_in_sources};
+pub use chaos::MissingGenerator;
+pub(crate) use chaos::{chaos_runner, held_fixed, named_assumptions, undrawable};
+pub(crate) use conflicts::ensure_independent;
+pub use conflicts::overridden_flags;
+pub use delays::{Delays, delay_files};
+pub use directory::{check_extension, is_path, scenario_files};
+pub use error::{Error, Suggestion};
+pub use flag_lists::{FlagList, is_list_overridden, side_effects_of_flag, source_of_flag_lists};
+pub(crate) use flags::possible_modes;
+pub use flags::{Flags, replaced_options};
+pub use names::{closest, did_you_mean, name_after_file, related};
+pub use number::Number;
+pub(crate) use operator::{failover_hint, missing_promotion, without_operator_of_flags};
+pub(crate) use overrides::{PROGRAM_ARGUMENT, inline_delays, varied_change};
+pub use overrides::{changeable_fields, varies_program_argument};
+pub(crate) use program::{PROGRAM_STRATEGY, ProgramInfo};
+pub use shell::{quote, quote_path};
+pub(crate) use shell::{split_quoted, split_words};
+pub(crate) use source::strategy_warning;
+pub use source::{Source, ensure_memory};
+
+/// The JSON Schema of scenario files.
+pub const SCHEMA: &str = embedded!("scenarios/schema.json");
+
+/// The list of the published figures that the built-in scenarios reproduce.
+pub(crate) const FIGURES: &str = embedded!("scenarios/published/figures.json");
+
+/// The top-level fields, in canonical form, that cannot affect a run or its verdict. All other fields are
+/// assumed to affect them.
+pub(crate) const DESCRIPTION_FIELDS: [&str; 15] = [
+    "$schema",
+    "number",
+    "title",
+    "course",
+    "theme",
+    "lesson",
+    "setup",
+    "result",
+    "why",
+    "rule",
+    "fix",
+    "in_practice",
+    "question",
+    "answer",
+    "source",
+];
+
+/// A scenario file that is compiled into the library.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub struct BuiltIn {
+    /// The file name without `.json`.
+    pub id: &'static str,
+    /// The contents of the file.
+    pub text: &'static str,
+}
+
+/// The timed scenarios among the [built-in ones](built_in_sources), ordered by scenario number. Scenarios without a number come last.
+pub const CATALOGUE: &[BuiltIn] = include!(concat!(env!("OUT_DIR"), "/catalogue.rs"));
+
+/// A shrunk scenario for each injectable bug that a fault-injection campaign finds.
+pub const INJECTED_BUGS: &[BuiltIn] = include!(concat!(env!("OUT_DIR"), "/injected_bugs.rs"));
+
+/// The scenarios that reproduce published measurements.
+pub const PUBLISHED: &[BuiltIn] = include!(concat!(env!("OUT_DIR"), "/published.rs"));
+
+impl BuiltIn {
+    /// Parses the scenario.
+    ///
+    /// # Errors
+    /// Fails only if the library was built with an invalid scenario file.
+    pub fn scenario(&self) -> Result<Scenario, ScenarioErrors> {
+        Scenario::parse(self.text)
+    }
+
+    /// Returns the path of the file, relative to the root of the repository.
+    fn repository_path(&self) -> String {
+        let directory = if INJECTED_BUGS.contains(self) {
+            "scenarios/weakenings"
+        } else if PUBLISHED.contains(self) {
+            "scenarios/published"
+        } else {
+            "scenarios"
+        };
+        format!("{directory}/{}.json", self.id)
+    }
+}
+
+/// Returns the JSON file with this ID that is compiled into the library. A script has none.
+pub fn built_in(id: &str) -> Option<&'static BuiltIn> {
+    CATALOGUE.iter().chain(INJECTED_BUGS).chain(PUBLISHED).find(|scenario| scenario.id == id)
+}
+
+/// Returns the IDs of the catalogue's scenarios, in order.
+pub fn catalogue_ids() -> Vec<&'static str> {
+    CATALOGUE.iter().map(|scenario| scenario.id).collect()
+}

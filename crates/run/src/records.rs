@@ -1,0 +1,149 @@
+//! Writes the findings of a run as the JSON field `troubles`, and a campaign's run as a `finding` record.
+
+use anachron_checker::VerdictKind;
+use anachron_checker::explain::AnomalyKind;
+use anachron_checker::levels::State;
+use anachron_experiment::RunResult;
+use anachron_experiment::assess::{AssessedRun, Assessment, Evidence, Finding, Kind, UNANSWERED};
+use anachron_experiment::campaign::{Case, Cause};
+use anachron_strategies::Mode;
+use anachron_trace::Fingerprint;
+use anachron_vocabulary::Outcome;
+use serde_json::{Value as Json, json};
+
+// The names under which a sweep file has the totals of a mode.
+pub(crate) const CALLED: &str = "called";
+pub(crate) const ANSWERED: &str = "answered";
+pub(crate) const FAULTS: &str = "faults";
+pub(crate) const GRADED: &str = "graded";
+pub(crate) const HOLDS: &str = "holds";
+pub(crate) const BROKEN: &str = "broken";
+pub(crate) const DIVERGED: &str = "diverged";
+pub(crate) const STUCK: &str = "stuck";
+
+/// Converts a run's failures to the objects of the JSON field `troubles`.
+pub fn failures_json(failures: &[Finding]) -> Vec<Json> {
+    failures.iter().map(failure_json).collect()
+}
+
+fn failure_json(failure: &Finding) -> Json {
+    let mut object = json!({ "trouble": failure.name(), "text": failure.to_string() });
+    if let Some(Evidence::Violation(violation)) = &failure.evidence {
+        object["invariant"] = violation.invariant.into();
+        object["at_ns"] = violation.at.0.into();
+        object["times"] = violation.times.into();
+    }
+    object
+}
+
+/// Returns the field `troubles` of a `run` record. Unlike the record of a sweep's seed, it includes the unanswered clients.
+pub(crate) fn run_failures_json(result: &RunResult) -> Vec<Json> {
+    let unanswered = result.assessment.findings().iter().filter(|finding| finding.rule == UNANSWERED);
+    result.failures().iter().chain(unanswered).map(failure_json).collect()
+}
+
+/// What a campaign's records say about one run.
+#[derive(Debug)]
+pub(crate) struct ModeRun {
+    pub seed: u64,
+    /// The name under which `anachron run` finds the scenario.
+    pub scenario: String,
+    /// The fingerprint, unless a panic has aborted the run.
+    pub fingerprint: Option<Fingerprint>,
+    /// The verdict on linearizability.
+    verdict: VerdictKind,
+    /// Whether the history satisfies the mode's weaker guarantee, if it has one that can be checked.
+    level: Option<State>,
+    anomaly: Option<AnomalyKind>,
+    /// The descriptions of panics, invariant violations and lost writes.
+    safety_failures: Vec<String>,
+    /// The descriptions of what did not succeed after healing.
+    liveness_failures: Vec<String>,
+    has_diverged: bool,
+    operations: usize,
+    successes: usize,
+    faults: usize,
+}
+
+impl ModeRun {
+    /// Describes the run of a case, or the panic that has aborted it.
+    pub(crate) fn new(case: &Case<'_>, seed: u64, run: &Result<AssessedRun, Assessment>) -> Self {
+        let mut record = Self {
+            seed,
+            scenario: case.name(),
+            fingerprint: None,
+            verdict: VerdictKind::Undecided,
+            level: None,
+            anomaly: None,
+            safety_failures: Vec::new(),
+            liveness_failures: Vec::new(),
+            has_diverged: false,
+            operations: 0,
+            successes: 0,
+            faults: 0,
+        };
+        let failures = match run {
+            Ok(AssessedRun { result, anomaly, level, observed, .. }) => {
+                let operations = &result.run.history.records;
+                record.fingerprint = Some(result.run.fingerprint);
+                record.verdict = result.verdict_kind();
+                record.level = *level;
+                record.anomaly = *anomaly;
+                record.operations = operations.len();
+                record.successes =
+                    operations.iter().filter(|operation| matches!(operation.outcome, Outcome::Ok(_))).count();
+                record.faults = observed.faults;
+                result.failures()
+            }
+            Err(panic) => {
+                record.faults = case.experiment.environment(seed).faults.len();
+                panic.findings()
+            }
+        };
+        for failure in failures {
+            record.add_failure(failure);
+        }
+        record
+    }
+
+    fn add_failure(&mut self, failure: &Finding) {
+        match (&failure.evidence, failure.kind) {
+            (Some(Evidence::Diverged), _) => self.has_diverged = true,
+            (Some(Evidence::Incomplete(operations)), _) => {
+                self.liveness_failures.splice(0..0, operations.iter().cloned());
+            }
+            (Some(Evidence::Stuck), _) => self.liveness_failures.push("the final liveness probe".to_owned()),
+            (_, Kind::Liveness) => self.liveness_failures.push(failure.to_string()),
+            (_, Kind::Undecided) => {}
+            _ => self.safety_failures.push(failure.to_string()),
+        }
+    }
+
+    /// Returns what the run adds to the totals of its mode.
+    pub(crate) fn counts(&self) -> [(&'static str, u64); 8] {
+        [
+            (CALLED, self.operations as u64),
+            (ANSWERED, self.successes as u64),
+            (FAULTS, self.faults as u64),
+            (GRADED, self.level.is_some().into()),
+            (HOLDS, (self.level == Some(State::Holds)).into()),
+            (BROKEN, (!self.safety_failures.is_empty()).into()),
+            (DIVERGED, self.has_diverged.into()),
+            (STUCK, (!self.liveness_failures.is_empty()).into()),
+        ]
+    }
+
+    /// Returns the fields of the `finding` record.
+    pub(crate) fn to_json(&self, mode: &Mode, engine: u32, assessment: &Assessment) -> Json {
+        let cause = Cause::of(assessment);
+        json!({
+            "mode": mode.name, "seed": self.seed, "verdict": self.verdict.name(),
+            "promised": self.level.map(State::name), "anomaly": self.anomaly.map(AnomalyKind::name),
+            "broken": self.safety_failures, "at_rest": !self.has_diverged, "stuck": self.liveness_failures,
+            "called": self.operations, "answered": self.successes, "faults": self.faults,
+            "fingerprint": self.fingerprint.map(|fingerprint| fingerprint.to_string()), "engine": engine,
+            "clean": cause.is_none(), "scenario": self.scenario, "cause": cause.as_ref().map(ToString::to_string),
+            "excused": assessment.excused(),
+        })
+    }
+}

@@ -1,0 +1,31 @@
+//! Decides whether a scenario's runs check the obligations that replicas declare.
+//!
+//! A replica that has synced a vote must keep it. After a fault that wipes its disk it cannot, so the check would accuse a
+//! correct node.
+
+use anachron_monitor::invariant_title;
+use anachron_scenario::{Against, Check, Expectation, Scenario};
+use anachron_sim::{Fault, OBLIGATIONS};
+
+/// Returns whether a scenario's runs check the obligations that replicas declare.
+pub(crate) fn includes_obligations(scenario: &Scenario) -> bool {
+    let is_required = scenario.checks.clone().is_some_and(|checks| {
+        // A chaos run lists the check only if its faults allow it. The others leave that to be decided here.
+        checks.require.contains(&Check::Promises)
+            && (checks.against() == Against::Options || !may_lose_synced_data(scenario))
+    });
+    let is_expected =
+        |invariant| scenario.variants.iter().any(|variant| lists_invariant(&variant.expect, invariant));
+    is_required || OBLIGATIONS.iter().copied().any(is_expected)
+}
+
+/// Returns whether `expect` lists an invariant, by its name or by the title under which the output shows it.
+pub(crate) fn lists_invariant(expect: &Expectation, invariant: &str) -> bool {
+    expect.violates.iter().any(|name| invariant_title(name) == invariant_title(invariant))
+}
+
+/// Returns whether a scheduled or random fault may lose synced data, which excuses a broken promise.
+pub(crate) fn may_lose_synced_data(scenario: &Scenario) -> bool {
+    scenario.faults.iter().any(|scheduled| scheduled.fault.any_part(&Fault::loses_synced_data))
+        || scenario.fault_plan.recurring().any(|fault| fault.kind.loses_synced_data())
+}

@@ -1,0 +1,90 @@
+//! Chooses the tests that accompany the run of a seed: one of the strategy's drills, or a general test that its nodes answer.
+//!
+//! A client's retry at another node hides a request that is stuck. The general test has no retries:
+//!
+//! ```text
+//! lose half of the messages; send a write and a read to each node; heal; then a request gets no response
+//! ```
+
+use anachron_scenario::{Against, Scenario, Variant};
+use anachron_vocabulary::{NodeId, VirtualDuration};
+
+use super::Declared;
+use super::description::Subject;
+use super::drill::{Drill, DrillStep};
+use crate::rng::{Rng, Stream};
+
+/// A longer period would take too many heartbeats to simulate.
+const MAX_PERIOD: VirtualDuration = VirtualDuration::secs(30);
+
+/// The share of seeds that test the answers of a built-in strategy, instead of running one of its own drills.
+const ANSWERS_PERCENT: u64 = 25;
+
+/// The probability of each optional step in the test of answers.
+const STEP_PERCENT: u64 = 60;
+
+/// The least period of that test, which leaves room for timers that no option sets.
+const MIN_PERIOD: VirtualDuration = VirtualDuration::millis(500);
+
+/// The tests that accompany the run of a seed, each on a new cluster.
+#[derive(Clone, Default)]
+pub(crate) struct SeparateTests {
+    pub(crate) drill: Option<Drill>,
+    /// Whether `drill` is the test of answers, and not one of the strategy's own.
+    pub(crate) tests_answers: bool,
+    /// Whether the tests of answers and of delays apply, which need no script.
+    pub(crate) has_general_rules: bool,
+}
+
+impl SeparateTests {
+    /// Returns the tests that a variant's seed selects. There are none unless its scenario is checked against its options.
+    pub(crate) fn choose(declared: Declared, scenario: &Scenario, variant: &Variant) -> Self {
+        // A drill that fails whatever happens in the run would hide the failure that an injected bug is meant to show.
+        let applies = variant.strategy.weakenings.is_empty()
+            && scenario.checked_against() == Against::Options
+            && !scenario.has_steps();
+        let Some(subject) = declared.subject(scenario, variant).filter(|_| applies) else {
+            return Self::default();
+        };
+
+        let mut rng = Rng::unscaled(subject.variant.seed, Stream::Drill);
+        let mut nodes: Vec<NodeId> = subject.scenario.node_ids().collect();
+        rng.shuffle(&mut nodes);
+        let mut drills = subject.description.drills.map_or_else(Vec::new, |list| list(subject, &nodes));
+        drills.retain(|drill| drill.period <= MAX_PERIOD);
+        let own = (!drills.is_empty()).then(|| rng.pick(&drills));
+
+        // Another protocol may rightly leave a lost request to its client's retry, and its modes may have only the default costs.
+        let has_general_rules = declared.built_in_name().is_some();
+        if has_general_rules && rng.percent(ANSWERS_PERCENT) {
+            let answers = answers_after_healing(subject, &nodes, &mut rng);
+            if answers.period <= MAX_PERIOD && subject.promises().answers_every_request {
+                return Self { drill: Some(answers), tests_answers: true, has_general_rules };
+            }
+        }
+        Self { drill: own, tests_answers: false, has_general_rules }
+    }
+}
+
+/// Returns a test that a node which was asked gives some answer after healing, even a refusal. No client retries, and no node
+/// crashes. `nodes` are in a random order.
+fn answers_after_healing(subject: Subject<'_>, nodes: &[NodeId], rng: &mut Rng) -> Drill {
+    // No recovery waits longer than for each of the strategy's timers in turn. Options of other types count as zero.
+    let options: Vec<&str> = subject.description.options.iter().map(|row| row.name).collect();
+    let mut drill = Drill::new(subject.total_duration(&options).saturating_mul(2).max(MIN_PERIOD));
+
+    let loses_messages = rng.percent(STEP_PERCENT);
+    if loses_messages {
+        drill.steps.push(DrillStep::LoseMessages);
+    }
+    if !loses_messages || rng.percent(STEP_PERCENT) {
+        drill = drill.isolate(nodes[0]);
+    }
+    drill.steps.push(DrillStep::AskEveryNode);
+
+    // A fault that outlasts the timeouts makes the nodes change their roles while the requests are open.
+    if rng.percent(STEP_PERCENT) {
+        drill.steps.extend([DrillStep::Wait, DrillStep::AskEveryNode]);
+    }
+    drill.heal().expect_response()
+}

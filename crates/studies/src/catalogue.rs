@@ -1,0 +1,476 @@
+//! Checks that scenarios produce their expected results.
+
+mod account;
+mod baseline;
+mod claims;
+mod declare;
+mod rare_faults;
+mod remarks;
+mod render;
+mod report;
+
+use std::path::{Path, PathBuf};
+use std::time::{Duration, Instant};
+
+use anachron_experiment::catalogue::{Case, Mismatch, Plan, Verification, idle_parts, verify};
+use anachron_loader as scenarios;
+use anachron_loader::{Source, built_in_sources_matching, check_extension, is_path, scenario_files};
+use anachron_report::notice::{Failure, Level, Location, Notice, Shown};
+use anachron_scenario::Variant;
+pub use baseline::Baseline;
+use baseline::{Comparison, Difference};
+use claims::ClaimResult;
+use remarks::Remark;
+use render::{HardCodedResult, Header, ScenarioResult};
+
+use super::{Error, Evaluator, Event, Status};
+
+/// The field of a statement in a script that does not hold, where other unmet expectations have one of `expect`.
+const STEPS_FIELD: &str = "steps";
+
+/// The scenarios and variants to check. The default is empty.
+#[derive(Default)]
+pub struct Selection {
+    /// Each scenario, with the indices of its selected variants.
+    valid: Vec<(Source, Vec<usize>)>,
+    /// The inputs that cannot be run.
+    invalid: Vec<UnmetExpectation>,
+    scope: Scope,
+    /// Whether the claims are tested at full depth, however large the selection and however few its seeds.
+    has_full_claims: bool,
+}
+
+/// What a selection has asked for. A baseline reports only a scenario in this scope as missing.
+#[derive(Default)]
+struct Scope {
+    paths: Vec<PathBuf>,
+    has_all_built_in: bool,
+    /// The files and directories that could not be loaded, so that nothing is known about their scenarios.
+    unloaded: Vec<PathBuf>,
+}
+
+/// The results of [`Evaluator::verify`].
+pub struct CatalogueResults<'s> {
+    selection: &'s Selection,
+    /// The results so far, grouped by scenario.
+    variants: Vec<VariantResult<'s>>,
+    /// The claims that have been tested, grouped by scenario.
+    claims: Vec<ClaimResult<'s>>,
+    /// The hard-coded results in captions that count as errors; see [`Evaluator::check_captions`].
+    hard_coded: Vec<HardCodedResult<'s>>,
+    /// The notices that concern no single variant, claim or difference.
+    notices: Vec<Notice>,
+    /// The result of comparing the catalogue with a baseline, if it has one.
+    comparison: Option<Comparison>,
+    /// The time that the runs of the variants took.
+    run_time: Duration,
+    is_complete: bool,
+}
+
+/// An expectation that was not met, and its location in the scenario file.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct UnmetExpectation {
+    /// The scenario file.
+    pub file: PathBuf,
+    /// The line, starting at 1.
+    pub line: usize,
+    /// The column, starting at 1.
+    pub column: usize,
+    /// The scenario and variant.
+    pub title: String,
+    /// The expected and actual results, or the evidence against a claim, followed by a replay command if there is one.
+    pub message: String,
+}
+
+struct VariantResult<'s> {
+    source: &'s Source,
+    /// The scenario's ID, or its file if another selected scenario has the same ID.
+    label: &'s str,
+    variant: &'s Variant,
+    verification: Verification,
+    /// The failures, warnings and notes. They depend on what the scenario's other variants have exercised.
+    remarks: Vec<Remark>,
+    /// The maximum number of seeds, if it has shortened the variant's range.
+    seed_limit: Option<u64>,
+    /// The mode whose guarantees are checked, if the scenario is a campaign's case.
+    campaign_mode: Option<&'static str>,
+}
+
+impl Selection {
+    /// Adds every variant of a scenario, unless the same file is already selected with the same content.
+    pub fn push(&mut self, source: Source) {
+        let real_path = |source: &Source| source.path.as_ref()?.canonicalize().ok();
+        let is_same = |other: &Source| {
+            other.scenario == source.scenario
+                && real_path(other).is_some_and(|path| Some(path) == real_path(&source))
+        };
+        if self.sources().any(is_same) {
+            return;
+        }
+        let variants = (0..source.scenario.variants.len()).collect();
+        self.valid.push((source, variants));
+    }
+
+    /// Adds an input that cannot be run, so that the results list it as an error and do not pass.
+    pub fn push_invalid(&mut self, path: &Path, error: &scenarios::Error) {
+        let (line, column) = match error {
+            scenarios::Error::Invalid { errors, .. } => {
+                errors.first().map_or((1, 1), |first| (first.line, first.column))
+            }
+            scenarios::Error::Encoding { line, column, .. } => (*line, *column),
+            _ => (1, 1),
+        };
+        if !matches!(error, scenarios::Error::NoScenarios { .. } | scenarios::Error::NoDirectory { .. }) {
+            self.scope.unloaded.push(path.to_owned());
+        }
+        if self.invalid.iter().all(|other| other.file != path) {
+            let title = path.display().to_string();
+            self.invalid.push(UnmetExpectation {
+                file: path.to_owned(),
+                line,
+                column,
+                title,
+                message: error.to_string(),
+            });
+        }
+    }
+
+    /// Declares that every scenario at this path is selected, so that a baseline reports any other as missing.
+    pub fn push_path(&mut self, path: &Path) {
+        self.scope.paths.push(path.to_owned());
+    }
+
+    /// Sets whether claims are always tested at full depth. By default, a limit on the seeds shortens their model checking in
+    /// proportion, and the whole built-in catalogue gets such a limit.
+    pub fn set_full_claims(&mut self, has_full_claims: bool) {
+        self.has_full_claims = has_full_claims;
+    }
+
+    /// Returns whether a [filter](Evaluator::select) matches some selected variant.
+    pub fn matches(&self, filter: &str) -> bool {
+        self.variants().any(|(source, variant)| matches(source, variant, filter))
+    }
+
+    /// Returns the selected scenarios.
+    pub fn sources(&self) -> impl Iterator<Item = &Source> {
+        self.valid.iter().map(|(source, _)| source)
+    }
+
+    fn label<'s>(&self, source: &'s Source) -> &'s str {
+        let is_shared = self.sources().filter(|other| other.scenario.id == source.scenario.id).count() > 1;
+        if is_shared && source.path.is_some() { &source.file } else { &source.scenario.id }
+    }
+
+    fn variants(&self) -> impl Iterator<Item = (&Source, &Variant)> {
+        self.valid.iter().flat_map(|(source, indices)| {
+            indices.iter().map(move |&index| (source, &source.scenario.variants[index]))
+        })
+    }
+}
+
+fn matches(source: &Source, variant: &Variant, filter: &str) -> bool {
+    format!("{}/{}", source.scenario.id, variant.name).contains(filter) || source.is_described_by(filter)
+}
+
+impl Evaluator<'_> {
+    /// Selects scenarios by path or by filter, or all built-in ones if there are no arguments.
+    ///
+    /// An argument that names an existing file or directory selects its [scenarios](scenarios::scenario_files). Any other is a filter,
+    /// which selects the built-in scenarios that it [describes](Source::is_described_by), and the built-in variants whose
+    /// `SCENARIO/VARIANT` contains it.
+    ///
+    /// # Errors
+    /// Fails if a file is unreadable, invalid or misnamed, or if a directory is missing or has no scenario.
+    pub fn select(&self, filters: &[impl AsRef<str>]) -> Result<Selection, Error> {
+        let (paths, filters): (Vec<&str>, Vec<&str>) =
+            filters.iter().map(AsRef::as_ref).partition(|argument| is_path(Path::new(argument)));
+        let mut selection = if filters.is_empty() && !paths.is_empty() {
+            Selection::default()
+        } else {
+            self.select_built_in(&filters)?
+        };
+        for path in paths {
+            selection.push_path(path.as_ref());
+            for file in scenario_files(path.as_ref(), |notice| self.notify(&notice))? {
+                if Path::new(path).is_dir() {
+                    check_extension(&file)?;
+                }
+                let source = self.load(file)?;
+                source.validate_names()?;
+                selection.push(source);
+            }
+        }
+        Ok(selection)
+    }
+
+    fn select_built_in(&self, filters: &[&str]) -> Result<Selection, Error> {
+        let mut selection = Selection::default();
+        selection.scope.has_all_built_in = filters.is_empty();
+        for mut source in built_in_sources_matching(self.strategies, filters)? {
+            self.executable.clone_into(&mut source.executable);
+            let variants = &source.scenario.variants;
+            let is_selected = |&index: &usize| {
+                filters.is_empty() || filters.iter().any(|filter| matches(&source, &variants[index], filter))
+            };
+            let indices: Vec<usize> = (0..variants.len()).filter(is_selected).collect();
+            if !indices.is_empty() {
+                selection.valid.push((source, indices));
+            }
+        }
+        Ok(selection)
+    }
+
+    /// Runs each selected variant, compares the results with its expectations, and tests the claims about it.
+    ///
+    /// `max_seeds` limits the number of seeds per variant, unless the variant expects its result with only some seeds.
+    ///
+    /// # Errors
+    /// Fails if a variant is invalid.
+    pub fn verify<'s>(
+        &self,
+        selection: &'s Selection,
+        max_seeds: Option<u64>,
+    ) -> Result<CatalogueResults<'s>, Error> {
+        let mut cases = Vec::new();
+        for (source, variant) in selection.variants() {
+            cases.push(Case { variant, experiment: source.experiment(variant)? });
+        }
+        self.emit(Event::Result(&Header { scenarios: selection.valid.len(), variants: cases.len() }));
+
+        let mut notices = Vec::new();
+        let hard_coded =
+            selection.sources().flat_map(|source| self.check_captions(source, &mut notices)).collect();
+
+        let plan = Plan { threads: self.limits.threads, limits: self.limits, most_seeds: max_seeds };
+        let start = Instant::now();
+        let variants = self.run_cases(selection, &cases, plan);
+        let is_complete =
+            variants.len() == cases.len() && variants.iter().all(|it| !it.verification.interrupted);
+        let mut results = CatalogueResults {
+            selection,
+            variants,
+            claims: Vec::new(),
+            hard_coded,
+            notices,
+            comparison: None,
+            run_time: start.elapsed(),
+            is_complete,
+        };
+        if is_complete {
+            self.verify_claims(&mut results, max_seeds)?;
+        }
+        Ok(results)
+    }
+
+    /// Runs the case of each selected variant, and reports each scenario as soon as its last variant has finished.
+    fn run_cases<'s>(
+        &self,
+        selection: &'s Selection,
+        cases: &[Case<'s>],
+        plan: Plan,
+    ) -> Vec<VariantResult<'s>> {
+        let sources: Vec<&Source> = selection.variants().map(|(source, _)| source).collect();
+        let mut results: Vec<VariantResult<'s>> = Vec::new();
+        let mut scenario_start = 0;
+        let on_verified = &mut |index: usize, verification: &Verification| {
+            let result =
+                VariantResult::new(selection, sources[index], &cases[index], plan, verification.clone());
+            if result.is_unexpected() {
+                self.emit(Event::Failed);
+            }
+            results.push(result);
+            if sources.get(index + 1).is_none_or(|&next| !std::ptr::eq(next, sources[index])) {
+                self.finish_variants(&mut results[scenario_start..]);
+                self.emit(Event::Result(&ScenarioResult(&results[scenario_start..])));
+                scenario_start = index + 1;
+            }
+        };
+        self.task("checking scenarios", Some((plan.max_runs(cases), "seed")), || {
+            verify(cases, plan, self.interrupted, &|| self.emit(Event::Advanced), on_verified);
+        });
+
+        // An interrupt may leave a scenario unfinished.
+        self.finish_variants(&mut results[scenario_start..]);
+        results
+    }
+
+    /// Determines the remarks about one scenario's variants, and reports each variant.
+    fn finish_variants(&self, results: &mut [VariantResult<'_>]) {
+        let coverages: Vec<_> = results.iter().map(|result| &result.verification.coverage).collect();
+        let idle = idle_parts(&results.iter().map(|result| &result.verification).collect::<Vec<_>>());
+        let rare: Vec<_> = coverages.iter().map(|own| rare_faults::notes(own, &coverages)).collect();
+        for ((result, idle), rare) in results.iter_mut().zip(idle).zip(rare) {
+            result.remarks = result.collect_remarks(&idle, rare);
+            for remark in &result.remarks {
+                self.announce(&format!("{}/{}: ", result.label, result.variant.name), &remark.notice);
+            }
+            self.emit(Event::Result(result));
+        }
+    }
+
+    /// Shows observers a notice of the results, unless the text of a result has it. `subject` goes before its text.
+    fn announce(&self, subject: &str, notice: &Notice) {
+        if notice.shown != Shown::InResult {
+            let mut named = notice.clone();
+            named.text.insert_str(0, subject);
+            self.emit(Event::Warning(&named.lines()));
+        }
+    }
+
+    /// Adds a notice about the whole catalogue.
+    fn add_notice(&self, notices: &mut Vec<Notice>, notice: Notice) {
+        self.announce("", &notice);
+        notices.push(notice);
+    }
+
+    /// Reports the results that a scenario's captions hard-code, and returns those that are errors.
+    ///
+    /// A scenario without any placeholders may have been written for a release that lacked them, so it only gets a note.
+    fn check_captions<'s>(&self, source: &'s Source, notices: &mut Vec<Notice>) -> Vec<HardCodedResult<'s>> {
+        // The captions describe the variants that a program has replaced.
+        if source.scenario.variants.iter().all(Source::has_default_expectation) {
+            return Vec::new();
+        }
+        let messages = source.lint_captions();
+        if source.has_placeholders() {
+            let places = source.document.lint_captions(&source.scenario);
+            let errors = messages.into_iter().zip(places).map(|(message, place)| HardCodedResult {
+                source,
+                message,
+                place,
+            });
+            return errors.inspect(|error| self.emit(Event::Result(error))).collect();
+        }
+        if let [first, rest @ ..] = &messages[..] {
+            let more =
+                if rest.is_empty() { String::new() } else { format!(" (and {} more like this)", rest.len()) };
+            self.add_notice(notices, Notice::note("hard-coded-result", format!("{first}{more}")));
+        }
+        Vec::new()
+    }
+}
+
+impl<'s> CatalogueResults<'s> {
+    /// Returns the overall result.
+    pub fn status(&self) -> Status {
+        if !self.is_complete {
+            return Status::Interrupted;
+        }
+        status_of(self.account().failure())
+    }
+
+    /// Returns the number of runs.
+    pub fn runs(&self) -> u64 {
+        total_runs(&self.variants)
+    }
+
+    /// Returns the time that those runs took.
+    pub fn run_time(&self) -> Duration {
+        self.run_time
+    }
+
+    /// Returns the invalid inputs, the expectations that were not met, the run failures that no expectation declares, the
+    /// claims that are refuted, undecided or untested, the hard-coded results, and the differences from a baseline.
+    pub fn unmet(&self) -> impl Iterator<Item = UnmetExpectation> {
+        let account = self.account();
+        let unmet = account.annotations().into_iter().filter_map(|(title, notice)| {
+            account.failure_at(notice.level)?;
+            let Location { file, line, column, .. } = notice.location.clone()?;
+            Some(UnmetExpectation { file, line, column, title, message: notice.in_full() })
+        });
+        unmet.collect::<Vec<_>>().into_iter()
+    }
+
+    fn differences(&self) -> &[Difference] {
+        self.comparison.as_ref().map_or(&[], |comparison| &comparison.differences)
+    }
+
+    fn failed_claims(&self) -> impl Iterator<Item = &ClaimResult<'s>> {
+        self.claims.iter().filter(|claim| claim.finding.status != Status::Pass)
+    }
+
+    fn claims_of(&self, results: &[VariantResult<'_>]) -> impl Iterator<Item = &ClaimResult<'s>> {
+        self.claims.iter().filter(|claim| std::ptr::eq(claim.source, results[0].source))
+    }
+
+    fn by_scenario(&self) -> impl Iterator<Item = &[VariantResult<'s>]> {
+        self.variants.chunk_by(|a, b| std::ptr::eq(a.source, b.source))
+    }
+}
+
+impl<'s> VariantResult<'s> {
+    /// Completes the verification of a case with the check that its clients get responses. It has no remarks yet.
+    fn new(
+        selection: &Selection,
+        source: &'s Source,
+        case: &Case<'s>,
+        plan: Plan,
+        mut verification: Verification,
+    ) -> Self {
+        verification.check_responses(source.strategies, &source.scenario, case);
+        Self {
+            source,
+            label: selection.label(source),
+            variant: case.variant,
+            verification,
+            remarks: Vec::new(),
+            seed_limit: seed_limit(plan, case),
+            campaign_mode: case.experiment.requirements.map(|requirements| requirements.mode.name),
+        }
+    }
+
+    /// Returns the number of seeds that have run, if the variant is random and has no range of its own.
+    fn sample_size(&self) -> Option<u64> {
+        self.verification.own_seed.as_ref().map(|_| self.verification.runs)
+    }
+
+    /// Returns whether a run has missed an expectation, has failed, or has contradicted what a script states.
+    fn is_unexpected(&self) -> bool {
+        let Verification { warnings, coverage, .. } = &self.verification;
+        !self.verification.is_met()
+            || !warnings.is_empty()
+            || coverage.step_warnings().any(|step| step.difference.is_some())
+    }
+
+    fn status(&self) -> Status {
+        if self.verification.interrupted && self.verification.missed.is_empty() {
+            return Status::Interrupted;
+        }
+        status_of(self.failures().map(|(_, failure)| failure).max())
+    }
+
+    /// Returns every reason why the variant did not pass.
+    fn failures(&self) -> impl Iterator<Item = (&Remark, Failure)> {
+        self.remarks.iter().filter_map(|remark| match remark.notice.level {
+            Level::Failure(failure) => Some((remark, failure)),
+            _ => None,
+        })
+    }
+}
+
+fn status_of(failure: Option<Failure>) -> Status {
+    match failure {
+        None => Status::Pass,
+        Some(Failure::Empty) => Status::Empty,
+        Some(Failure::Undecided) => Status::Undecided,
+        Some(Failure::Run) => Status::Failure,
+        Some(_) => Status::Violation,
+    }
+}
+
+/// Returns the plan's maximum number of seeds, if that shortens the range of a case.
+fn seed_limit(plan: Plan, case: &Case<'_>) -> Option<u64> {
+    let cases = std::slice::from_ref(case);
+    let unlimited = Plan { most_seeds: None, ..plan };
+    let has_range = case.variant.expect.seeds.is_some();
+    if has_range && plan.max_runs(cases) < unlimited.max_runs(cases) { plan.most_seeds } else { None }
+}
+
+fn total_runs(results: &[VariantResult<'_>]) -> u64 {
+    results.iter().map(|result| result.verification.runs).sum()
+}
+
+fn describe_mismatch(mismatch: &Mismatch) -> String {
+    format!("{}: expected {}, found {}", mismatch.field, mismatch.expected, mismatch.found)
+}

@@ -1,0 +1,217 @@
+//! Verifies the catalogue, and runs campaigns, explorations, the matrix and the injected bugs. The module `anachron::studies` has its public names, and an example.
+//!
+//! This crate is internal to Anachron, and may change in any release. Programs should depend on `anachron`.
+
+mod campaign;
+mod catalogue;
+mod explore;
+pub mod list;
+mod matrix;
+mod mutants;
+
+use std::sync::atomic::Ordering;
+
+pub use anachron_experiment::assess::{Expectation, Severity};
+pub use anachron_experiment::campaign::{Coverage, Generator};
+pub use anachron_experiment::explore::{Clocks as ClockModel, Settings as ExploreSettings};
+pub use anachron_experiment::find_anomaly;
+pub use anachron_experiment::matrix::SEEDS as MATRIX_SEEDS;
+pub use anachron_experiment::mutants::Mutant;
+use anachron_loader as scenarios;
+use anachron_loader::{Source, did_you_mean};
+use anachron_report::notice::Notice;
+pub(crate) use anachron_report::notice::markdown;
+use anachron_report::{Style, text};
+use anachron_strategies::{StrategyEntry, built_in_strategies, modes_in};
+pub use anachron_sweep::evaluator::{Evaluator, Event, Render, StrategyMode, is_custom};
+pub use campaign::{CampaignOptions, CampaignResults};
+pub use catalogue::{Baseline, CatalogueResults, Selection, UnmetExpectation};
+pub use explore::Exploration;
+pub use matrix::Matrix;
+pub use mutants::{MutantBudget, MutantResult, mutants_markdown};
+
+/// The overall result of a study. The greater of two takes precedence, in the order `Pass`, `Empty`, `Undecided`, `Failure`,
+/// `Violation`, `Interrupted`.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub enum Status {
+    /// Every check passed.
+    Pass,
+    /// The histories are as expected, but a run has an invariant, liveness or convergence failure. A campaign
+    /// reports such a failure as a [`Violation`](Self::Violation) instead.
+    Failure,
+    /// No operation succeeded, so nothing was checked.
+    Empty,
+    /// A limit was reached before there was a result.
+    Undecided,
+    /// A guarantee was violated or an expectation was not met.
+    Violation,
+    /// The study was interrupted.
+    Interrupted,
+}
+
+impl Status {
+    /// Returns the result of the runs, or `None` if the study was interrupted.
+    fn severity(self) -> Option<Severity> {
+        Some(match self {
+            Self::Pass => Severity::Pass,
+            Self::Empty => Severity::Empty,
+            Self::Undecided => Severity::Undecided,
+            Self::Failure => Severity::Failure,
+            Self::Violation => Severity::Violation,
+            Self::Interrupted => return None,
+        })
+    }
+}
+
+impl Ord for Status {
+    fn cmp(&self, other: &Self) -> std::cmp::Ordering {
+        let rank = |status: &Self| (status.severity().is_none(), status.severity());
+        rank(self).cmp(&rank(other))
+    }
+}
+
+impl PartialOrd for Status {
+    fn partial_cmp(&self, other: &Self) -> Option<std::cmp::Ordering> {
+        Some(self.cmp(other))
+    }
+}
+
+/// An error that prevents a study from producing a result.
+#[derive(Debug, thiserror::Error)]
+#[non_exhaustive]
+#[allow(missing_docs)] // the messages document the fields
+pub enum Error {
+    /// A custom strategy or mode has a name that is already in use. `kind` is `strategy` or `mode`.
+    #[error(
+        "duplicate {kind} name `{name}`\nhint: rename the custom {kind}; it must differ from all others, including built-in ones"
+    )]
+    DuplicateName { kind: &'static str, name: &'static str },
+    /// No mode has this name.
+    #[error("unknown mode `{}`{hint}", escape(name))]
+    UnknownMode { name: String, hint: String },
+    /// No strategy has this name.
+    #[error("strategy `{}` not found{}", escape(name), did_you_mean(name, available))]
+    UnknownStrategy { name: String, available: Vec<&'static str> },
+    /// None of the selected modes has an injectable bug with this name.
+    #[error(
+        "none of the selected modes has an injectable bug named `{}`{}",
+        escape(name),
+        did_you_mean(name, available)
+    )]
+    UnknownBug { name: String, available: Vec<&'static str> },
+    /// The name is neither an injectable bug nor a strategy that has one.
+    #[error("unknown bug or strategy `{}`{}", escape(name), did_you_mean(name, available))]
+    UnknownMutant { name: String, available: Vec<&'static str> },
+    /// The study cannot run this mode, for example because the strategy rejects its cluster size.
+    #[error("cannot test mode `{mode}`: {reason}")]
+    UnsupportedMode { mode: &'static str, reason: String },
+    /// The scenario cannot be model-checked.
+    #[error("{scenario}: {reason}")]
+    NotExplorable { scenario: String, reason: String },
+    /// A replica panicked, so the mode's guarantees cannot be determined.
+    #[error("mode `{mode}`: {details}")]
+    Panicked { mode: &'static str, details: String },
+    /// Two runs of a custom strategy with the same seed differ.
+    #[error("mode `{mode}`: {details}")]
+    Nondeterministic { mode: &'static str, details: String },
+    /// A scenario is invalid.
+    #[error(transparent)]
+    Scenario(#[from] scenarios::Error),
+    /// The file for a campaign's results cannot be used.
+    #[error(transparent)]
+    Sweep(Box<anachron_sweep::Error>),
+}
+
+fn escape(input: &str) -> String {
+    text::sanitize(input, Style::default())
+}
+
+/// Returns the built-in strategies followed by `custom`.
+///
+/// # Errors
+/// Returns [`Error::DuplicateName`] if two strategies or two modes have the same name. A strategy without modes has one mode,
+/// which is named after it.
+pub fn strategy_table(custom: &[StrategyEntry]) -> Result<Vec<StrategyEntry>, Error> {
+    let table = [built_in_strategies(), custom].concat();
+    // Scenario files use the name `program` for an external node program.
+    let strategies: Vec<&str> = table.iter().map(|entry| entry.name).chain(["program"]).collect();
+    let modes: Vec<&str> = modes_in(&table).map(|(_, mode)| mode.name).collect();
+    for (kind, names) in [("strategy", strategies), ("mode", modes)] {
+        if let Some(index) = (0..names.len()).find(|&index| names[..index].contains(&names[index])) {
+            return Err(Error::DuplicateName { kind, name: names[index] });
+        }
+    }
+    Ok(table)
+}
+
+impl Evaluator<'_> {
+    /// Returns every mode of every strategy.
+    pub fn modes(&self) -> Vec<StrategyMode> {
+        modes_in(self.strategies).collect()
+    }
+
+    /// Returns the modes with the given names, without duplicates.
+    ///
+    /// # Errors
+    /// Returns [`Error::UnknownMode`] for the first name that is not a mode.
+    pub fn modes_named(&self, names: &[impl AsRef<std::ffi::OsStr>]) -> Result<Vec<StrategyMode>, Error> {
+        let mut modes: Vec<StrategyMode> = Vec::new();
+        for name in names {
+            let name = name.as_ref().to_string_lossy();
+            let found = self.find_mode(&name).ok_or_else(|| self.unknown_mode(&name))?;
+            if modes.iter().all(|(_, mode)| mode.name != name) {
+                modes.push(found);
+            }
+        }
+        Ok(modes)
+    }
+
+    fn unknown_mode(&self, name: &str) -> Error {
+        let names = |table| modes_in(table).map(|(_, mode)| mode.name).collect::<Vec<_>>();
+        let hint = match self.strategies.iter().find(|entry| entry.name == name) {
+            Some(entry) => {
+                let modes = names(std::slice::from_ref(entry)).join(", ");
+                format!(
+                    "\nhint: `{name}` is a strategy; choose from its modes: {modes}\nhint: or add `--chaos` to a campaign, which draws its options"
+                )
+            }
+            None => did_you_mean(name, &names(self.strategies)),
+        };
+        Error::UnknownMode { name: name.to_owned(), hint }
+    }
+
+    /// Loads a scenario whose replay commands use this evaluator's executable.
+    fn load(&self, name: impl AsRef<std::ffi::OsStr>) -> Result<Source, Error> {
+        let mut source = Source::load_with(name, self.strategies)?;
+        self.executable.clone_into(&mut source.executable);
+        Ok(source)
+    }
+
+    fn emit(&self, event: Event<'_>) {
+        (self.observer)(event);
+    }
+
+    /// Reports a notice that is known before the result.
+    fn notify(&self, notice: &Notice) {
+        self.emit(Event::Warning(&notice.lines()));
+        self.emit(Event::Notice(notice));
+    }
+
+    /// Runs `work` between an [`Event::Started`] and an [`Event::Finished`].
+    fn task<T>(&self, name: &str, total: Option<(u64, &'static str)>, work: impl FnOnce() -> T) -> T {
+        self.emit(Event::Started(name, total));
+        let result = work();
+        self.emit(Event::Finished);
+        result
+    }
+
+    fn is_interrupted(&self) -> bool {
+        self.interrupted.load(Ordering::Relaxed)
+    }
+}
+
+/// Returns the symbol for a pass or a failure.
+fn mark(passed: bool, style: Style) -> &'static str {
+    if passed && style.ascii { "ok" } else { style.verdict(passed) }
+}

@@ -1,0 +1,95 @@
+//! The settings that sweeps and studies share, and the events with which they report progress.
+
+use std::sync::atomic::AtomicBool;
+
+use anachron_history_check::check::Limits;
+use anachron_report::Style;
+use anachron_report::notice::Notice;
+use anachron_strategies as strategy;
+use anachron_strategies::{Mode, StrategyEntry, built_in_strategies, modes_in};
+
+/// A mode, which is a named configuration of a strategy, together with that strategy.
+pub type StrategyMode = (&'static StrategyEntry, &'static Mode);
+
+/// Runs studies. Start from [`Evaluator::default`] and assign to its fields.
+#[derive(Clone, Copy)]
+#[non_exhaustive]
+pub struct Evaluator<'a> {
+    /// The available strategies; see [`strategy_table`](anachron_studies::strategy_table). The default is the built-in ones.
+    pub strategies: &'static [StrategyEntry],
+    /// The first word of replay commands. The default is `anachron`.
+    pub executable: &'a str,
+    /// The time limit for checking one history, and the memory and threads for the entire study.
+    pub limits: Limits,
+    /// A flag that stops the study when set.
+    pub interrupted: &'a AtomicBool,
+    /// Receives progress and partial results, possibly on worker threads.
+    pub observer: &'a (dyn Fn(Event<'_>) + Sync),
+    /// The end of a command line that selects the program in `strategies`. It is empty if there is none.
+    pub(crate) program_command: &'a str,
+    /// The files of that program.
+    pub program_files: &'a [std::path::PathBuf],
+}
+
+impl Default for Evaluator<'_> {
+    fn default() -> Self {
+        static NEVER_INTERRUPTED: AtomicBool = AtomicBool::new(false);
+        Self {
+            strategies: built_in_strategies(),
+            executable: "anachron",
+            limits: Limits::default(),
+            interrupted: &NEVER_INTERRUPTED,
+            observer: &|_| {},
+            program_command: "",
+            program_files: &[],
+        }
+    }
+}
+
+impl Evaluator<'_> {
+    /// Returns the mode with this name.
+    pub(crate) fn find_mode(&self, name: &str) -> Option<StrategyMode> {
+        modes_in(self.strategies).find(|(_, mode)| mode.name == name)
+    }
+}
+
+/// Progress or a partial result of a study.
+#[derive(Clone, Copy)]
+#[non_exhaustive]
+pub enum Event<'a> {
+    /// A task started. The fields are its name and, if known, the amount of work and its unit.
+    Started(&'a str, Option<(u64, &'static str)>),
+    /// One unit of work is done.
+    Advanced,
+    /// A run, variant or claim did not pass.
+    Failed,
+    /// The task's status message changed.
+    Message(&'a str),
+    /// The task ended.
+    Finished,
+    /// A result is available. Results arrive in a deterministic order.
+    Result(&'a dyn Render),
+    /// A warning, for example about a skipped mode or a suspicious option.
+    Warning(&'a str),
+    /// The same as the preceding [`Warning`](Self::Warning), with its parts.
+    Notice(&'a Notice),
+}
+
+/// A result that can be displayed.
+pub trait Render {
+    /// Formats the result for a terminal. The text is empty if it is shown as part of a larger result.
+    fn text(&self, _style: Style) -> String {
+        String::new()
+    }
+
+    /// Formats the result as JSON Lines records, omitting any that an earlier [`Event::Result`] has already
+    /// provided.
+    fn json_lines(&self) -> Vec<String> {
+        Vec::new()
+    }
+}
+
+/// Returns whether an entry of a [`strategy_table`](anachron_studies::strategy_table) is a custom strategy.
+pub fn is_custom(entry: &StrategyEntry) -> bool {
+    !strategy::is_built_in(entry.name)
+}

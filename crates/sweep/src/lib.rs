@@ -1,0 +1,71 @@
+//! Runs many seeds, and saves, resumes, merges, summarizes and plots their results. The module `anachron::sweeps` has its public names, and an example.
+//!
+//! This crate is internal to Anachron, and may change in any release. Programs should depend on `anachron`.
+
+mod account;
+mod build_id;
+mod compare;
+pub mod coverage_text;
+mod criterion;
+mod drawn;
+mod entry;
+mod error;
+pub mod evaluator;
+mod examples;
+mod fields;
+mod file;
+mod fixed;
+pub mod grouping;
+mod header;
+mod identity;
+pub(crate) mod in_tests;
+mod merge;
+pub mod metrics;
+mod migrate;
+mod modes;
+mod notes;
+mod options;
+mod plan;
+mod plot;
+mod provenance;
+mod records;
+mod replay;
+mod report;
+mod results;
+mod rows;
+mod run;
+mod saved;
+mod saved_notes;
+mod selection;
+mod tally;
+pub mod text;
+mod warnings;
+
+pub use anachron_experiment::check::Limits;
+pub(crate) use anachron_experiment::intern;
+pub use anachron_experiment::sweep::Summary;
+#[doc(hidden)] // a module of an internal crate, which the command line shares
+pub use anachron_page::grid;
+pub use anachron_report::plot::{Axis, Size as PlotSize};
+pub use compare::Comparison;
+pub use criterion::Criterion;
+pub(crate) use entry::Entry;
+pub use error::{Error, MergeProblem, Mismatch};
+#[doc(hidden)] // the manual's list of fields is generated from it
+pub use fields::field_meanings;
+pub use merge::Merge;
+pub use modes::RecordedModes;
+pub(crate) use modes::{ANSWERED, FALLBACKS, ModeSettings};
+pub use options::{Options, Parameter, Shard, StopAt, Storage};
+pub use plot::{ImageFile, PlotFiles, PlotStyle};
+use provenance::HOST_SIMULATION;
+pub use provenance::RunIdentity;
+pub(crate) use provenance::{FileHashes, is_script};
+pub use records::RunRecord;
+pub use replay::Recorded;
+pub use results::{Results, Row};
+pub use rows::SmallCase;
+pub(crate) use run::Repeat;
+pub use run::Sweep;
+pub(crate) use saved::{Programs, Repeatability};
+pub(crate) use tally::{SavedCase, Tally};

@@ -1,0 +1,428 @@
+//! Plans a sweep: validates its options, prepares its rows and opens its file.
+
+use std::borrow::Cow;
+use std::ops::Range;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+
+use anachron_experiment::Experiment;
+use anachron_experiment::assess::Severity;
+use anachron_experiment::metrics::statistic_names;
+use anachron_loader::{Delays, PROGRAM_STRATEGY, Source, ensure_memory};
+use anachron_output::{Outputs, display_path};
+use anachron_report::notice::Notice;
+use anachron_sorted::SortedMap;
+
+use super::build_id::build_id;
+use super::criterion::parse_expectation;
+use super::drawn::DrawnRow;
+use super::file::{StoredSweep, SweepFile};
+use super::fixed::FixedRow;
+use super::header::{Case, Header};
+use super::metrics::{self, CustomMetric};
+use super::modes::{CAMPAIGN, ModeSettings};
+use super::replay::Replay;
+use super::rows::Cases;
+use super::saved::{Loaded, Programs};
+use super::saved_notes::When;
+use super::tally::{BROKEN_GUARANTEE, Tally};
+use super::{
+    Criterion, Error, FileHashes, HOST_SIMULATION, Limits, Mismatch, Options, Results, StopAt, Storage,
+    Sweep, identity, migrate,
+};
+use crate::evaluator::{Evaluator, StrategyMode};
+
+impl Sweep {
+    /// Plans a sweep, and loads any results that its file already holds.
+    ///
+    /// # Errors
+    /// Fails if an option is invalid, or if the file is unusable or belongs to another sweep.
+    pub fn new(source: &Source, options: &Options) -> Result<Self, Error> {
+        let resumed = read_resumed(options)?;
+        let mut header = Header::new(source, options, resumed.as_ref().map(|stored| &stored.header))?;
+        // The varied values of a resumed file may name any path, so their delays come from its copies.
+        let mut source = Cow::Borrowed(source);
+        if let Some(stored) = resumed.as_ref().filter(|_| options.parameters.is_empty()) {
+            let copies = stored.header.replay.as_ref().map(Replay::delays);
+            source.to_mut().restrict_delays(copies.unwrap_or(&Delays::new()));
+        }
+        let source = &*source;
+        let rows = prepare_rows(source, &header, resumed.as_ref())?;
+        header.record_origin(source, &rows, options)?;
+
+        let notices = option_notes(&rows);
+        let mut sweep = Self::from_rows(header, rows, options.limits)?;
+        for notice in notices.into_iter().chain(sweep.service_time_note()) {
+            sweep.results.header.add_note(notice.clone(), When::Always);
+            sweep.notify(notice);
+        }
+        sweep.with_storage(options, resumed, None)
+    }
+
+    fn service_time_note(&self) -> Option<Notice> {
+        let metrics = &self.results.header.metrics;
+        let (text, hint) = self.fixed_rows().find_map(|row| row.experiment.measurement_warning(metrics))?;
+        Some(Notice::note("omitted-service-time", text).with_hint(hint))
+    }
+
+    /// Plans a campaign, with a row for each mode.
+    pub(crate) fn of_modes(
+        evaluator: &Evaluator<'_>,
+        modes: &[StrategyMode],
+        settings: ModeSettings<'_>,
+        options: &Options,
+    ) -> Result<Self, Error> {
+        let resumed = read_resumed(options)?;
+        let has_program = !evaluator.program_command.is_empty();
+        let digest = settings.digest(evaluator.program_command);
+        let header = Header {
+            host: has_program.then_some(HOST_SIMULATION),
+            scripts: has_program.then(|| FileHashes::of_program(evaluator.program_files)),
+            cases: modes.iter().map(|(_, mode)| Case::new(mode.name)).collect(),
+            campaign: Some(settings.to_stored()),
+            criterion: Criterion::Guarantees,
+            stated_criterion: Some(Criterion::Guarantees),
+            build: Some(build_id(options.commit, modes.iter().any(|(entry, _)| is_linked_in(entry.name)))),
+            ..Header::with_one_row(CAMPAIGN, &digest, options, resumed.as_ref().map(|stored| &stored.header))?
+        };
+        let inputs: Vec<&Path> = evaluator.program_files.iter().map(PathBuf::as_path).collect();
+        let mut sweep = Self::from_header(header, Outputs::new(&inputs), options.limits)?;
+        sweep.rows = mode_rows(modes, settings)?;
+        sweep.with_storage(options, resumed, None)
+    }
+
+    /// Plans a search by `test` or `cluster`, whose input `name` and `digest` identify. Its file must not overwrite
+    /// any of `inputs`.
+    pub(crate) fn with_rows(
+        (name, digest): (&str, &str),
+        rows: &[&str],
+        inputs: &[&Path],
+        programs: Option<&Programs>,
+        options: &Options,
+    ) -> Result<Self, Error> {
+        let resumed = read_resumed(options)?;
+        let header = Header {
+            host: programs.map(|_| HOST_SIMULATION),
+            scripts: programs.and_then(|programs| programs.scripts.clone()),
+            cases: rows.iter().copied().map(Case::new).collect(),
+            ..Header::with_one_row(name, digest, options, resumed.as_ref().map(|stored| &stored.header))?
+        };
+        Self::from_header(header, Outputs::new(inputs), options.limits)?
+            .with_storage(options, resumed, programs)
+    }
+
+    /// Prepares to run the seeds of a saved sweep again. `source` is its scenario, unless it is a sweep of modes.
+    pub(super) fn of_saved(
+        stored: &StoredSweep,
+        source: Option<&Source>,
+        evaluator: &Evaluator<'_>,
+    ) -> Option<Self> {
+        let header = &stored.header;
+        let Some(recorded) = &header.campaign else {
+            let rows = prepare_rows(source?, header, None).ok()?;
+            return Self::from_rows(header.clone(), rows, evaluator.limits).ok();
+        };
+        let modes =
+            header.cases.iter().map(|case| evaluator.find_mode(&case.variant)).collect::<Option<Vec<_>>>()?;
+        let sweep = Self::from_header(header.clone(), Outputs::new(&[]), evaluator.limits).ok()?;
+        Some(Self { rows: mode_rows(&modes, recorded.settings().ok()?).ok()?, ..sweep })
+    }
+
+    /// Plans a sweep that has no file. `rows` has one element per case of the header.
+    pub(super) fn from_rows(
+        mut header: Header,
+        mut rows: Vec<FixedRow>,
+        limits: Limits,
+    ) -> Result<Self, Error> {
+        let outputs = Outputs::new(&rows[0].source.input_files());
+        // Anomalies follow from the counts, so no run has to measure them.
+        let (anomalies, measured): (Vec<_>, Vec<_>) =
+            header.metrics.iter().cloned().partition(|name| !metrics::anomalies::expand(name).is_empty());
+        if header.chaos.is_some() && !(measured.is_empty() && header.custom_metrics.is_empty()) {
+            let message = "metrics need the same environment for every seed\n\
+                           hint: remove `--chaos`, or remove the metrics to plot the rate of violations";
+            return Err(Error::Syntax(message.to_owned()));
+        }
+        if header.statistics.is_empty() {
+            let experiments: Vec<&Experiment> = rows.iter().map(|row| &row.experiment).collect();
+            header.metrics = metrics::select_for_rows(&experiments, &measured)?;
+            header.statistics = metrics::union(&experiments, |row| statistic_names(row, &header.metrics));
+            for name in anomalies.iter().flat_map(|name| metrics::anomalies::expand(name)) {
+                if !header.statistics.contains(&name) {
+                    header.statistics.push(name);
+                }
+            }
+            header.metrics.extend(anomalies);
+        }
+        header.metric_version =
+            rows.iter().filter_map(|row| header.current_metric_version(&row.experiment)).max();
+        for FixedRow { experiment, .. } in &mut rows {
+            ensure_memory(experiment, limits.threads.get())?;
+            experiment.prepare_only_for(&header.statistics);
+        }
+
+        let to_cases = |row: FixedRow| match header.chaos {
+            Some(_) => Ok(Cases::Drawn(Box::new(DrawnRow::of_scenario(row)?))),
+            None => Ok(Cases::Fixed(Box::new(row))),
+        };
+        let rows = rows.into_iter().map(to_cases).collect::<Result<_, Error>>()?;
+        Ok(Self { rows, ..Self::from_header(header, outputs, limits)? })
+    }
+
+    fn from_header(header: Header, outputs: Outputs, limits: Limits) -> Result<Self, Error> {
+        header.expect.as_deref().map(parse_expectation).transpose()?;
+        Ok(Self {
+            criterion: header.criterion,
+            results: Results::new(header, None)?,
+            rows: Vec::new(),
+            runner: None,
+            lookahead: None,
+            limits,
+            time: None,
+            outputs,
+            file: None,
+            stored: None,
+            loaded: None,
+            notices: Vec::new(),
+            warnings: Vec::new(),
+        })
+    }
+
+    /// Opens the sweep's file, and loads the results that it holds.
+    fn with_storage(
+        mut self,
+        options: &Options,
+        resumed: Option<StoredSweep>,
+        programs: Option<&Programs>,
+    ) -> Result<Self, Error> {
+        self.time = options.time;
+        for note in &options.notes {
+            self.results.header.add_note(note.clone(), When::Always);
+        }
+        self.file =
+            options.storage.path().map(|path| SweepFile::open(path, &mut self.outputs)).transpose()?;
+        self.stored = match &options.storage {
+            Storage::Create(path) => read_finished(path, &self.results.header).map_err(Error::occupied)?,
+            _ => resumed.map(|stored| self.validate_resumed(stored)).transpose()?,
+        };
+        let Some(stored) = &self.stored else { return Ok(self) };
+
+        let Results { header, progress, .. } = &mut self.results;
+        if let Some(saved) = &stored.progress {
+            progress.clone_from(saved);
+        }
+        for (row, tally) in self.rows.iter().zip(&mut progress.tallies) {
+            if let Some(own) = row.own() {
+                own.experiment.update_coverage(&mut tally.coverage);
+            }
+        }
+        self.loaded = match programs {
+            Some(programs) => Loaded::of_programs(stored, programs)?,
+            None => Loaded::of_strategies(stored, header.build.as_deref()),
+        };
+
+        header.keep_origin(&stored.header);
+        for notice in self.loaded.as_ref().map(|loaded| loaded.notices.clone()).unwrap_or_default() {
+            self.notify(notice);
+        }
+        Ok(self)
+    }
+
+    fn validate_resumed(&mut self, mut stored: StoredSweep) -> Result<StoredSweep, Error> {
+        let adds_seeds = adds_seeds(&self.results.header, &stored, self.time.is_some());
+        if adds_seeds && let Some(progress) = &mut stored.progress {
+            progress.is_complete = false;
+        }
+        // No run is added to a complete sweep, so it keeps its definitions.
+        if stored.is_complete() {
+            self.results.header.metric_version = stored.header.metric_version;
+        }
+        let (header, path) = (&self.results.header, stored.path.clone());
+        let seeds = stored.header.seeds();
+        let seed_mismatch =
+            (seeds != header.seeds() && !adds_seeds).then(|| Mismatch::Seeds(covered_seeds(&stored)));
+        if let Some(mismatch) = seed_mismatch.or_else(|| header.mismatch(&stored.header)) {
+            return Err(Error::ResumeMismatch { path, mismatch });
+        }
+        if header.is_unlimited() && self.time.is_none() && header.stop_at.is_none() && !stored.is_complete() {
+            return Err(Error::Endless(path));
+        }
+        if let Some(reason) = stored.corruption.clone() {
+            let Some(progress) = &stored.progress else {
+                return Err(Error::ResumeCorrupted { path, reason });
+            };
+            let (path, seed) = (display_path(&path), progress.next_seed);
+            self.notify(Notice::note("damaged-file", format!("{path}: {reason}; resuming from seed {seed}")));
+        }
+        // The columns of the file cannot change.
+        self.results.header.statistics.clone_from(&stored.header.statistics);
+        Ok(stored)
+    }
+}
+
+impl Header {
+    /// Keeps a file from claiming an origin or a criterion that its earlier runs did not have.
+    fn keep_origin(&mut self, saved: &Self) {
+        (self.host, self.scripts) = (saved.host, saved.scripts.clone());
+        self.build = self.build.take().filter(|build| saved.build.as_ref() == Some(build));
+        (self.criterion, self.stated_criterion) = (saved.criterion, saved.stated_criterion);
+        self.is_unpaired = saved.is_unpaired;
+        // The command that resumes a sweep need not repeat the arguments that the notes are about.
+        if !saved.notes.is_empty() {
+            self.notes.clone_from(&saved.notes);
+        }
+        if let Some((replay, saved)) = self.replay.as_mut().zip(saved.replay.as_ref()) {
+            replay.keep_origin(saved);
+        }
+    }
+
+    /// Records what a merge or a replay needs to know about the rows, and the build that runs them.
+    fn record_origin(&mut self, source: &Source, rows: &[FixedRow], options: &Options) -> Result<(), Error> {
+        for row in rows {
+            let faults = &row.source.scenario.fault_plan;
+            self.crashes_all |=
+                faults.max_down.is_none() && faults.recurring().any(|fault| fault.kind.name() == "crash-all");
+        }
+        self.delay_hash = identity::delay_hash(source, &self.cases)?;
+        self.replay = Replay::new(source, rows);
+        self.state_criterion(options.criterion);
+        self.note_settings(&rows[0].source, &options.variants);
+        self.build =
+            Some(build_id(options.commit, rows.iter().any(|row| is_linked_in(&row.variant.strategy.name))));
+        Ok(())
+    }
+}
+
+/// Returns a note for each row whose strategy has doubtful options.
+fn option_notes(rows: &[FixedRow]) -> Vec<Notice> {
+    let warnings = rows.iter().filter_map(|FixedRow { source, variant, .. }| {
+        source
+            .strategies
+            .iter()
+            .find(|entry| entry.name == variant.strategy.name)?
+            .option_warning(&variant.strategy)
+    });
+    warnings.map(|text| Notice::note("doubtful-options", text)).collect()
+}
+
+/// Applies the settings of each case of a header to `source`. `saved` describes the runs so far, if there are any,
+/// which this build must be able to draw.
+pub(super) fn sources_of_rows(
+    source: &Source,
+    header: &Header,
+    saved: Option<(&Header, &[Tally])>,
+) -> impl Iterator<Item = Result<Arc<Source>, Error>> {
+    // A scenario holds all its variants, so a copy for each would take quadratic time and memory.
+    let mut sources: SortedMap<String, Arc<Source>> = SortedMap::new();
+    header.cases.iter().enumerate().map(move |(row, case)| {
+        let settings = serde_json::json!([case.parameters, case.extra_nodes]).to_string();
+        let source = match sources.get(&settings) {
+            Some(shared) => Arc::clone(shared),
+            None => Arc::new(header.source_of(case, source)?),
+        };
+        sources.insert(settings, Arc::clone(&source));
+        if let Some((old, tallies)) = saved
+            && let Some(tally) = tallies.get(row)
+        {
+            migrate::ensure_current_rule(&source, old, case, tally)?;
+        }
+        Ok(source)
+    })
+}
+
+/// Prepares the scenario of each case of a header.
+fn prepare_rows(
+    source: &Source,
+    header: &Header,
+    stored: Option<&StoredSweep>,
+) -> Result<Vec<FixedRow>, Error> {
+    let custom = header.custom_metrics.iter().map(|text| CustomMetric::parse(text).map_err(Error::Syntax));
+    let custom = custom.collect::<Result<Vec<_>, _>>()?;
+
+    let saved = stored.and_then(StoredSweep::totals);
+    let rows = header.cases.iter().zip(sources_of_rows(source, header, saved)).map(|(case, source)| {
+        let source = source?;
+        let variant = source.variant(Some(&case.variant))?.clone();
+        let mut experiment = source.experiment(&variant)?;
+        experiment.own.clone_from(&custom);
+        Ok(FixedRow::new(source, variant, experiment))
+    });
+    rows.collect()
+}
+
+fn mode_rows(modes: &[StrategyMode], settings: ModeSettings<'_>) -> Result<Vec<Cases>, Error> {
+    modes.iter().map(|&mode| Ok(Cases::Drawn(Box::new(DrawnRow::of_mode(mode, settings)?)))).collect()
+}
+
+/// Returns whether a strategy is the user's own, and part of this executable.
+fn is_linked_in(strategy: &str) -> bool {
+    strategy != PROGRAM_STRATEGY && !anachron_strategies::is_built_in(strategy)
+}
+
+/// Returns whether a sweep can continue a stored one beyond its last seed.
+fn adds_seeds(new: &Header, stored: &StoredSweep, has_time: bool) -> bool {
+    let old = &stored.header;
+    let complete = stored.progress.iter().filter(|progress| progress.is_complete);
+    let has_stopped = complete.flat_map(|progress| &progress.tallies).any(|tally| match old.stop_at {
+        Some(StopAt::Violation) => tally.summary.violations > 0,
+        Some(StopAt::Failure) => tally.summary.nothing_observed > 0 || tally.severity(old) != Severity::Pass,
+        Some(StopAt::BrokenGuarantee) => tally.count(BROKEN_GUARANTEE) > 0,
+        None => false,
+    });
+    let goes_further = match (old.is_unlimited(), new.is_unlimited()) {
+        (true, true) => has_time,
+        (true, false) => covered_seeds(stored).end <= new.end_seed,
+        (false, _) => old.end_seed < new.end_seed,
+    };
+    old.shard.is_none()
+        && new.shard.is_none()
+        && old.first_seed == new.first_seed
+        && goes_further
+        && !has_stopped
+}
+
+/// Returns the seeds of a stored sweep. Those of an unlimited one are the seeds that it has run.
+pub(super) fn covered_seeds(stored: &StoredSweep) -> Range<u64> {
+    if stored.header.is_unlimited() { finished_seeds(stored) } else { stored.header.seeds() }
+}
+
+/// Returns the seeds whose results a file holds.
+pub(super) fn finished_seeds(stored: &StoredSweep) -> Range<u64> {
+    let first = stored.header.first_seed;
+    first..stored.progress.as_ref().map_or(first, |progress| progress.next_seed)
+}
+
+/// Reads the file to resume, if there is one. Fails if this build does not have its generator.
+fn read_resumed(options: &Options) -> Result<Option<StoredSweep>, Error> {
+    let Storage::Resume(path) = &options.storage else { return Ok(None) };
+    let stored = StoredSweep::read(path)?;
+    if let Some(stored) = &stored {
+        stored.header.ensure_generator()?;
+    }
+    Ok(stored)
+}
+
+/// Reads the file at `path` if it holds this sweep in full, and fails if it holds anything else. Returns `None`
+/// unless `path` is a non-empty regular file.
+fn read_finished(path: &Path, header: &Header) -> Result<Option<StoredSweep>, Error> {
+    let Some(stored) = StoredSweep::read_existing_output(path)? else { return Ok(None) };
+    let (old, path) = (&stored.header, path.to_owned());
+    let same_seeds = (old.seeds(), old.shard) == (header.seeds(), header.shard);
+    if let Some(mismatch) =
+        header.mismatch(old).or((!same_seeds).then(|| Mismatch::Seeds(covered_seeds(&stored))))
+    {
+        return Err(Error::DifferentSweep { path, mismatch });
+    }
+    match (&stored.progress, &stored.corruption) {
+        // The file does not record its time, so a longer search would pass on the seeds of a shorter one.
+        (Some(progress), _) if progress.is_complete && old.is_unlimited() => {
+            let reason = "it already holds a search that was limited by time\nhint: add seeds with `--resume` and `--time`";
+            Err(Error::Invalid { path, reason: reason.to_owned() })
+        }
+        (Some(progress), _) if progress.is_complete => Ok(Some(stored)),
+        (None, Some(reason)) => {
+            Err(Error::Invalid { path, reason: format!("{reason}\nhint: restore the file from a backup") })
+        }
+        _ => Err(Error::Unfinished(path)),
+    }
+}

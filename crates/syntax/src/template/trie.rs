@@ -1,0 +1,194 @@
+//! Finds the template that fits a record.
+//!
+//! The result depends only on the trie and the text, so another thread can compute it before the reader gets there.
+
+use std::sync::{Arc, Mutex, PoisonError};
+
+use super::{Capture, Class, Hole, Slots};
+
+/// The index of an edge that does not exist.
+const NO_EDGE: usize = usize::MAX;
+
+/// The most bytes of a literal text on one edge. They are compared at once.
+const EDGE_BYTES: usize = size_of::<u128>();
+
+/// What follows the literal text of an edge.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Sequel {
+    MoreText,
+    Hole(Class, usize),
+    End,
+}
+
+#[derive(Clone)]
+struct Edge {
+    /// The literal text, and the mask that selects its bytes.
+    literal: u128,
+    mask: u128,
+    length: usize,
+    sequel: Sequel,
+    /// The first edge to try after this one, or the index of the plan at the end of a record.
+    next: usize,
+    /// The edge to try if this one does not fit.
+    alternative: usize,
+}
+
+/// A record that fits a template.
+#[derive(Clone, Default)]
+pub(super) struct Match {
+    /// The end of the previous record, and of this one.
+    pub(super) start: usize,
+    pub(super) end: usize,
+    pub(super) plan: usize,
+    pub(super) slots: Slots,
+}
+
+/// Templates that share their common beginnings. A record starts at the first edge.
+#[derive(Clone, Default)]
+pub(super) struct Trie {
+    edges: Vec<Edge>,
+}
+
+/// Returns at most [`EDGE_BYTES`] bytes as a number, padded with zeros.
+#[cold]
+fn padded(bytes: &[u8]) -> u128 {
+    let mut chunk = [0; EDGE_BYTES];
+    chunk[..bytes.len()].copy_from_slice(bytes);
+    u128::from_le_bytes(chunk)
+}
+
+impl Trie {
+    pub(super) fn len(&self) -> usize {
+        self.edges.len()
+    }
+
+    /// Adds the template of the record that extends from `start` to the end of `text`. Returns the index of its plan,
+    /// which is `plan` if the template is new.
+    pub(super) fn insert(&mut self, text: &[u8], start: usize, holes: &[Hole], plan: usize) -> usize {
+        let size = self.len();
+        let mut edge = 0;
+        let mut at = start;
+        let parts = holes.iter().map(|hole| (hole.at..hole.end, Sequel::Hole(hole.class, hole.slot)));
+        for (gap, sequel) in parts.chain([(text.len()..text.len(), Sequel::End)]) {
+            // A hole never follows a full edge, because an edge with the same text and no hole would hide it.
+            while gap.start - at >= EDGE_BYTES {
+                edge = self.follow(edge, &text[at..at + EDGE_BYTES], Sequel::MoreText);
+                at += EDGE_BYTES;
+            }
+            edge = self.follow(edge, &text[at..gap.start], sequel);
+            at = gap.end;
+        }
+        let Some(last) = self.edges[size..].last_mut() else { return edge };
+        last.next = plan;
+        plan
+    }
+
+    /// Returns where an edge leads, after adding it unless it is `first` or one of its alternatives.
+    fn follow(&mut self, first: usize, bytes: &[u8], sequel: Sequel) -> usize {
+        let literal = padded(bytes);
+        let length = bytes.len();
+        let new = self.len();
+        let mut index = first;
+        while let Some(edge) = self.edges.get_mut(index) {
+            if edge.literal == literal && edge.length == length && edge.sequel == sequel {
+                return edge.next;
+            }
+            if edge.alternative == NO_EDGE {
+                edge.alternative = new;
+            }
+            index = edge.alternative;
+        }
+
+        let mask = padded(&[u8::MAX; EDGE_BYTES][..length]);
+        self.edges.push(Edge { literal, mask, length, sequel, next: new + 1, alternative: NO_EDGE });
+        new + 1
+    }
+
+    /// Returns whether the record after offset `start` fits a template, and describes it in `found`.
+    pub(super) fn recognize(&self, text: &[u8], start: usize, found: &mut Match) -> bool {
+        let text = &text[start..text.len().min(start + usize::from(u16::MAX))];
+        #[allow(clippy::cast_possible_truncation)] // the text is short enough
+        let offset = |rest: &[u8]| (text.len() - rest.len()) as u16;
+
+        let mut rest = text;
+        let mut index = 0;
+        while let Some(edge) = self.edges.get(index) {
+            index = edge.alternative;
+            let head = rest.first_chunk().map_or_else(|| padded(rest), |&head| u128::from_le_bytes(head));
+            if head & edge.mask != edge.literal {
+                continue;
+            }
+            let Some(after) = rest.get(edge.length..) else { continue };
+
+            match edge.sequel {
+                Sequel::MoreText => rest = after,
+                Sequel::Hole(class, slot) => {
+                    let Some((length, number)) = class.read(after) else { continue };
+                    rest = &after[length..];
+                    found.slots[slot] = Capture { at: offset(after), end: offset(rest), number, class };
+                }
+                Sequel::End => {
+                    found.start = start;
+                    found.end = start + usize::from(offset(after));
+                    found.plan = edge.next;
+                    return true;
+                }
+            }
+            index = edge.next;
+        }
+        false
+    }
+}
+
+/// The templates that a reader has learned, for the thread that reads ahead of it.
+#[derive(Default)]
+pub struct SharedTrie(Mutex<Arc<Trie>>);
+
+impl SharedTrie {
+    pub(super) fn publish(&self, trie: &Arc<Trie>) {
+        *self.0.lock().unwrap_or_else(PoisonError::into_inner) = Arc::clone(trie);
+    }
+}
+
+/// Records of a block that fit the templates of `trie`, in order.
+#[derive(Default)]
+pub(crate) struct Matches {
+    trie: Arc<Trie>,
+    found: Vec<Match>,
+}
+
+impl Matches {
+    pub(crate) fn clear(&mut self) {
+        self.found.clear();
+    }
+
+    /// Finds the records of a block, given that they end where its lines do. The reader never asks for a wrong guess.
+    pub(crate) fn find(&mut self, text: &str, shared: &SharedTrie) {
+        self.trie = Arc::clone(&shared.0.lock().unwrap_or_else(PoisonError::into_inner));
+        let mut found = Match::default();
+        let mut at = 0;
+        while let Some(distance) = text[at..].find('\n') {
+            // Depending on the syntax, a record ends before or after its line break.
+            let line_end = at + distance;
+            at = line_end + 1;
+            for mut start in [text[..line_end].trim_end_matches('\r').len(), at] {
+                while self.trie.recognize(text.as_bytes(), start, &mut found) {
+                    self.found.push(found.clone());
+                    start = found.end;
+                }
+                if start > at {
+                    at = start;
+                    break;
+                }
+            }
+        }
+    }
+
+    /// Returns the records from offset `start` on, if they were found with `trie`.
+    pub(super) fn starting_at(&self, start: usize, trie: &Arc<Trie>) -> &[Match] {
+        if !Arc::ptr_eq(&self.trie, trie) {
+            return &[];
+        }
+        &self.found[self.found.partition_point(|found| found.start < start)..]
+    }
+}
