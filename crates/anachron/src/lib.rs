@@ -108,7 +108,7 @@ pub mod studies;
 pub mod sweeps;
 #[cfg(feature = "simulation")]
 #[doc(hidden)] // only for `anachron-cli`
-pub use anachron_output::text_file;
+pub use anachron_files::text_file;
 pub mod types;
 
 #[doc(inline)]

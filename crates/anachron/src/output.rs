@@ -26,7 +26,7 @@
 //! - An output replaces only a file that Anachron has written: see `ownership.rs`.
 //! - Pipes and devices are written directly. `/dev/stdout` is appended to.
 
-pub use anachron_output::{
+pub use anachron_files::{
     Error, IMAGE_EXTENSIONS, Kind, LEDGER, OutputFile, Outputs, Rejection, Staged, Writer, check_directory,
     display_path, write_numbered,
 };

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::fs;
 use std::path::Path;
 
-use anachron_output::sha256::sha256;
+use anachron_files::sha256::sha256;
 
 use super::{Error, migrate};
 

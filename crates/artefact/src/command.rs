@@ -7,7 +7,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use anachron_loader::scenario_files;
 pub(crate) use anachron_loader::split_words;
-use anachron_output::LEDGER;
+use anachron_files::LEDGER;
 
 use super::policy::{Approved, ParsedCommand, approve};
 use super::sandbox::{Sandbox, delay_files};

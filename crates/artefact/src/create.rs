@@ -8,9 +8,9 @@ use std::path::Path;
 use std::sync::atomic::AtomicBool;
 
 use anachron_experiment::ENGINE;
-use anachron_output as output;
-use anachron_output::Outputs;
-use anachron_output::sha256::sha256;
+use anachron_files as output;
+use anachron_files::Outputs;
+use anachron_files::sha256::sha256;
 
 use super::command::Command;
 use super::sandbox::{Sandbox, read_inside};
@@ -81,7 +81,7 @@ impl Artefact {
         interrupted: &AtomicBool,
         mut observer: impl FnMut(Progress<'_>),
     ) -> Result<Self, Error> {
-        let text = anachron_output::text_file::read(figure_list).map_err(Error::reading(figure_list))?;
+        let text = anachron_files::text_file::read(figure_list).map_err(Error::reading(figure_list))?;
         let list = parse_list(&text, executable)
             .map_err(|reason| Error::Invalid { path: figure_list.to_owned(), reason })?;
         if directory.is_file() || fs::read_dir(directory).is_ok_and(|mut entries| entries.next().is_some()) {

@@ -19,8 +19,8 @@ use std::sync::atomic::AtomicBool;
 
 use anachron_experiment::ENGINE;
 use anachron_loader::MissingGenerator;
-use anachron_output as output;
-use anachron_output::display_path;
+use anachron_files as output;
+use anachron_files::display_path;
 use anachron_sorted::SortedMap;
 pub use command::Executable;
 pub use compare::Differences;

@@ -58,7 +58,7 @@ pub(super) fn delay_files(root: &Path, scenario: &str) -> Result<Vec<String>, Er
     if !root.join(scenario).is_file() {
         return Ok(Vec::new());
     }
-    let bytes = anachron_output::text_file::decode(read_inside(root, scenario)?);
+    let bytes = anachron_files::text_file::decode(read_inside(root, scenario)?);
     let text = anachron_scenario::strip_comments(&String::from_utf8_lossy(&bytes));
     let resolve = |name: &str| {
         check_path(name)

@@ -143,7 +143,7 @@ impl SingleRun<'_> {
         if let Some(program) = self.program.to_program()? {
             evaluator = program.evaluator(&evaluator, style)?;
         }
-        row.case_name(seed, &evaluator).map(OsString::from).ok_or_else(|| {
+        row.case_name(seed, &evaluator.context()).map(OsString::from).ok_or_else(|| {
             CliError::usage(format!("this executable cannot run the mode `{}`", row.label()))
                 .with_hint("use the one that ran the campaign, and repeat its `--bin` if it had one")
         })

@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use std::path::PathBuf;
 
 use anachron_environment::Fault;
-use anachron_output::display_path;
+use anachron_files::display_path;
 use anachron_report::number::{count, thousands};
 use anachron_report::text::{paragraph, sanitize};
 use anachron_report::{Style, jsonl};

@@ -11,7 +11,7 @@ use anachron_experiment::assess::{self, Assessment, Evidence, Kind};
 use anachron_experiment::watch::InvariantViolation;
 use anachron_history_check::check::{Report, Verdict};
 use anachron_history_check::cluster_support;
-use anachron_output::display_path;
+use anachron_files::display_path;
 use anachron_report::notice::Notice;
 use anachron_run::Status;
 use anachron_scenario::Scenario;

@@ -5,8 +5,8 @@ use std::path::{Path, PathBuf};
 use std::sync::atomic::AtomicBool;
 use std::sync::{Arc, Mutex, PoisonError};
 
-use anachron_output::sha256::sha256;
-use anachron_output::{display_path, write_numbered};
+use anachron_files::sha256::sha256;
+use anachron_files::{display_path, write_numbered};
 use anachron_sorted::SortedMap;
 use anachron_sweep as sweeps;
 use anachron_sweep::{Repeat, Results, SavedCase, Sweep};

@@ -5,7 +5,7 @@ use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering};
 
 use anachron_experiment::assess::{Assessment, Finding};
 use anachron_experiment::shrink::{Settings, shrink_schedule};
-use anachron_output::marks::SHRUNK_CLUSTER;
+use anachron_files::marks::SHRUNK_CLUSTER;
 use anachron_scenario::Scenario;
 
 use super::{ClusterRun, Error, RunOptions};

@@ -19,7 +19,7 @@ use anachron_history::Names;
 use anachron_sorted::SortedMap;
 use anachron_syntax::edn::set_elements;
 use anachron_syntax::error::{ParseResult, RawError};
-use anachron_syntax::literals::parse_steps;
+use anachron_syntax::literals;
 use anachron_vocabulary::{Operation, Outcome, Reply, Step, Value};
 
 use super::aliases::parse_outcome_word;
@@ -172,7 +172,7 @@ fn parse_transaction(value: &Value, at: usize, registers: &mut Registers) -> Par
 }
 
 fn parse_steps(value: &Value, at: usize) -> ParseResult<Vec<RawStep<&Value>>> {
-    parse_steps(value).ok_or_else(|| {
+    literals::parse_steps(value).ok_or_else(|| {
         RawError::expected(
             at,
             "transaction steps such as `[:r KEY nil]`, `[:w KEY VALUE]` or `[:append KEY VALUE]`",

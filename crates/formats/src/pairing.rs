@@ -488,7 +488,7 @@ impl EventCollector {
             time,
             consumer: Consumer { was_rebalanced: event.extras.was_rebalanced, ..self.consumer(client) },
         };
-        match list.as_ref().and_then(steps::parse) {
+        match list.as_ref().and_then(anachron_syntax::literals::parse_steps) {
             Some(parsed) => self.push_client_event(&parsed, || event),
             None => self.push_client_event(steps, || event),
         };

@@ -13,8 +13,10 @@
 //!
 //! A line is supported only if it is a read, write, enqueue or dequeue with the native field names of
 //! `anachron-formats`, and its values are integers, strings or `null`. This reader interprets such
-//! a line exactly as [`parse`](anachron_formats::parse()) does, and shares its JSON tokenizer. All other lines, and all
+//! a line exactly as that crate's `parse` does, and shares its JSON tokenizer. All other lines, and all
 //! error messages, are left to `parse`.
+
+mod flat;
 
 use anachron_vocabulary::Value;
 

@@ -14,8 +14,7 @@
 mod compact;
 pub mod elements;
 mod kinds;
-mod names;
-mod record;
+pub mod record;
 mod responses;
 mod servers;
 pub mod shell;
@@ -23,9 +22,9 @@ pub mod staleness;
 pub mod stores;
 mod successes;
 
+pub use anachron_syntax::names::Names;
 pub use compact::{CompactEffect, CompactOperation, CompactReader};
 pub use kinds::{Kinds, is_observer, returns_element};
-pub use names::Names;
 pub use record::{History, Malformed, Record, TimeUnit, Timestamp};
 pub use responses::{ResponseStats, describe_unanswered, unanswered_clients};
 pub use servers::Servers;

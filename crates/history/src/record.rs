@@ -99,7 +99,6 @@ pub struct History {
 
 /// An error indicating that a history is not well-formed.
 #[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
-#[non_exhaustive]
 pub enum Malformed {
     /// An operation ended before it was called.
     #[error("operation {} returns before it is called", .0.0)]
@@ -159,7 +158,7 @@ impl History {
         10_i64.pow(self.time_decimals)
     }
 
-    pub(crate) fn set_time_scale(&mut self, scale: i64) {
+    pub fn set_time_scale(&mut self, scale: i64) {
         self.time_decimals = scale.ilog10();
     }
 
@@ -228,7 +227,7 @@ impl History {
 
 /// Each client's latest operation, which is tracked to detect overlaps in a single pass.
 #[derive(Default)]
-pub(crate) struct ClientOrder {
+pub struct ClientOrder {
     latest: Vec<Option<Latest>>,
 }
 
@@ -240,7 +239,7 @@ struct Latest {
 
 /// The relation of an operation to its client's previous operation.
 #[derive(PartialEq, Eq, Debug)]
-pub(crate) enum OrderCheck {
+pub enum OrderCheck {
     /// The previous operation has returned, or never will.
     InOrder,
     /// The operation sorts before the previous one, so a single pass is inconclusive.
@@ -254,7 +253,7 @@ impl ClientOrder {
     ///
     /// Memory use is proportional to the highest client ID, so IDs should be dense.
     #[inline]
-    pub(crate) fn push(&mut self, record: &Record, tag: usize) -> OrderCheck {
+    pub fn push(&mut self, record: &Record, tag: usize) -> OrderCheck {
         let index = record.client.index();
         if index >= self.latest.len() {
             self.latest.resize_with(index + 1, || None);
@@ -274,7 +273,7 @@ impl ClientOrder {
 }
 
 /// Formats `number / scale` without trailing zeros. The scale is a power of 10.
-pub(crate) fn decimal(number: i64, scale: i64) -> String {
+pub fn decimal(number: i64, scale: i64) -> String {
     let sign = if number < 0 { "-" } else { "" };
     let digits = scale.ilog10() as usize;
     let text =

@@ -16,7 +16,7 @@ use super::scripts::{self, LECTURE_SCRIPTS, OTHER_SCRIPTS};
 use super::{BuiltIn, CATALOGUE, Error, INJECTED_BUGS, Source};
 
 /// The theme of the scripts that belong to the course.
-pub(crate) const LECTURE_THEME: &str = "The lecture's scripts, in its order";
+pub const LECTURE_THEME: &str = "The lecture's scripts, in its order";
 
 /// The tables of scenarios, each with the theme of all its scenarios unless each has its own. The published experiments are
 /// left out. They measure figures, which `reproduce` checks.
@@ -42,7 +42,7 @@ pub fn built_in_sources() -> Result<Vec<Source>, Error> {
 
 /// Like [`built_in_sources`], but looks up each variant's strategy in `strategies`. If there are any `filters`, it does not
 /// parse the scenarios that none of them can select, by describing the scenario or as a part of `SCENARIO/VARIANT`.
-pub(crate) fn built_in_sources_matching(
+pub fn built_in_sources_matching(
     strategies: &'static [StrategyEntry],
     filters: &[&str],
 ) -> Result<Vec<Source>, Error> {
@@ -91,7 +91,7 @@ pub(crate) struct KnownViolation {
 ///
 /// This decodes only the strategies and verdicts of a file, and skips the rest. That needs plain JSON without shorthands, which a
 /// test checks.
-pub(crate) fn known_violations(strategy: &str) -> Vec<KnownViolation> {
+pub fn known_violations(strategy: &str) -> Vec<KnownViolation> {
     #[derive(Deserialize)]
     struct File {
         variants: Vec<Variant>,

@@ -38,13 +38,13 @@ impl MissingGenerator {
     }
 
     /// Returns the removed generator of a case such as `chaos1-abd-3`, or of its bare name.
-    pub(crate) fn of_case(id: &str) -> Option<Self> {
+    pub fn of_case(id: &str) -> Option<Self> {
         let name = id.split('-').next()?;
         Self::REMOVED.contains(&name).then(|| Self::named(name))
     }
 
     /// Describes something that [`Self::LAST_RELEASE`] was the last to have.
-    pub(crate) fn removed(description: &str) -> Self {
+    pub fn removed(description: &str) -> Self {
         Self { description: description.to_owned(), is_removed: true }
     }
 
@@ -132,7 +132,7 @@ impl Named {
     }
 }
 
-pub(crate) fn chaos_runner(source: &Source, variant: &Variant) -> Result<Runner<'static>, Error> {
+pub fn chaos_runner(source: &Source, variant: &Variant) -> Result<Runner<'static>, Error> {
     source.refuse_steps("`--chaos`", "it draws its own clients and faults")?;
     if source.experiment(variant)?.simulation_settings().benchmark {
         return Err(Error::Flag(
@@ -180,7 +180,7 @@ pub(super) fn named_paths(source: &Source, variant: &Variant) -> Vec<String> {
 }
 
 /// Lists what every seed has in common although the user has not named it. Returns `None` unless the workload is random.
-pub(crate) fn held_fixed(source: &Source) -> Option<String> {
+pub fn held_fixed(source: &Source) -> Option<String> {
     let scenario = &source.scenario;
     let is_random = scenario.clients.iter().any(|client| matches!(client.workload, Workload::Generated(_)));
     let against = with_stated_checks(None, scenario, &scenario.variants[0]).checked_against();
@@ -201,7 +201,7 @@ pub(crate) fn held_fixed(source: &Source) -> Option<String> {
 }
 
 /// Lists the named settings that can take a strategy outside its assumptions.
-pub(crate) fn named_assumptions(source: &Source) -> Vec<&'static str> {
+pub fn named_assumptions(source: &Source) -> Vec<&'static str> {
     let named: Vec<String> =
         source.scenario.variants.iter().flat_map(|variant| named_paths(source, variant)).collect();
     let parts = [
@@ -220,7 +220,7 @@ pub(crate) fn named_assumptions(source: &Source) -> Vec<&'static str> {
         .collect()
 }
 
-pub(crate) fn undrawable(seed: u64, error: &dyn Display) -> Error {
+pub fn undrawable(seed: u64, error: &dyn Display) -> Error {
     Error::Flag(format!(
         "`--chaos` drew an invalid scenario for seed {seed}: {error}\nhint: set the field yourself, so that it is not drawn"
     ))

@@ -77,7 +77,7 @@ fn ensure_few_rows(source: &Source, parameters: &[(&str, &[Json])], variants: us
 
 /// Checks that no varied parameter overrides an earlier one in any of `variants`, whose rows would then be mislabelled. Each
 /// parameter is a name and its values, of which a list of presets may have none. Also fails if there are too many rows.
-pub(crate) fn ensure_independent(
+pub fn ensure_independent(
     source: &Source,
     parameters: &[(&str, &[Json])],
     variants: &[&str],

@@ -22,7 +22,7 @@ use super::overrides::dotted;
 pub type Delays = BTreeMap<String, Vec<String>>;
 
 /// The source of the delays that overrides name.
-pub(crate) enum DelayFiles {
+pub enum DelayFiles {
     /// The file system. This holds what has been read from it, which a sweep saves.
     Read(Mutex<Delays>),
     /// The copies in a sweep file. That may be untrusted, so the paths that it names are never opened.
@@ -36,7 +36,7 @@ impl Default for DelayFiles {
 }
 
 impl DelayFiles {
-    pub(crate) fn contents(&self) -> Delays {
+    pub fn contents(&self) -> Delays {
         match self {
             Self::Read(read) => read.lock().unwrap_or_else(PoisonError::into_inner).clone(),
             Self::Saved(saved) => saved.clone(),
@@ -135,7 +135,7 @@ fn file_reference(text: &str) -> Option<(&str, &str)> {
 
 /// Returns the delays in a file, each with a unit.
 fn read_delays(path: &Path) -> Result<Vec<String>, Error> {
-    let text = anachron_output::text_file::read(path)
+    let text = anachron_files::text_file::read(path)
         .map_err(|source| Error::Read { path: path.to_owned(), source })?;
     let mut delays = Vec::new();
     for (line, content) in (1..).zip(text.lines()) {

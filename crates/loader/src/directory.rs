@@ -100,7 +100,7 @@ fn is_scenario(file: &Path) -> bool {
         Scenario::parse(&text).is_ok()
     };
     file.metadata().is_ok_and(|metadata| metadata.len() <= MAX_MISNAMED_BYTES)
-        && anachron_output::text_file::read(file).is_ok_and(parses)
+        && anachron_files::text_file::read(file).is_ok_and(parses)
 }
 
 /// `visited` holds the real paths of the directories so far, because symbolic links can form a cycle.
@@ -135,7 +135,7 @@ fn other_json(file: &Path) -> Option<Vec<Json>> {
     if file.extension().is_some_and(|extension| extension.eq_ignore_ascii_case("steps")) {
         return None;
     }
-    let text = anachron_output::text_file::read(file).ok()?;
+    let text = anachron_files::text_file::read(file).ok()?;
     let values: Vec<Json> =
         Deserializer::from_str(&strip_comments(&text)).into_iter().map_while(Result::ok).collect();
     let first = values.first()?;

@@ -9,13 +9,13 @@ use super::Source;
 use super::chaos::named_paths;
 
 /// A seed that no sweep runs, because ranges exclude their end.
-pub(crate) const PLACEHOLDER_SEED: u64 = u64::MAX;
+pub const PLACEHOLDER_SEED: u64 = u64::MAX;
 const PLACEHOLDER_FINGERPRINT: Fingerprint = Fingerprint(0);
 
 /// The sources that one grid has embedded, by address, each with the index of its text. Preparing that text again for every
 /// variant would take quadratic time.
 #[derive(Default)]
-pub(crate) struct EmbeddedSources<'a>(Vec<(&'a Source, usize)>);
+pub struct EmbeddedSources<'a>(Vec<(&'a Source, usize)>);
 
 impl<'a> EmbeddedSources<'a> {
     fn find_or_add(&mut self, source: &'a Source, grid: &mut Grid) -> usize {
@@ -34,7 +34,7 @@ impl<'a> EmbeddedSources<'a> {
 }
 
 /// Returns a variant as a subject of `grid`, to which it adds the scenario if the browser can run it.
-pub(crate) fn grid_subject<'a>(
+pub fn grid_subject<'a>(
     source: &'a Source,
     variant: &Variant,
     is_chaos: bool,
@@ -65,7 +65,7 @@ pub(crate) fn grid_subject<'a>(
 }
 
 /// Returns this scenario, or one with fewer variants, as strict JSON.
-pub(crate) fn embedded_text(source: &Source, scenario: &Scenario) -> String {
+pub fn embedded_text(source: &Source, scenario: &Scenario) -> String {
     // Injected bugs are not in the document, so serialize the scenario again if it differs.
     let is_current = match &source.stated {
         Some(stated) if stated.id == scenario.id => **stated == *scenario,
@@ -76,7 +76,7 @@ pub(crate) fn embedded_text(source: &Source, scenario: &Scenario) -> String {
 }
 
 /// Generalizes the replay command of [`PLACEHOLDER_SEED`] to any seed.
-pub(crate) fn replay_template(command: &str) -> Option<ReplayTemplate> {
+pub fn replay_template(command: &str) -> Option<ReplayTemplate> {
     let (start, rest) = command.split_once(&format!(" --seed {PLACEHOLDER_SEED}"))?;
     let rest = rest.replacen(&format!(" --expect-run {PLACEHOLDER_FINGERPRINT}"), "", 1);
     // Whatever follows `--engine N` may be a program's arguments, or a comment.

@@ -16,7 +16,7 @@ use anachron_strategies::mode::{Cluster, Crashes};
 use anachron_strategies::names::mode_size;
 use serde_json::{Value as Json, json};
 use strategies::Choice;
-pub(crate) use strategies::possible_modes;
+pub use strategies::possible_modes;
 pub use strategies::replaced_options;
 
 use super::chaos::Named;

@@ -14,7 +14,7 @@ mod chaos;
 mod conflicts;
 mod delays;
 mod directory;
-pub(crate) mod embedded;
+pub mod embedded;
 mod error;
 mod flag_lists;
 mod flags;
@@ -32,38 +32,49 @@ pub use anachron_experiment::campaign::CHAOS_VERSION;
 pub use anachron_scenario::counts;
 pub use anachron_scenario::{Change, ExpectedVerdict, ScenarioError, parse_duration};
 use anachron_scenario::{Scenario, ScenarioErrors};
-pub(crate) use built_in::{LECTURE_THEME, built_in_sources_matching, known_violations};
+pub use built_in::LECTURE_THEME;
+pub use built_in::built_in_sources_matching;
+pub use built_in::known_violations;
 pub use built_in::{built_in_ids, built_in_sources};
 pub use chaos::MissingGenerator;
-pub(crate) use chaos::{chaos_runner, held_fixed, named_assumptions, undrawable};
-pub(crate) use conflicts::ensure_independent;
+pub use chaos::chaos_runner;
+pub use chaos::held_fixed;
+pub use chaos::named_assumptions;
+pub use chaos::undrawable;
+pub use conflicts::ensure_independent;
 pub use conflicts::overridden_flags;
 pub use delays::{Delays, delay_files};
 pub use directory::{check_extension, is_path, scenario_files};
 pub use error::{Error, Suggestion};
 pub use flag_lists::{FlagList, is_list_overridden, side_effects_of_flag, source_of_flag_lists};
-pub(crate) use flags::possible_modes;
+pub use flags::possible_modes;
 pub use flags::{Flags, replaced_options};
 pub use names::{closest, did_you_mean, name_after_file, related};
 pub use number::Number;
-pub(crate) use operator::{failover_hint, missing_promotion, without_operator_of_flags};
-pub(crate) use overrides::{PROGRAM_ARGUMENT, inline_delays, varied_change};
+pub use operator::failover_hint;
+pub use operator::missing_promotion;
+pub use operator::without_operator_of_flags;
+pub use overrides::PROGRAM_ARGUMENT;
+pub use overrides::inline_delays;
+pub use overrides::varied_change;
 pub use overrides::{changeable_fields, varies_program_argument};
-pub(crate) use program::{PROGRAM_STRATEGY, ProgramInfo};
+pub use program::PROGRAM_STRATEGY;
+pub use program::ProgramInfo;
 pub use shell::{quote, quote_path};
-pub(crate) use shell::{split_quoted, split_words};
-pub(crate) use source::strategy_warning;
+pub use shell::split_quoted;
+pub use shell::split_words;
+pub use source::strategy_warning;
 pub use source::{Source, ensure_memory};
 
 /// The JSON Schema of scenario files.
 pub const SCHEMA: &str = embedded!("scenarios/schema.json");
 
 /// The list of the published figures that the built-in scenarios reproduce.
-pub(crate) const FIGURES: &str = embedded!("scenarios/published/figures.json");
+pub const FIGURES: &str = embedded!("scenarios/published/figures.json");
 
 /// The top-level fields, in canonical form, that cannot affect a run or its verdict. All other fields are
 /// assumed to affect them.
-pub(crate) const DESCRIPTION_FIELDS: [&str; 15] = [
+pub const DESCRIPTION_FIELDS: [&str; 15] = [
     "$schema",
     "number",
     "title",

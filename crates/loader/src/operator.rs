@@ -25,7 +25,7 @@ use super::{Error, Source, quote};
 const IDLE_REASON: &str = "A random fault may have stopped that node.";
 
 /// A command that makes a follower the leader.
-pub(crate) struct Promotion {
+pub struct Promotion {
     node: String,
     /// The time, as a file has it.
     at: String,
@@ -42,7 +42,7 @@ impl Promotion {
     }
 
     /// Returns the changes that give this command to the variant with an index.
-    pub(crate) fn changes(&self, variant: usize) -> [Change; 2] {
+    pub fn changes(&self, variant: usize) -> [Change; 2] {
         [
             self.to_change(format!("variants.{variant}.operator")),
             Change { path: format!("allow_idle.{}", self.name()), value: IDLE_REASON.into() },
@@ -74,7 +74,7 @@ fn promotion(source: &Source, variant: &Variant) -> Option<Promotion> {
 }
 
 /// Returns the promotion that a variant lacks, if it has manual failover, random faults and no commands.
-pub(crate) fn missing_promotion(source: &Source, variant: &Variant) -> Option<Promotion> {
+pub fn missing_promotion(source: &Source, variant: &Variant) -> Option<Promotion> {
     let promotion = promotion(source, variant)?;
     let is_missing =
         source.scenario.operator_for(variant).is_empty() && source.scenario.fault_plan.has_recurring();
@@ -85,7 +85,7 @@ pub(crate) fn missing_promotion(source: &Source, variant: &Variant) -> Option<Pr
 ///
 /// There is none if the strategy needs no operator. Nor is there for fixed operations under fixed faults, which show the outage
 /// that they describe.
-pub(crate) fn failover_hint(source: &Source, variant: &Variant) -> Option<String> {
+pub fn failover_hint(source: &Source, variant: &Variant) -> Option<String> {
     let promotion = promotion(source, variant)?;
     let scenario = &source.scenario;
     let has_random_workload =
@@ -133,7 +133,7 @@ pub(super) fn before_changes(source: &Source, changes: &[Change]) -> Source {
 }
 
 /// Returns the scenario without the promotions that it has got from its flags.
-pub(crate) fn without_operator_of_flags(source: &Source) -> Cow<'_, Source> {
+pub fn without_operator_of_flags(source: &Source) -> Cow<'_, Source> {
     if source.added_promotions.is_empty() {
         return Cow::Borrowed(source);
     }

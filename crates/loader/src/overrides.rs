@@ -13,7 +13,7 @@ use super::{Error, Flags, Number, PROGRAM_STRATEGY, Source, delays};
 const MAX_LISTED_PATHS: usize = 24;
 
 /// The description of an option that stands for an argument of a node program.
-pub(crate) const PROGRAM_ARGUMENT: &str = "An argument of the program";
+pub const PROGRAM_ARGUMENT: &str = "An argument of the program";
 
 /// The fields whose values are data or references, even if they look like numbers.
 const DATA_FIELDS: [&str; 5] = ["arg", "key", "keys", "name", "label"];
@@ -105,12 +105,12 @@ pub fn varies_program_argument(source: &Source, name: &str) -> bool {
 }
 
 /// Returns a change with the contents of the delay files that it names, or `None` if it names none.
-pub(crate) fn inline_delays(source: &Source, change: &Change) -> Result<Option<Change>, Error> {
+pub fn inline_delays(source: &Source, change: &Change) -> Result<Option<Change>, Error> {
     delays::inline_change(change, &source.delay_files, source.path.as_deref().unwrap_or("".as_ref()))
 }
 
 /// Returns the change for one value of a varied parameter, whose name is a path, a list of settings or a flag such as `loss`.
-pub(crate) fn varied_change(source: &Source, name: &str, value: &Json) -> Result<Change, Error> {
+pub fn varied_change(source: &Source, name: &str, value: &Json) -> Result<Change, Error> {
     let is_taken = source.scenario.presets.contains_key(name) || name == "clients" && !value.is_number();
     let flag = Flags::default().fields().into_iter().find(|(flag, ..)| *flag == name && !is_taken);
     if flag.is_none()

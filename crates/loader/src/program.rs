@@ -5,11 +5,11 @@ use std::path::PathBuf;
 use super::Source;
 
 /// The strategy name under which a variant refers to a node program.
-pub(crate) const PROGRAM_STRATEGY: &str = "program";
+pub const PROGRAM_STRATEGY: &str = "program";
 
 /// The program behind the strategy `program`.
 #[derive(Clone)]
-pub(crate) struct ProgramInfo {
+pub struct ProgramInfo {
     /// The end of a command line that selects the program, with a leading space.
     pub command: String,
     /// The executable, and the files that its arguments name.

@@ -22,7 +22,7 @@ fn has_windows_shell() -> bool {
 }
 
 /// Splits words that [`quote`] has quoted.
-pub(crate) fn split_quoted(text: &str) -> Option<Vec<String>> {
+pub fn split_quoted(text: &str) -> Option<Vec<String>> {
     if has_windows_shell() { Some(split_windows(text.trim_start())) } else { split_words(text).ok() }
 }
 
@@ -36,7 +36,7 @@ pub fn quote_path(path: &Path, style: Style) -> String {
 
 /// Splits a line into words, much as a POSIX shell does. Quotes group words, and a backslash outside single quotes escapes the
 /// next character. Nothing is expanded.
-pub(crate) fn split_words(line: &str) -> Result<Vec<String>, String> {
+pub fn split_words(line: &str) -> Result<Vec<String>, String> {
     let (mut words, mut word, mut quote) = (Vec::new(), None::<String>, None::<char>);
     let mut chars = line.chars();
     while let Some(c) = chars.next() {

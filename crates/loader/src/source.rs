@@ -64,14 +64,14 @@ pub struct Source {
     /// A script as it was written. The text of a changed document is JSON, whose lines the user has never seen.
     pub(super) script: Option<Arc<Document>>,
     /// The options that a replay command needs, each with a leading space.
-    pub(crate) options: String,
+    pub options: String,
     /// The node program that the strategy `program` refers to.
     pub(crate) program: Option<ProgramInfo>,
     pub(super) named: Named,
     /// The strategy of the first variant before any change, with which other runs of a script are compared.
-    pub(crate) first_strategy: Strategy,
+    pub first_strategy: Strategy,
     /// The files of delays that overrides have named.
-    pub(crate) delay_files: Arc<DelayFiles>,
+    pub delay_files: Arc<DelayFiles>,
     /// The scenarios of a sweep's other rows, if some flags have several values.
     pub(super) flag_lists: Arc<FlagLists>,
     /// The names of the [commands](super::operator) that flags have added for manual failover.
@@ -176,7 +176,7 @@ impl Source {
     }
 
     /// Wraps a scenario that has no document. It cannot be changed by path, and its errors have no location.
-    pub(crate) fn of_scenario(scenario: Scenario) -> Self {
+    pub fn of_scenario(scenario: Scenario) -> Self {
         Self::new(scenario, Document::default())
     }
 
@@ -208,7 +208,7 @@ impl Source {
     fn read(path: &Path) -> Result<Self, Error> {
         let name = quote_path(path, Style::default());
         let bytes = fs::read(path).map_err(|source| Error::Read { path: path.to_owned(), source })?;
-        let bytes = anachron_output::text_file::decode(bytes);
+        let bytes = anachron_files::text_file::decode(bytes);
         let text = str::from_utf8(&bytes).map_err(|error| {
             let before = String::from_utf8_lossy(&bytes[..error.valid_up_to()]);
             let line = before.matches('\n').count() + 1;
@@ -229,7 +229,7 @@ impl Source {
     }
 
     /// Parses the copy of a scenario that the sweep file at `path` holds. `id` applies unless the text has one.
-    pub(crate) fn from_copy(
+    pub fn from_copy(
         path: &Path,
         text: String,
         id: &str,
@@ -349,7 +349,7 @@ impl Source {
     }
 
     /// Stops further overrides from reading delay files. They may name only those already read, and the `copies`.
-    pub(crate) fn restrict_delays(&mut self, copies: &Delays) {
+    pub fn restrict_delays(&mut self, copies: &Delays) {
         let mut delays = copies.clone();
         delays.extend(self.delay_files.contents());
         self.delay_files = Arc::new(DelayFiles::Saved(delays));
@@ -391,7 +391,7 @@ impl Source {
     }
 
     /// Replaces the variants without adding to the replay commands.
-    pub(crate) fn replace_variants(&mut self, variants: Vec<Json>) -> Result<(), Error> {
+    pub fn replace_variants(&mut self, variants: Vec<Json>) -> Result<(), Error> {
         let new =
             self.with_changes(&[Change { path: "variants".to_owned(), value: variants.into() }], &[])?;
         self.document = new.document;
@@ -411,20 +411,20 @@ impl Source {
         }
     }
 
-    pub(crate) fn is_from_flags(&self) -> bool {
+    pub fn is_from_flags(&self) -> bool {
         self.named.ignores_document
     }
 
-    pub(crate) fn overridden_paths(&self) -> &BTreeSet<String> {
+    pub fn overridden_paths(&self) -> &BTreeSet<String> {
         &self.named.paths
     }
 
-    pub(crate) fn flag_lists(&self) -> &[FlagList] {
+    pub fn flag_lists(&self) -> &[FlagList] {
         &self.flag_lists.lists
     }
 
     /// Returns the scenario of the row that has these values, or `self` if they are not in its lists.
-    pub(crate) fn for_flag_values(&self, values: &Map<String, Json>) -> &Self {
+    pub fn for_flag_values(&self, values: &Map<String, Json>) -> &Self {
         let index = self.flag_lists().iter().try_fold(0, |index, list| {
             let position = list.values.iter().position(|value| values.get(&list.flag) == Some(value))?;
             Some(index * list.values.len() + position)
@@ -572,12 +572,12 @@ impl Source {
     }
 
     /// Returns whether a variant's strategy has every injected bug, so that the variant can run.
-    pub(crate) fn has_injected_bugs(&self, variant: &Variant) -> bool {
+    pub fn has_injected_bugs(&self, variant: &Variant) -> bool {
         self.injected_bugs.is_empty() || !matches!(self.experiment(variant), Err(Error::UnknownBug { .. }))
     }
 
     /// Returns the shell command that runs a variant with a seed.
-    pub(crate) fn run_command(&self, variant: &Variant, seed: u64) -> String {
+    pub fn run_command(&self, variant: &Variant, seed: u64) -> String {
         let Self { executable, name, options, .. } = self;
         let program_args = self.program_command();
         format!(
@@ -608,7 +608,7 @@ impl Source {
         )
     }
 
-    pub(crate) fn chaos_replay_command(
+    pub fn chaos_replay_command(
         &self,
         variant: &Variant,
         seed: u64,
@@ -618,7 +618,7 @@ impl Source {
     }
 
     /// Returns the shell command that sweeps this scenario with `--chaos`.
-    pub(crate) fn chaos_command(&self) -> String {
+    pub fn chaos_command(&self) -> String {
         format!("{} sweep {}{} --chaos", self.executable, self.name, self.options)
     }
 
@@ -627,7 +627,7 @@ impl Source {
     }
 
     /// Returns the end of each command that runs this scenario. It is empty without a program.
-    pub(crate) fn program_command(&self) -> &str {
+    pub fn program_command(&self) -> &str {
         self.program.as_ref().map_or("", |program| &program.command)
     }
 
@@ -652,7 +652,7 @@ impl Source {
     }
 
     /// Returns whether any caption has a placeholder that is filled in from the run.
-    pub(crate) fn has_placeholders(&self) -> bool {
+    pub fn has_placeholders(&self) -> bool {
         let scenario = &self.scenario;
         let notices = scenario.variants.iter().filter_map(|variant| variant.result.as_ref());
         let mut captions = notices.chain([&scenario.setup, &scenario.result]);
@@ -669,12 +669,12 @@ impl Source {
         }
     }
 
-    pub(crate) fn variant_index(&self, variant: &Variant) -> usize {
+    pub fn variant_index(&self, variant: &Variant) -> usize {
         self.scenario.variants.iter().position(|other| other.name == variant.name).unwrap_or(0)
     }
 
     /// Builds an experiment for this scenario or one derived from it, such as a candidate during shrinking.
-    pub(crate) fn prepare(
+    pub fn prepare(
         &self,
         scenario: &Scenario,
         variant: &Variant,
@@ -683,7 +683,7 @@ impl Source {
     }
 
     /// Returns whether a variant was generated for a node program, so that its expected verdict is only a default.
-    pub(crate) fn has_default_expectation(variant: &Variant) -> bool {
+    pub fn has_default_expectation(variant: &Variant) -> bool {
         variant.result.as_deref() == Some(anachron_scenario::DEPENDS_ON_PROGRAM)
     }
 }
@@ -698,7 +698,7 @@ impl fmt::Debug for Source {
 }
 
 /// Returns a warning if a variant's strategy options are valid but probably a mistake.
-pub(crate) fn strategy_warning(variant: &Variant) -> Option<String> {
+pub fn strategy_warning(variant: &Variant) -> Option<String> {
     option_warning(&variant.strategy)
 }
 

@@ -35,7 +35,7 @@ mod validation;
 use std::path::PathBuf;
 
 pub use anachron_experiment::campaign::Generator;
-use anachron_output::display_path;
+use anachron_files::display_path;
 pub use anachron_vocabulary::Ratio;
 pub use consistency::ConsistencyModel;
 pub use program::Program;

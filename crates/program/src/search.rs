@@ -7,7 +7,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Mutex, OnceLock, PoisonError};
 use std::{env, fs};
 
-use anachron_output::sha256::sha256;
+use anachron_files::sha256::sha256;
 use anachron_report::Style;
 use anachron_run::Status;
 use anachron_sweep as sweeps;

@@ -40,7 +40,7 @@ use std::path::{Path, PathBuf};
 use std::time::{Duration, SystemTime};
 use std::{fs, iter};
 
-use anachron_output::{Error, Outputs, Rejection, Writer};
+use anachron_files::{Error, Outputs, Rejection, Writer};
 
 use super::TestRun;
 

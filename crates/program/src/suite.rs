@@ -28,7 +28,7 @@ use std::io;
 use std::path::{Path, PathBuf};
 
 use anachron_loader::did_you_mean;
-use anachron_output::display_path;
+use anachron_files::display_path;
 use anachron_report::number::count;
 use anachron_report::{Style, verdict};
 pub use grader::{Grader, Grading};
@@ -99,7 +99,7 @@ impl Suite {
     /// Fails if the file cannot be read or is invalid. The error lists every problem found.
     pub fn load(path: impl AsRef<Path>) -> Result<Self, SuiteError> {
         let path = path.as_ref();
-        let text = anachron_output::text_file::read(path)
+        let text = anachron_files::text_file::read(path)
             .map_err(|source| SuiteError::Read { path: path.to_owned(), source })?;
         parse::parse(&text, path).map_err(SuiteError::Invalid)
     }

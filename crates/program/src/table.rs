@@ -6,7 +6,7 @@ use anachron_report::Style;
 use anachron_scenario::{Model, Scenario, Variant};
 use anachron_strategies::mode::{Convergence, Retries};
 use anachron_strategies::{Configure, Mode, OptionDoc, OptionError, Options, Strategy, StrategyEntry};
-use anachron_sweep::evaluator::Evaluator;
+use anachron_studies::Evaluator;
 use anachron_vocabulary::Operation;
 use serde_json::{Value as Json, json};
 
@@ -97,12 +97,11 @@ impl Program {
     /// Fails if the program does not start.
     pub fn evaluator<'a>(&self, base: &Evaluator<'a>, style: Style) -> Result<Evaluator<'a>, Error> {
         let tried = self.clone().run_trial(Workload::LinKv, None, true, base.interrupted, &|_| {})?;
-        Ok(Evaluator {
-            strategies: tried.table(base.strategies, tried.measurements(Workload::LinKv)?),
-            program_command: tried.info(style).command.leak(),
-            program_files: self.info(style).files.leak(),
-            ..*base
-        })
+        let mut evaluator = *base;
+        evaluator.strategies = tried.table(base.strategies, tried.measurements(Workload::LinKv)?);
+        evaluator.program_command = tried.info(style).command.leak();
+        evaluator.program_files = self.info(style).files.leak();
+        Ok(evaluator)
     }
 
     fn table(&self, others: &[StrategyEntry], startup: Measurements) -> &'static [StrategyEntry] {

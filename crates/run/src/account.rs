@@ -108,7 +108,7 @@ fn describe(verdict: VerdictKind, anomaly: Option<AnomalyKind>) -> String {
 }
 
 /// Converts the warnings of a run. Of the idle faults with the same name and remedy, a terminal shows only the first by default.
-pub(crate) fn warning_notices(
+pub fn warning_notices(
     coverage: &Coverage,
     warnings: &[CoverageWarning],
     policy: Policy,

@@ -11,7 +11,7 @@ use anachron_scenario::Variant;
 use super::{Report, Status};
 
 /// Returns whether `control` gives another run than `result` with the same seed, or `None` if it cannot run.
-pub(crate) fn differs(
+pub fn differs(
     source: &Source,
     control: &Variant,
     result: &RunResult,

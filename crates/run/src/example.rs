@@ -29,10 +29,10 @@ const MAX_CHECK_TIME: Duration = Duration::from_secs(1);
 
 /// The text about a shrunk run. Either part may be empty.
 #[derive(Default)]
-pub(crate) struct Example {
-    pub(crate) description: String,
+pub struct Example {
+    pub description: String,
     /// The line with the command that saves the example, or searches for a smaller one.
-    pub(crate) command: String,
+    pub command: String,
 }
 
 impl Example {

@@ -15,14 +15,14 @@ mod notes;
 mod promise;
 pub mod records;
 mod report;
-pub(crate) mod rules;
+pub mod rules;
 mod shrink;
 pub mod simulation;
 
 use std::cell::OnceCell;
 use std::sync::atomic::AtomicBool;
 
-pub(crate) use account::warning_notices;
+pub use account::warning_notices;
 pub use advice::{Advice, MAX_OTHER_VARIANTS};
 pub use anachron_analysis::strategy_line;
 use anachron_experiment::assess::{Assessor, Recording, Variants};
@@ -41,7 +41,7 @@ use anachron_scenario::{Scenario, Variant};
 pub use anachron_trace::Fingerprint;
 use anachron_trace::{MAX_EVENTS, TraceLimits};
 use anachron_vocabulary::{CaptionSegment, OperationFact, Placeholder};
-pub(crate) use coverage::differs;
+pub use coverage::differs;
 pub use html::Html;
 pub use report::{Report, Status};
 pub use shrink::{Reduction, ShrinkOptions};
@@ -93,7 +93,7 @@ impl<'a> Runner<'a> {
         Ok(Self::with_experiment(source, variant, source.experiment(variant)?))
     }
 
-    pub(crate) fn with_experiment(source: &'a Source, variant: &'a Variant, experiment: Experiment) -> Self {
+    pub fn with_experiment(source: &'a Source, variant: &'a Variant, experiment: Experiment) -> Self {
         let (seed, limits) = (variant.seed, Limits::default());
         Self {
             source,
@@ -171,7 +171,7 @@ impl<'a> Runner<'a> {
         Ok(report)
     }
 
-    pub(crate) fn with_shrinker<T>(
+    pub fn with_shrinker<T>(
         &self,
         max_runs: Option<u64>,
         interrupted: &AtomicBool,

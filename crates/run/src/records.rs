@@ -12,14 +12,14 @@ use anachron_vocabulary::Outcome;
 use serde_json::{Value as Json, json};
 
 // The names under which a sweep file has the totals of a mode.
-pub(crate) const CALLED: &str = "called";
-pub(crate) const ANSWERED: &str = "answered";
-pub(crate) const FAULTS: &str = "faults";
-pub(crate) const GRADED: &str = "graded";
-pub(crate) const HOLDS: &str = "holds";
-pub(crate) const BROKEN: &str = "broken";
-pub(crate) const DIVERGED: &str = "diverged";
-pub(crate) const STUCK: &str = "stuck";
+pub const CALLED: &str = "called";
+pub const ANSWERED: &str = "answered";
+pub const FAULTS: &str = "faults";
+pub const GRADED: &str = "graded";
+pub const HOLDS: &str = "holds";
+pub const BROKEN: &str = "broken";
+pub const DIVERGED: &str = "diverged";
+pub const STUCK: &str = "stuck";
 
 /// Converts a run's failures to the objects of the JSON field `troubles`.
 pub fn failures_json(failures: &[Finding]) -> Vec<Json> {
@@ -44,7 +44,7 @@ pub(crate) fn run_failures_json(result: &RunResult) -> Vec<Json> {
 
 /// What a campaign's records say about one run.
 #[derive(Debug)]
-pub(crate) struct ModeRun {
+pub struct ModeRun {
     pub seed: u64,
     /// The name under which `anachron run` finds the scenario.
     pub scenario: String,
@@ -67,7 +67,7 @@ pub(crate) struct ModeRun {
 
 impl ModeRun {
     /// Describes the run of a case, or the panic that has aborted it.
-    pub(crate) fn new(case: &Case<'_>, seed: u64, run: &Result<AssessedRun, Assessment>) -> Self {
+    pub fn new(case: &Case<'_>, seed: u64, run: &Result<AssessedRun, Assessment>) -> Self {
         let mut record = Self {
             seed,
             scenario: case.name(),
@@ -120,7 +120,7 @@ impl ModeRun {
     }
 
     /// Returns what the run adds to the totals of its mode.
-    pub(crate) fn counts(&self) -> [(&'static str, u64); 8] {
+    pub fn counts(&self) -> [(&'static str, u64); 8] {
         [
             (CALLED, self.operations as u64),
             (ANSWERED, self.successes as u64),
@@ -134,7 +134,7 @@ impl ModeRun {
     }
 
     /// Returns the fields of the `finding` record.
-    pub(crate) fn to_json(&self, mode: &Mode, engine: u32, assessment: &Assessment) -> Json {
+    pub fn to_json(&self, mode: &Mode, engine: u32, assessment: &Assessment) -> Json {
         let cause = Cause::of(assessment);
         json!({
             "mode": mode.name, "seed": self.seed, "verdict": self.verdict.name(),

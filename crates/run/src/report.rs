@@ -33,7 +33,6 @@ use crate::simulation::Run;
 
 /// The overall result of a run. Only [`Pass`](Self::Pass) is a success.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
-#[non_exhaustive]
 pub enum Status {
     /// The history has the expected verdict. If it is linearizable, no other check failed either.
     Pass,
@@ -50,7 +49,7 @@ pub enum Status {
 }
 
 impl Status {
-    pub(crate) fn new(severity: Severity) -> Self {
+    pub fn new(severity: Severity) -> Self {
         match severity {
             Severity::Pass => Self::Pass,
             Severity::Empty => Self::Empty,
@@ -61,7 +60,7 @@ impl Status {
     }
 
     /// Returns the status in a form that can be aggregated.
-    pub(crate) fn severity(self) -> Severity {
+    pub fn severity(self) -> Severity {
         match self {
             Self::Pass => Severity::Pass,
             Self::Empty => Severity::Empty,
@@ -373,7 +372,7 @@ impl<'a> Report<'a> {
     }
 
     /// Returns the parts of a [`small_example`](Self::small_example), for a run that is called `label`.
-    pub(crate) fn labelled_example(&self, label: &str, style: Style) -> Example {
+    pub fn labelled_example(&self, label: &str, style: Style) -> Example {
         example::labelled_example(self, label, style)
     }
 
@@ -415,7 +414,7 @@ impl<'a> Report<'a> {
     }
 
     /// Replaces the checker's verdict, discards its explanation and restores the variant's original expectation.
-    pub(crate) fn replace_verdict(&mut self, verdict: anachron_checker::HistoryVerdict) {
+    pub fn replace_verdict(&mut self, verdict: anachron_checker::HistoryVerdict) {
         (self.run.trial.verdict, self.run.explanation) = (verdict, None);
         self.variant.clone_from(self.runner.variant);
     }
@@ -434,7 +433,7 @@ impl<'a> Report<'a> {
     }
 
     /// Returns the input for rendering timelines and explanations.
-    pub(crate) fn report_input(&self) -> ReportInput<'_> {
+    pub fn report_input(&self) -> ReportInput<'_> {
         self.scenario_run().report_input(&self.nodes)
     }
 

@@ -223,7 +223,7 @@ const OF_PROCESSES: &[Rule] = &[
 ];
 
 /// Returns all rules.
-pub(crate) fn rules() -> impl Iterator<Item = Rule> {
+pub fn rules() -> impl Iterator<Item = Rule> {
     let monitored = INVARIANTS.iter().copied().flatten();
     let monitored = monitored.map(|invariant| Rule {
         name: invariant.name,

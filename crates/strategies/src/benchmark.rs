@@ -19,7 +19,7 @@ use super::mode::{Cluster, NodePosition, Retries};
 use super::{Declared, Purpose, StrategyEntry};
 
 /// Adapts the settings and the clients of a variant to its strategy.
-pub(crate) fn adapt(
+pub fn adapt(
     entry: &StrategyEntry,
     declared: Declared,
     (scenario, variant): (&Scenario, &Variant),

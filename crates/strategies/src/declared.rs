@@ -35,11 +35,11 @@ pub struct Declared {
     checks: &'static [Check],
     options: &'static [(&'static str, &'static [&'static str])],
     /// The description that derives the promises from the options, and gives the ranges of the options.
-    pub(crate) protocol: Option<&'static Description>,
+    pub protocol: Option<&'static Description>,
     /// What that description derives from the options of the configured strategy.
-    pub(crate) duties: Duties,
+    pub duties: Duties,
     /// Whether the nodes are processes, which are slow to simulate and cannot declare anything.
-    pub(crate) is_program: bool,
+    pub is_program: bool,
 }
 
 /// The nodes between which an operator moves the leadership.
@@ -83,7 +83,7 @@ impl Declared {
 
     /// Returns the declaration of the built-in strategy with this name, for the generators whose runs depend on it.
     #[expect(clippy::disallowed_methods)] // under another name, those generators must keep treating a strategy as custom
-    pub(crate) fn of_name(name: &str) -> Self {
+    pub fn of_name(name: &str) -> Self {
         Self { is_program: name == "program", ..find(name).map(StrategyEntry::declared).unwrap_or_default() }
     }
 
@@ -92,43 +92,43 @@ impl Declared {
     }
 
     /// Returns a variant's configuration, if the strategy describes it.
-    pub(crate) fn subject<'a>(self, scenario: &'a Scenario, variant: &'a Variant) -> Option<Subject<'a>> {
+    pub fn subject<'a>(self, scenario: &'a Scenario, variant: &'a Variant) -> Option<Subject<'a>> {
         Some(Subject { description: self.protocol?, scenario, variant })
     }
 
     /// Returns whether the strategy must pass a check, provided that its configuration promises it.
-    pub(crate) fn claims(self, check: Check, mode: &Mode) -> bool {
+    pub fn claims(self, check: Check, mode: &Mode) -> bool {
         self.protocol.is_some()
             || self.checks.contains(&check)
             || check == Check::Probes && mode.required_links().is_some()
     }
 
     /// Returns what a variant guarantees, if the strategy derives that from its options.
-    pub(crate) fn promises(self, scenario: &Scenario, variant: &Variant) -> Option<Promises> {
+    pub fn promises(self, scenario: &Scenario, variant: &Variant) -> Option<Promises> {
         self.subject(scenario, variant).map(Subject::promises)
     }
 
-    pub(crate) fn data_type(self, strategy: &anachron_scenario::Strategy) -> Option<DataType> {
+    pub fn data_type(self, strategy: &anachron_scenario::Strategy) -> Option<DataType> {
         self.protocol.map(|description| (description.data_type)(strategy))
     }
 
-    pub(crate) fn roles(self, scenario: &Scenario, variant: &Variant) -> Option<Roles> {
+    pub fn roles(self, scenario: &Scenario, variant: &Variant) -> Option<Roles> {
         self.subject(scenario, variant).map(|subject| (subject.description.roles)(subject))
     }
 
     /// Returns the number of lock servers, if the strategy has any.
-    pub(crate) fn lock_servers(self, scenario: &Scenario, variant: &Variant) -> Option<usize> {
+    pub fn lock_servers(self, scenario: &Scenario, variant: &Variant) -> Option<usize> {
         let Roles::LockServers(count) = self.roles(scenario, variant)? else { return None };
         Some(count)
     }
 
     /// Returns the options and injected bugs that a variant sets, but whose prerequisites are not met.
-    pub(crate) fn inactive_settings(self, scenario: &Scenario, variant: &Variant) -> Vec<Inactive> {
+    pub fn inactive_settings(self, scenario: &Scenario, variant: &Variant) -> Vec<Inactive> {
         self.subject(scenario, variant).map(Subject::inactive_settings).unwrap_or_default()
     }
 
     /// Returns the promises for which a run is built. Where the strategy makes none, they are those of a typical consensus protocol.
-    pub(crate) fn assumed_promises(self, mode: &Mode, scenario: &Scenario) -> Promises {
+    pub fn assumed_promises(self, mode: &Mode, scenario: &Scenario) -> Promises {
         self.promises(scenario, &scenario.variants[0]).unwrap_or_else(|| {
             let is_tolerant = mode.required_links() != Some(RequiredLinks::All);
             let voters = if is_tolerant { scenario.cluster.nodes.len() } else { 0 };
@@ -138,7 +138,7 @@ impl Declared {
     }
 
     /// Draws the options of a scenario's only variant, except those named in `fixed`.
-    pub(crate) fn draw_options(
+    pub fn draw_options(
         self,
         version: u32,
         scenario: &mut Scenario,

@@ -67,26 +67,26 @@ type ListDrills = fn(Subject<'_>, &[NodeId]) -> Vec<Drill>;
 ///   transfers, membership changes, sloppy quorums and rejoining leaders.
 #[derive(Clone, Copy)]
 pub struct Description {
-    pub(crate) entry: StrategyEntry,
-    pub(crate) options: &'static [OptionRow],
-    pub(crate) promises: fn(Subject<'_>) -> Promises,
-    pub(crate) tagline: &'static str,
-    pub(crate) mode_headings: &'static [(&'static str, &'static str)],
-    pub(crate) prerequisites: &'static [&'static [Rule]],
-    pub(crate) features: &'static [FeatureDraw],
-    pub(crate) situations: &'static [Situation],
-    pub(crate) duties: fn(&Options<'_>) -> Result<Duties, OptionError>,
-    pub(crate) drills: Option<ListDrills>,
-    pub(crate) data_type: fn(&anachron_scenario::Strategy) -> DataType,
-    pub(crate) roles: fn(Subject<'_>) -> Roles,
-    pub(crate) routing: Routing,
-    pub(crate) rules: Option<fn(Subject<'_>) -> Rules>,
-    pub(crate) base_mode: Option<fn(Subject<'_>) -> &'static str>,
-    pub(crate) omitted_models: &'static [Model],
-    pub(crate) alternative: Option<&'static str>,
-    pub(crate) has_short_leases: bool,
-    pub(crate) replica_of: Option<fn(Key, usize) -> NodeId>,
-    pub(crate) explore_error: fn(Subject<'_>) -> Option<&'static str>,
+    pub entry: StrategyEntry,
+    pub options: &'static [OptionRow],
+    pub promises: fn(Subject<'_>) -> Promises,
+    pub tagline: &'static str,
+    pub mode_headings: &'static [(&'static str, &'static str)],
+    pub prerequisites: &'static [&'static [Rule]],
+    pub features: &'static [FeatureDraw],
+    pub situations: &'static [Situation],
+    pub duties: fn(&Options<'_>) -> Result<Duties, OptionError>,
+    pub drills: Option<ListDrills>,
+    pub data_type: fn(&anachron_scenario::Strategy) -> DataType,
+    pub roles: fn(Subject<'_>) -> Roles,
+    pub routing: Routing,
+    pub rules: Option<fn(Subject<'_>) -> Rules>,
+    pub base_mode: Option<fn(Subject<'_>) -> &'static str>,
+    pub omitted_models: &'static [Model],
+    pub alternative: Option<&'static str>,
+    pub has_short_leases: bool,
+    pub replica_of: Option<fn(Key, usize) -> NodeId>,
+    pub explore_error: fn(Subject<'_>) -> Option<&'static str>,
 }
 
 impl Description {
@@ -249,7 +249,7 @@ impl Description {
         Ok(declared.attach(strategy))
     }
 
-    pub(crate) fn option_for(&self, purpose: Purpose) -> Option<&'static str> {
+    pub fn option_for(&self, purpose: Purpose) -> Option<&'static str> {
         self.options.iter().find(|row| row.purpose == Some(purpose)).map(|row| row.name)
     }
 }

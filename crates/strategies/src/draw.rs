@@ -43,7 +43,7 @@ pub enum Range {
 
 /// The guarantees that drawn options must preserve.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(crate) enum Preserve {
+pub enum Preserve {
     /// The mode's consistency guarantee, for a run that does not heal.
     Safety,
     /// Also progress and convergence.
@@ -85,7 +85,7 @@ impl Range {
 /// Draws the options of a scenario's only variant as this version of `--chaos` does, except those named in `fixed`.
 ///
 /// The scenario must already have its clients and faults, because they decide which options can act.
-pub(crate) fn draw_options(
+pub fn draw_options(
     description: &'static Description,
     version: u32,
     scenario: &mut Scenario,
@@ -112,7 +112,7 @@ pub(crate) fn draw_options(
 }
 
 /// Returns the rows that are drawn after `previous`, each followed by those that are drawn after it.
-fn draw_order(rows: &'static [OptionRow], previous: Option<&str>) -> Vec<&'static OptionRow> {
+pub fn draw_order(rows: &'static [OptionRow], previous: Option<&str>) -> Vec<&'static OptionRow> {
     let mut order = Vec::new();
     for row in rows.iter().filter(|row| row.drawn_after == previous) {
         order.push(row);

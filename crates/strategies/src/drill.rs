@@ -17,13 +17,13 @@ use anachron_vocabulary::{NodeId, OperatorCommand, VirtualDuration};
 #[derive(Clone, Debug)]
 #[must_use]
 pub struct Drill {
-    pub(crate) period: VirtualDuration,
-    pub(crate) steps: Vec<DrillStep>,
+    pub period: VirtualDuration,
+    pub steps: Vec<DrillStep>,
 }
 
 /// A step of a drill. The methods of [`Drill`] describe each kind.
 #[derive(Clone, Debug)]
-pub(crate) enum DrillStep {
+pub enum DrillStep {
     Isolate(NodeId),
     StallDisk(NodeId),
     Heal,
@@ -45,7 +45,7 @@ pub(crate) enum DrillStep {
 
 impl DrillStep {
     /// Returns whether the step takes almost no time and checks nothing.
-    pub(crate) fn is_action(&self) -> bool {
+    pub fn is_action(&self) -> bool {
         use DrillStep::{ExpectLeader, ExpectRead, ExpectResponse, ExpectVoters, ExpectWrite, Wait};
         !matches!(
             self,

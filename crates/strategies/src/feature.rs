@@ -14,10 +14,10 @@ const ATTEMPTS: usize = 8;
 
 /// A combination of options, and what it needs in order to act. Changing a strategy's features changes the runs of `--chaos`.
 pub struct FeatureDraw {
-    pub(crate) name: &'static str,
+    pub name: &'static str,
     options: &'static [(&'static str, Range)],
-    pub(crate) model: Option<Model>,
-    pub(crate) keys: &'static [usize],
+    pub model: Option<Model>,
+    pub keys: &'static [usize],
     needs: &'static [Need],
 }
 
@@ -45,7 +45,7 @@ impl FeatureDraw {
     }
 
     /// Returns whether a configuration has the feature, and its scenario has all that the feature needs.
-    pub(crate) fn is_present(&self, subject: Subject<'_>) -> bool {
+    pub fn is_present(&self, subject: Subject<'_>) -> bool {
         let is_on = |(name, range): &(&str, Range)| match range {
             Range::OneOf(values) => subject.choice(name).is_some_and(|value| values.contains(&value)),
             Range::Number(low, high) => {
@@ -59,7 +59,7 @@ impl FeatureDraw {
 
     /// Draws the feature's options for a scenario's only variant, except those named in `fixed`. It changes nothing if the result
     /// lacks the feature, or breaks a promise that the run checks.
-    pub(crate) fn draw(
+    pub fn draw(
         &self,
         description: &'static Description,
         scenario: &mut Scenario,

@@ -4,27 +4,27 @@
 //!
 //! The simulator is generic over the replica type. [`Strategy`] erases that type, at the cost of one dynamic call per run.
 
-pub(crate) mod benchmark;
+pub mod benchmark;
 mod built_in;
-pub(crate) mod conventions;
+pub mod conventions;
 mod declared;
 pub mod description;
-pub(crate) mod draw;
-pub(crate) mod drill;
-pub(crate) mod feature;
-pub(crate) mod lists;
+pub mod draw;
+pub mod drill;
+pub mod feature;
+pub mod lists;
 pub mod mode;
 pub mod names;
-pub(crate) mod obligations;
+pub mod obligations;
 pub(crate) mod operations;
 mod option_row;
 mod option_values;
 mod options;
-pub(crate) mod prerequisites;
+pub mod prerequisites;
 pub(crate) mod promises;
-pub(crate) mod rng;
+pub mod rng;
 mod rules;
-pub(crate) mod separate_tests;
+pub mod separate_tests;
 mod signature;
 mod situation;
 mod variant_mode;
@@ -44,18 +44,20 @@ use anachron_vocabulary::Initial;
 use built_in::ENTRIES;
 pub use declared::{Declared, ManualFailover, starting_from_null};
 pub use description::{Description, Rules};
-pub(crate) use description::{Purpose, Roles};
-pub(crate) use draw::Preserve;
+pub use description::Purpose;
+pub use description::Roles;
+pub use draw::Preserve;
 pub use mode::Mode;
-pub(crate) use operations::DataType;
-pub(crate) use options::did_you_mean;
+pub use operations::DataType;
+pub use options::did_you_mean;
 pub use options::{OptionDoc, OptionError, Options};
-pub(crate) use promises::{Promises, Survives};
+pub use promises::Promises;
+pub use promises::Survives;
 pub use signature::OptionType;
 pub use warnings::option_warning;
 
 // The built-in strategies name this module as a plug-in would, which lets a test compile them in another crate.
-use crate as strategy;
+pub use crate as strategy;
 
 /// A configured strategy that can run in any environment.
 pub trait Strategy: Send + Sync {

@@ -9,7 +9,7 @@ use anachron_vocabulary::{Operation, Value, VirtualTime};
 use super::Declared;
 
 /// Fails if a list may start with a string, so that a read would return a string instead of a list.
-pub(crate) fn validate(declared: Declared, scenario: &Scenario) -> Result<(), String> {
+pub fn validate(declared: Declared, scenario: &Scenario) -> Result<(), String> {
     match refusal(scenario) {
         Some((_, message)) if declared.built_in_name().is_some() => Err(message),
         _ => Ok(()),

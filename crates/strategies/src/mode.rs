@@ -495,7 +495,7 @@ impl Retries {
 }
 
 /// Returns a mode's strategy options for a cluster of `nodes` nodes, as they appear in a scenario.
-pub(crate) fn options(mode: &Mode, nodes: u16) -> serde_json::Value {
+pub fn options(mode: &Mode, nodes: u16) -> serde_json::Value {
     let minority = nodes / 2;
     let text = mode
         .options
@@ -506,7 +506,7 @@ pub(crate) fn options(mode: &Mode, nodes: u16) -> serde_json::Value {
 }
 
 /// Adds `value` as the argument of an update. Lock operations take no argument.
-pub(crate) fn with_value(
+pub fn with_value(
     object: Object,
     mut operation: serde_json::Value,
     value: serde_json::Value,

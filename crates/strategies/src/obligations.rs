@@ -8,7 +8,7 @@ use anachron_scenario::{Against, Check, Expectation, Scenario};
 use anachron_sim::{Fault, OBLIGATIONS};
 
 /// Returns whether a scenario's runs check the obligations that replicas declare.
-pub(crate) fn includes_obligations(scenario: &Scenario) -> bool {
+pub fn includes_obligations(scenario: &Scenario) -> bool {
     let is_required = scenario.checks.clone().is_some_and(|checks| {
         // A chaos run lists the check only if its faults allow it. The others leave that to be decided here.
         checks.require.contains(&Check::Promises)
@@ -20,12 +20,12 @@ pub(crate) fn includes_obligations(scenario: &Scenario) -> bool {
 }
 
 /// Returns whether `expect` lists an invariant, by its name or by the title under which the output shows it.
-pub(crate) fn lists_invariant(expect: &Expectation, invariant: &str) -> bool {
+pub fn lists_invariant(expect: &Expectation, invariant: &str) -> bool {
     expect.violates.iter().any(|name| invariant_title(name) == invariant_title(invariant))
 }
 
 /// Returns whether a scheduled or random fault may lose synced data, which excuses a broken promise.
-pub(crate) fn may_lose_synced_data(scenario: &Scenario) -> bool {
+pub fn may_lose_synced_data(scenario: &Scenario) -> bool {
     scenario.faults.iter().any(|scheduled| scheduled.fault.any_part(&Fault::loses_synced_data))
         || scenario.fault_plan.recurring().any(|fault| fault.kind.loses_synced_data())
 }

@@ -23,7 +23,7 @@ pub enum DataType {
 
 impl DataType {
     /// Returns whether the replicas execute the operation with this name, instead of rejecting it as unsupported.
-    pub(crate) fn supports(self, operation: &str) -> bool {
+    pub fn supports(self, operation: &str) -> bool {
         let is_on_set = matches!(operation, "add" | "remove" | "contains");
         let is_on_register = matches!(operation, "read" | "write" | "delete");
         match self {

@@ -22,11 +22,11 @@ use super::draw::Range;
 /// ```
 #[derive(Clone, Copy, Debug)]
 pub struct OptionRow {
-    pub(crate) name: &'static str,
+    pub name: &'static str,
     pub(super) value_type: ValueType,
     /// The value of an option that is not set, written as for `--set`.
     pub(super) default: Option<&'static str>,
-    pub(super) draw: Option<Draw>,
+    pub draw: Option<Draw>,
     pub(super) drawn_after: Option<&'static str>,
     pub(super) purpose: Option<Purpose>,
     help: &'static str,
@@ -35,7 +35,7 @@ pub struct OptionRow {
 }
 
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Draw {
+pub struct Draw {
     /// The first version of `--chaos` that draws the option.
     pub(super) since: u32,
     pub(super) range: Range,

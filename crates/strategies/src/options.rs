@@ -45,7 +45,7 @@ impl OptionError {
 
 /// Returns a hint line that suggests the candidate closest to `name` or, failing that, one that starts with
 /// `name`. Returns an empty string if there is nothing to suggest.
-pub(crate) fn did_you_mean<'a>(name: &str, mut candidates: impl Iterator<Item = &'a str> + Clone) -> String {
+pub fn did_you_mean<'a>(name: &str, mut candidates: impl Iterator<Item = &'a str> + Clone) -> String {
     nearest(name, candidates.clone())
         .or_else(|| candidates.find(|candidate| name.len() >= 3 && candidate.starts_with(name)))
         .map_or(String::new(), |suggestion| format!("\nhint: did you mean `{suggestion}`?"))

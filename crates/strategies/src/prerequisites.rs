@@ -13,13 +13,13 @@ use super::description::Description;
 
 /// An option or injected bug that cannot act.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub(crate) struct Inactive {
-    pub(crate) is_bug: bool,
-    pub(crate) name: String,
+pub struct Inactive {
+    pub is_bug: bool,
+    pub name: String,
     /// The text that follows "has no effect: ".
-    pub(crate) reason: String,
+    pub reason: String,
     /// Advice that meets every missing prerequisite.
-    pub(crate) remedy: String,
+    pub remedy: String,
 }
 
 /// Some settings, and everything that they need. A setting is a bug, an option, or `option=value`, and may be in several rules.
@@ -60,9 +60,8 @@ pub enum Remedy {
 
 /// A configuration of a described strategy, and its scenario.
 #[derive(Clone, Copy)]
-#[non_exhaustive]
 pub struct Subject<'a> {
-    pub(crate) description: &'static Description,
+    pub description: &'static Description,
     /// The scenario.
     pub scenario: &'a Scenario,
     /// The variant that has the options and the injected bugs.
@@ -71,7 +70,7 @@ pub struct Subject<'a> {
 
 impl<'a> Subject<'a> {
     /// Returns the explicit options and injected bugs that lack a prerequisite. Nothing is simulated.
-    pub(crate) fn inactive_settings(self) -> Vec<Inactive> {
+    pub fn inactive_settings(self) -> Vec<Inactive> {
         let options = self.variant.strategy.options.keys().map(|name| (name, false));
         let bugs = self.variant.strategy.weakenings.iter().map(|name| (name, true));
         options.chain(bugs).filter_map(|(name, is_bug)| self.check(name, is_bug)).collect()
@@ -190,7 +189,7 @@ impl Need {
         }
     }
 
-    pub(crate) fn describe(&self) -> String {
+    pub fn describe(&self) -> String {
         match self {
             Self::Is(option, ["true"]) => format!("`{option}` to be true"),
             Self::Is(option, values) => format!("`{option}` to be \"{}\"", values.join("\" or \"")),

@@ -43,7 +43,7 @@ pub struct Promises {
     /// Only a key's replicas serve it, unless the operator removes one. A fallback or a node that waits to be added may lack it.
     pub reads_only_replicas: bool,
     /// The timeouts let an election end, and the heartbeats reach the nodes in time. Otherwise, no progress is promised.
-    pub(crate) has_workable_timing: bool,
+    pub has_workable_timing: bool,
     /// A node leaves no request for its client to retry: after healing, each gets some response. Only built-in strategies are
     /// held to this.
     pub answers_every_request: bool,
@@ -104,7 +104,7 @@ impl Promises {
         }
     }
 
-    pub(crate) fn converges_when_idle(&self) -> bool {
+    pub fn converges_when_idle(&self) -> bool {
         self.catches_up && !self.needs_write_to_catch_up
     }
 
@@ -121,7 +121,7 @@ impl Promises {
 }
 
 impl Subject<'_> {
-    pub(crate) fn promises(self) -> Promises {
+    pub fn promises(self) -> Promises {
         let mut promises = (self.description.promises)(self);
         // Followers depose a leader whose heartbeats are too rare.
         let declared = Declared::of_protocol(self.description);

@@ -5,11 +5,11 @@ use anachron_vocabulary::{NodeId, VirtualDuration, VirtualTime};
 
 /// The protocol timeout for which the durations in the generator's code are written. These *nominal* durations
 /// are multiplied by the ratio of the strategy's own timeout to this value.
-pub(crate) const NOMINAL_TIMEOUT: VirtualDuration = VirtualDuration::millis(200);
+pub const NOMINAL_TIMEOUT: VirtualDuration = VirtualDuration::millis(200);
 
 /// The independent random streams of one seed.
 #[derive(Clone, Copy)]
-pub(crate) enum Stream {
+pub enum Stream {
     /// The cluster, the length of the run and the clients.
     Scenario,
     /// The latencies and clock rates.
@@ -43,45 +43,45 @@ pub(crate) enum Stream {
 }
 
 /// A random stream whose durations are whole microseconds, which keeps scenario files readable.
-pub(crate) struct Rng {
+pub struct Rng {
     random: Random,
     timeout: VirtualDuration,
 }
 
 impl Rng {
     /// Creates a stream that scales durations by `timeout / NOMINAL_TIMEOUT`.
-    pub(crate) fn new(seed: u64, stream: Stream, timeout: VirtualDuration) -> Self {
+    pub fn new(seed: u64, stream: Stream, timeout: VirtualDuration) -> Self {
         // The top byte distinguishes these streams from the simulator's.
         Self { random: Random::new(seed, 0x73 << 56 | stream as u64), timeout }
     }
 
     /// Creates a stream that does not scale durations.
-    pub(crate) fn unscaled(seed: u64, stream: Stream) -> Self {
+    pub fn unscaled(seed: u64, stream: Stream) -> Self {
         Self::new(seed, stream, NOMINAL_TIMEOUT)
     }
 
     /// Returns a uniformly random index below `length`.
-    pub(crate) fn index(&mut self, length: usize) -> usize {
+    pub fn index(&mut self, length: usize) -> usize {
         usize::try_from(self.random.below(length as u64)).expect("an index below `length` fits in usize")
     }
 
     /// Returns one of the first `count` nodes.
-    pub(crate) fn node(&mut self, count: u16) -> NodeId {
+    pub fn node(&mut self, count: u16) -> NodeId {
         NodeId::from_index(self.index(count.into()))
     }
 
     /// Returns true with a probability of `percent` / 100.
-    pub(crate) fn percent(&mut self, percent: u64) -> bool {
+    pub fn percent(&mut self, percent: u64) -> bool {
         self.random.below(100) < percent
     }
 
     /// Returns one of the items, each with equal probability.
-    pub(crate) fn pick<T: Clone>(&mut self, items: &[T]) -> T {
+    pub fn pick<T: Clone>(&mut self, items: &[T]) -> T {
         items[self.index(items.len())].clone()
     }
 
     /// Returns one of the values, each of which is listed with its weight.
-    pub(crate) fn choose<T: Copy>(&mut self, choices: &[(T, u64)]) -> T {
+    pub fn choose<T: Copy>(&mut self, choices: &[(T, u64)]) -> T {
         let mut remaining = self.random.below(choices.iter().map(|&(_, weight)| weight).sum());
         let is_chosen =
             |choice: &&(T, u64)| remaining.checked_sub(choice.1).map(|rest| remaining = rest).is_none();
@@ -90,13 +90,13 @@ impl Rng {
 
     /// Chooses a number of milliseconds like [`choose`](Self::choose), multiplies it by a random factor between
     /// 2/3 and 3/2, and [scales](Self::scale) the result.
-    pub(crate) fn choose_millis(&mut self, choices: &[(u64, u64)]) -> VirtualDuration {
+    pub fn choose_millis(&mut self, choices: &[(u64, u64)]) -> VirtualDuration {
         let micros = self.choose(choices) * 1_000;
         let micros = micros * 2 / 3 + self.random.below(micros * 5 / 6 + 1);
         self.scale(micros)
     }
 
-    pub(crate) fn shuffle<T>(&mut self, items: &mut [T]) {
+    pub fn shuffle<T>(&mut self, items: &mut [T]) {
         for last in (1..items.len()).rev() {
             items.swap(last, self.index(last + 1));
         }
@@ -104,7 +104,7 @@ impl Rng {
 
     /// Returns a number in `low..=high`, sampled so that each octave (`low..2 * low`, `2 * low..4 * low`, …)
     /// is equally likely. If `high` cuts the last octave short, that octave is proportionally less likely.
-    pub(crate) fn log_uniform(&mut self, low: u64, high: u64) -> u64 {
+    pub fn log_uniform(&mut self, low: u64, high: u64) -> u64 {
         let low = low.max(1);
         let octaves = u64::from((high.max(low) / low).ilog2()) + 1;
         loop {
@@ -124,23 +124,23 @@ impl Rng {
 
     /// Returns a log-uniform duration between two nominal numbers of milliseconds. A lower bound of zero is
     /// treated as 0.1 ms.
-    pub(crate) fn millis(&mut self, low: u64, high: u64) -> VirtualDuration {
+    pub fn millis(&mut self, low: u64, high: u64) -> VirtualDuration {
         let micros = self.log_uniform((low * 1_000).max(100), high * 1_000);
         self.scale(micros)
     }
 
     /// Returns a uniform duration from zero to `max`.
-    pub(crate) fn up_to(&mut self, max: VirtualDuration) -> VirtualDuration {
+    pub fn up_to(&mut self, max: VirtualDuration) -> VirtualDuration {
         VirtualDuration::micros(self.random.below(max.0 / 1_000 + 1))
     }
 
     /// Returns a positive duration from a quarter of `mean` to seven quarters of it.
-    pub(crate) fn around(&mut self, mean: VirtualDuration) -> VirtualDuration {
+    pub fn around(&mut self, mean: VirtualDuration) -> VirtualDuration {
         VirtualDuration::micros(mean.0 / 4_000 + 1) + self.up_to(VirtualDuration(mean.0 / 2 * 3))
     }
 
     /// Returns `time` itself or, half of the time, a nearby time.
-    pub(crate) fn near(&mut self, time: VirtualTime) -> VirtualTime {
+    pub fn near(&mut self, time: VirtualTime) -> VirtualTime {
         if self.percent(50) {
             return time;
         }

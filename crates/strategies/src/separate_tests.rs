@@ -28,17 +28,17 @@ const MIN_PERIOD: VirtualDuration = VirtualDuration::millis(500);
 
 /// The tests that accompany the run of a seed, each on a new cluster.
 #[derive(Clone, Default)]
-pub(crate) struct SeparateTests {
-    pub(crate) drill: Option<Drill>,
+pub struct SeparateTests {
+    pub drill: Option<Drill>,
     /// Whether `drill` is the test of answers, and not one of the strategy's own.
-    pub(crate) tests_answers: bool,
+    pub tests_answers: bool,
     /// Whether the tests of answers and of delays apply, which need no script.
-    pub(crate) has_general_rules: bool,
+    pub has_general_rules: bool,
 }
 
 impl SeparateTests {
     /// Returns the tests that a variant's seed selects. There are none unless its scenario is checked against its options.
-    pub(crate) fn choose(declared: Declared, scenario: &Scenario, variant: &Variant) -> Self {
+    pub fn choose(declared: Declared, scenario: &Scenario, variant: &Variant) -> Self {
         // A drill that fails whatever happens in the run would hide the failure that an injected bug is meant to show.
         let applies = variant.strategy.weakenings.is_empty()
             && scenario.checked_against() == Against::Options

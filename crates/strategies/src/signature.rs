@@ -20,7 +20,6 @@ const CLUSTER_SIZES: [u16; 5] = [5, 3, 4, 2, 1];
 
 /// The type of an option's values.
 #[derive(Clone, PartialEq, Eq, Debug)]
-#[non_exhaustive]
 pub enum OptionType {
     /// One of these names, each of which selects another algorithm.
     Choice(Vec<String>),
@@ -148,7 +147,7 @@ impl StrategyEntry {
     }
 
     /// Returns what each mode promises without faults, if the strategy is described.
-    pub(crate) fn promises_of_modes(&self) -> &'static [Promises] {
+    pub fn promises_of_modes(&self) -> &'static [Promises] {
         let signature = self.signature();
         signature.promises.get_or_init(|| {
             let scenarios = self.campaign_modes().iter().filter_map(|mode| smallest_scenario(mode, 3));

@@ -8,7 +8,7 @@ use super::prerequisites::{Need, Subject};
 /// simulator recognizes the constants of this type by itself.
 #[derive(Clone, Copy)]
 pub struct Situation {
-    pub(crate) name: &'static str,
+    pub name: &'static str,
     conditions: &'static [Need],
     needs: &'static [Need],
 }
@@ -41,12 +41,12 @@ impl Situation {
         Self { needs, ..self }
     }
 
-    pub(crate) fn applies_to(&self, subject: Subject<'_>) -> bool {
+    pub fn applies_to(&self, subject: Subject<'_>) -> bool {
         self.conditions.iter().all(|condition| condition.is_met(subject))
     }
 
     /// Returns a prerequisite that a run lacks.
-    pub(crate) fn missing_need(&self, subject: Subject<'_>) -> Option<&'static Need> {
+    pub fn missing_need(&self, subject: Subject<'_>) -> Option<&'static Need> {
         self.needs.iter().find(|need| !need.is_met(subject))
     }
 }

@@ -25,7 +25,7 @@ impl StrategyEntry {
     }
 
     /// Returns the mode of a variant, with the assumptions about clocks and retries that its own options make.
-    pub(crate) fn mode_of(&self, declared: Declared, scenario: &Scenario, variant: &Variant) -> Mode {
+    pub fn mode_of(&self, declared: Declared, scenario: &Scenario, variant: &Variant) -> Mode {
         let mut mode = *self
             .described_mode(declared, scenario, variant)
             .or_else(|| self.most_specific_mode(scenario, &variant.strategy))
@@ -44,7 +44,7 @@ impl StrategyEntry {
     }
 
     /// Returns the options for which a variant chooses another alternative than a mode.
-    pub(crate) fn other_choices(&self, mode: &Mode, strategy: &Strategy) -> Vec<&'static str> {
+    pub fn other_choices(&self, mode: &Mode, strategy: &Strategy) -> Vec<&'static str> {
         let own = mode::options(mode, ANY_SIZE);
         let mut names: Vec<&str> = self.options.iter().map(|option| option.name).collect();
         names.retain(|name| {
@@ -55,7 +55,7 @@ impl StrategyEntry {
     }
 
     /// Returns an option's default, as it would be written for `--set`.
-    pub(crate) fn default_value(&self, option: &str) -> Option<Json> {
+    pub fn default_value(&self, option: &str) -> Option<Json> {
         self.options.iter().find(|doc| doc.name == option).map(|doc| Change::new("", doc.default).value)
     }
 

@@ -117,7 +117,7 @@ impl Evaluator<'_> {
         let modes = self.modes_with_bug(modes, options)?;
         let settings = ModeSettings { generator: options.generator, bug: options.bug.as_deref() };
         let search = sweeps::Options { limits: self.limits, ..search.clone() };
-        Sweep::of_modes(self, &modes, settings, &search).map_err(sweep_error)
+        Sweep::of_modes(&self.context(), &modes, settings, &search).map_err(sweep_error)
     }
 
     /// Runs a planned campaign.

@@ -4,6 +4,7 @@
 
 mod campaign;
 mod catalogue;
+mod evaluator;
 mod explore;
 pub mod list;
 mod matrix;
@@ -20,10 +21,11 @@ pub use anachron_experiment::mutants::Mutant;
 use anachron_loader as scenarios;
 use anachron_loader::{Source, did_you_mean};
 use anachron_report::notice::Notice;
-pub(crate) use anachron_report::notice::markdown;
+pub use anachron_report::notice::markdown;
 use anachron_report::{Style, text};
 use anachron_strategies::{StrategyEntry, built_in_strategies, modes_in};
-pub use anachron_sweep::evaluator::{Evaluator, Event, Render, StrategyMode, is_custom};
+pub use anachron_sweep::{StrategyMode, is_custom};
+pub use evaluator::{Evaluator, Event, Render};
 pub use campaign::{CampaignOptions, CampaignResults};
 pub use catalogue::{Baseline, CatalogueResults, Selection, UnmetExpectation};
 pub use explore::Exploration;

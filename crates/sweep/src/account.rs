@@ -92,7 +92,7 @@ impl Row<'_> {
     }
 
     /// Returns the field `notices` of the row's summary, which also has the notes on the whole sweep.
-    pub(crate) fn notices_json(self) -> serde_json::Value {
+    pub fn notices_json(self) -> serde_json::Value {
         let mut account = Account::of("", self.subject());
         account.notices = self.results.saved_notes();
         account.to_json(None)

@@ -3,7 +3,7 @@
 use std::fs::File;
 use std::io::Read as _;
 
-use anachron_output::sha256::sha256;
+use anachron_files::sha256::sha256;
 
 /// The length of the start of an executable in which linkers put its unique identifier.
 const HEADER_BYTES: u64 = 1 << 16;

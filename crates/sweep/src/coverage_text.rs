@@ -10,7 +10,7 @@ use anachron_scenario::Model;
 const SIGNIFICANT_CALLS: u64 = 100;
 
 /// Lists how often each operation succeeded.
-pub(crate) fn operation_lines(coverage: &Coverage) -> String {
+pub fn operation_lines(coverage: &Coverage) -> String {
     let mut lines = String::new();
     for (name, called, succeeded) in coverage.operations() {
         let _ = writeln!(lines, "  {name:<9}  {} of {}", thousands(succeeded), thousands(called));
@@ -20,7 +20,7 @@ pub(crate) fn operation_lines(coverage: &Coverage) -> String {
 }
 
 /// Describes the operations that a campaign did not test, although the strategy seems to offer them.
-pub(crate) fn gaps(coverage: &Coverage, untested_models: &[Model]) -> Vec<String> {
+pub fn gaps(coverage: &Coverage, untested_models: &[Model]) -> Vec<String> {
     let failed = failed_operations(coverage).map(|(_, text)| text);
     failed.chain(untested_models.iter().copied().map(describe_untested)).collect()
 }
@@ -42,7 +42,7 @@ pub(crate) fn describe_untested(model: Model) -> String {
 }
 
 /// Formats each state with the share of runs that reached it. Each item is `(state, runs that reached it, total runs)`.
-pub(crate) fn coverage_lines(states: impl Iterator<Item = (&'static str, u64, u64)>) -> String {
+pub fn coverage_lines(states: impl Iterator<Item = (&'static str, u64, u64)>) -> String {
     let mut lines = String::new();
     for (state, runs, total) in states {
         let _ = writeln!(lines, "  {:>5}  {state} ({})", percentage(runs, total), count(runs, "run"));
@@ -51,7 +51,7 @@ pub(crate) fn coverage_lines(states: impl Iterator<Item = (&'static str, u64, u6
 }
 
 /// Formats a fraction as a whole percentage. A nonzero fraction below 1% is shown as `<1%`.
-pub(crate) fn percentage(part: u64, total: u64) -> String {
+pub fn percentage(part: u64, total: u64) -> String {
     match part * 100 / total.max(1) {
         0 if part > 0 => "<1%".to_owned(),
         percent => format!("{percent}%"),

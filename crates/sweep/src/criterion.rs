@@ -27,7 +27,7 @@ pub enum Criterion {
 
 /// The severities of a row's runs.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
-pub(crate) struct Severities {
+pub struct Severities {
     /// The most severe result, apart from the empty runs.
     worst: Severity,
     /// The number of runs that had nothing to check, of which the policy may tolerate some.

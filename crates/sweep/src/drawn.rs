@@ -20,12 +20,12 @@ use super::modes::{self, ModeSettings};
 use super::rows::{RunSettings, SmallCase};
 use super::tally::BROKEN_GUARANTEE;
 use super::{Entry, Error, Row};
-use crate::evaluator::StrategyMode;
+use crate::context::StrategyMode;
 
 /// The number of seeds that are drawn in search of a scenario in which an injected bug can act.
 const SAMPLED_SEEDS: u64 = 300;
 
-pub(crate) struct DrawnRow {
+pub struct DrawnRow {
     pub runner: Runner<'static>,
     pub strategy: &'static StrategyEntry,
     origin: Origin,
@@ -71,7 +71,7 @@ impl DrawnRow {
     }
 
     /// Returns the mode of a row of a campaign of modes.
-    pub(crate) fn mode(&self) -> &'static Mode {
+    pub fn mode(&self) -> &'static Mode {
         let Origin::Mode(mode) = self.origin else { panic!("the sweep is not one of modes") };
         mode
     }

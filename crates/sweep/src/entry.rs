@@ -28,7 +28,7 @@ pub(super) const COLUMN_COUNTS: &[&str] = &[BROKEN_GUARANTEE];
 
 /// One run of a sweep.
 #[derive(Debug)]
-pub(crate) struct Entry {
+pub struct Entry {
     pub seed: u64,
     pub fingerprint: Fingerprint,
     pub assessment: Assessment,
@@ -64,7 +64,7 @@ pub(crate) struct Entry {
 
 /// How a run ended, which is counted even where it is no failure.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Ending {
+pub struct Ending {
     /// Whether the replicas converged after healing, if that is known.
     pub has_converged: Option<bool>,
     /// Whether an operation succeeded after healing, if that is known.
@@ -77,7 +77,7 @@ pub(crate) struct Ending {
 
 impl Entry {
     /// Creates the entry of a run that has only an assessment, such as that of a node program.
-    pub(crate) fn new(seed: u64, fingerprint: Fingerprint, assessment: &Assessment) -> Self {
+    pub fn new(seed: u64, fingerprint: Fingerprint, assessment: &Assessment) -> Self {
         let verdict = assessment.find(Kind::Consistency).or(assessment.find(Kind::Undecided)).cloned();
 
         // Without its evidence, a failure is named after its rule in a sweep file.
@@ -147,7 +147,7 @@ impl Entry {
         }
     }
 
-    pub(crate) fn verdict_kind(&self) -> VerdictKind {
+    pub fn verdict_kind(&self) -> VerdictKind {
         match &self.verdict {
             None => VerdictKind::Linearizable,
             Some(finding) if finding.kind == Kind::Undecided => VerdictKind::Undecided,

@@ -6,8 +6,8 @@ use std::path::{Path, PathBuf};
 
 use anachron_loader as scenarios;
 use anachron_loader::did_you_mean;
-use anachron_output as output;
-use anachron_output::display_path;
+use anachron_files as output;
+use anachron_files::display_path;
 
 /// An error from planning, running, reading or merging a sweep.
 #[derive(Debug, thiserror::Error)]

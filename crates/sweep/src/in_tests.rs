@@ -16,7 +16,7 @@ const GENERATOR_VARIABLE: &str = "ANACHRON_GENERATOR";
 const POLL_INTERVAL: Duration = Duration::from_millis(20);
 
 /// Returns the generator that `ANACHRON_GENERATOR` names, or `None` if it is unset or empty. Fails if there is no such generator.
-pub(crate) fn replayed_generator() -> Result<Option<Generator>, String> {
+pub fn replayed_generator() -> Result<Option<Generator>, String> {
     let Some(text) = env::var_os(GENERATOR_VARIABLE).filter(|text| !text.is_empty()) else { return Ok(None) };
     if let Some(missing) = text.to_str().and_then(anachron_loader::MissingGenerator::of_case) {
         return Err(missing.to_string());
@@ -28,7 +28,7 @@ pub(crate) fn replayed_generator() -> Result<Option<Generator>, String> {
 }
 
 /// Returns the seed in `ANACHRON_SEED`, or `None` if it is unset or empty. Fails if it is not a valid seed.
-pub(crate) fn replayed_seed() -> Result<Option<u64>, String> {
+pub fn replayed_seed() -> Result<Option<u64>, String> {
     let Some(text) = env::var_os(SEED_VARIABLE).filter(|text| !text.is_empty()) else { return Ok(None) };
     let seed = text.to_str().and_then(|text| text.parse().ok()).filter(|&seed| seed < u64::MAX);
     seed.map(Some)
@@ -36,7 +36,7 @@ pub(crate) fn replayed_seed() -> Result<Option<u64>, String> {
 }
 
 /// Returns the command that reruns the current test with one seed.
-pub(crate) fn replay_command(generator: Generator, seed: u64) -> String {
+pub fn replay_command(generator: Generator, seed: u64) -> String {
     // The test harness names each thread after its test.
     let thread = thread::current();
     let filter =
@@ -45,7 +45,7 @@ pub(crate) fn replay_command(generator: Generator, seed: u64) -> String {
 }
 
 /// Calls `work`, and sets `stop` if `interrupt` is set or `timeout` expires before it returns.
-pub(crate) fn with_watchdog<T>(
+pub fn with_watchdog<T>(
     stop: &AtomicBool,
     interrupt: &AtomicBool,
     timeout: Duration,

@@ -9,7 +9,7 @@ use std::time::Instant;
 
 use anachron_loader as scenarios;
 use anachron_loader::Source;
-use anachron_output::Outputs;
+use anachron_files::Outputs;
 use anachron_report::notice::Notice;
 
 use super::criterion::Severities;
@@ -19,7 +19,7 @@ use super::plan::{finished_seeds, sources_of_rows};
 use super::report::SeedMap;
 use super::saved::{CONFIRMATION_TIME, Loaded, describe_build};
 use super::{Criterion, Error, MergeProblem, Mismatch, Results, Sweep, Tally};
-use crate::evaluator::Evaluator;
+use crate::context::Context;
 
 /// A set of sweep files that have been validated and are ready to be merged into one.
 pub struct Merge {
@@ -109,7 +109,7 @@ impl Merge {
     pub fn confirm(
         &self,
         source: Option<&Source>,
-        evaluator: &Evaluator<'_>,
+        context: &Context<'_>,
     ) -> Result<Option<Notice>, Error> {
         let [first, _, ..] = &self.shards[..] else { return Ok(None) };
         let other_build = self.shards.iter().find(|shard| shard.header.build != first.header.build);
@@ -120,7 +120,7 @@ impl Merge {
             return Ok(None);
         }
         let sweep =
-            if first.header.host.is_none() { Sweep::of_saved(first, source, evaluator) } else { None };
+            if first.header.host.is_none() { Sweep::of_saved(first, source, context) } else { None };
         let Some(sweep) = sweep else {
             let text = "the files are from different builds, and their runs could not be repeated here to compare them";
             return Ok(other_build.map(|_| Notice::note("other-build", text)));
@@ -137,8 +137,8 @@ impl Merge {
             // All the samples of a build are repeated only if the files have several.
             let trusted = if other_build.is_none() || is_known { build } else { Some("") };
             let Some(loaded) = Loaded::of_strategies(shard, trusted) else { continue };
-            let run = |row, seed| sweep.run_seed(row, seed, evaluator.interrupted);
-            match loaded.confirm(&run, evaluator.limits, evaluator.interrupted) {
+            let run = |row, seed| sweep.run_seed(row, seed, context.interrupted);
+            match loaded.confirm(&run, context.limits, context.interrupted) {
                 Err(Error::ResumeMismatch { mismatch, .. }) => checked.push((shard, Some(mismatch))),
                 other => checked.extend(other?.then_some((shard, None))),
             }

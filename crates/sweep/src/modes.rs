@@ -4,7 +4,7 @@ use anachron_experiment::assess::{AssessedRun, Assessment, Policy};
 use anachron_experiment::campaign::{Case, Cause, Generator, Runner};
 use anachron_loader::MissingGenerator;
 use anachron_run::Coverage;
-pub(crate) use anachron_run::records::ANSWERED;
+pub use anachron_run::records::ANSWERED;
 use anachron_run::records::ModeRun;
 use serde::{Deserialize, Serialize};
 
@@ -16,11 +16,11 @@ use crate::coverage_text;
 pub(super) const CAMPAIGN: &str = "campaign";
 
 /// The count of the seeds whose generated scenario the strategy rejected.
-pub(crate) const FALLBACKS: &str = "fallbacks";
+pub const FALLBACKS: &str = "fallbacks";
 
 /// What the rows of a sweep of modes have in common.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct ModeSettings<'a> {
+pub struct ModeSettings<'a> {
     /// The fault generator.
     pub generator: Generator,
     /// The injected bug.
@@ -69,7 +69,7 @@ impl Row<'_> {
 
 impl Entry {
     /// Creates the entry of a run of a campaign, whether that tests a mode or a replica type.
-    pub(crate) fn of_mode(
+    pub fn of_mode(
         case: &Case<'_>,
         seed: u64,
         run: &Result<AssessedRun, Assessment>,

@@ -14,7 +14,6 @@ use super::{Criterion, Limits};
 /// The options of a sweep. When a sweep is resumed, every unset option except for the limits is taken from its file.
 /// The file's shard is used only if `seeds` is unset too.
 #[derive(Clone, Debug, Default)]
-#[non_exhaustive]
 pub struct Options {
     /// The seeds to run. The default is `0..1000`, or all seeds if `time` is set and `shard` is not.
     pub seeds: Option<Range<u64>>,
@@ -79,7 +78,7 @@ pub enum Storage {
 }
 
 impl Storage {
-    pub(crate) fn path(&self) -> Option<&Path> {
+    pub fn path(&self) -> Option<&Path> {
         match self {
             Self::None => None,
             Self::Create(path) | Self::Replace(path) | Self::Resume(path) => Some(path),

@@ -9,7 +9,7 @@ use anachron_experiment::Experiment;
 use anachron_experiment::assess::Severity;
 use anachron_experiment::metrics::statistic_names;
 use anachron_loader::{Delays, PROGRAM_STRATEGY, Source, ensure_memory};
-use anachron_output::{Outputs, display_path};
+use anachron_files::{Outputs, display_path};
 use anachron_report::notice::Notice;
 use anachron_sorted::SortedMap;
 
@@ -30,7 +30,7 @@ use super::{
     Criterion, Error, FileHashes, HOST_SIMULATION, Limits, Mismatch, Options, Results, StopAt, Storage,
     Sweep, identity, migrate,
 };
-use crate::evaluator::{Evaluator, StrategyMode};
+use crate::context::{Context, StrategyMode};
 
 impl Sweep {
     /// Plans a sweep, and loads any results that its file already holds.
@@ -66,18 +66,18 @@ impl Sweep {
     }
 
     /// Plans a campaign, with a row for each mode.
-    pub(crate) fn of_modes(
-        evaluator: &Evaluator<'_>,
+    pub fn of_modes(
+        context: &Context<'_>,
         modes: &[StrategyMode],
         settings: ModeSettings<'_>,
         options: &Options,
     ) -> Result<Self, Error> {
         let resumed = read_resumed(options)?;
-        let has_program = !evaluator.program_command.is_empty();
-        let digest = settings.digest(evaluator.program_command);
+        let has_program = !context.program_command.is_empty();
+        let digest = settings.digest(context.program_command);
         let header = Header {
             host: has_program.then_some(HOST_SIMULATION),
-            scripts: has_program.then(|| FileHashes::of_program(evaluator.program_files)),
+            scripts: has_program.then(|| FileHashes::of_program(context.program_files)),
             cases: modes.iter().map(|(_, mode)| Case::new(mode.name)).collect(),
             campaign: Some(settings.to_stored()),
             criterion: Criterion::Guarantees,
@@ -85,7 +85,7 @@ impl Sweep {
             build: Some(build_id(options.commit, modes.iter().any(|(entry, _)| is_linked_in(entry.name)))),
             ..Header::with_one_row(CAMPAIGN, &digest, options, resumed.as_ref().map(|stored| &stored.header))?
         };
-        let inputs: Vec<&Path> = evaluator.program_files.iter().map(PathBuf::as_path).collect();
+        let inputs: Vec<&Path> = context.program_files.iter().map(PathBuf::as_path).collect();
         let mut sweep = Self::from_header(header, Outputs::new(&inputs), options.limits)?;
         sweep.rows = mode_rows(modes, settings)?;
         sweep.with_storage(options, resumed, None)
@@ -93,7 +93,7 @@ impl Sweep {
 
     /// Plans a search by `test` or `cluster`, whose input `name` and `digest` identify. Its file must not overwrite
     /// any of `inputs`.
-    pub(crate) fn with_rows(
+    pub fn with_rows(
         (name, digest): (&str, &str),
         rows: &[&str],
         inputs: &[&Path],
@@ -115,16 +115,16 @@ impl Sweep {
     pub(super) fn of_saved(
         stored: &StoredSweep,
         source: Option<&Source>,
-        evaluator: &Evaluator<'_>,
+        context: &Context<'_>,
     ) -> Option<Self> {
         let header = &stored.header;
         let Some(recorded) = &header.campaign else {
             let rows = prepare_rows(source?, header, None).ok()?;
-            return Self::from_rows(header.clone(), rows, evaluator.limits).ok();
+            return Self::from_rows(header.clone(), rows, context.limits).ok();
         };
         let modes =
-            header.cases.iter().map(|case| evaluator.find_mode(&case.variant)).collect::<Option<Vec<_>>>()?;
-        let sweep = Self::from_header(header.clone(), Outputs::new(&[]), evaluator.limits).ok()?;
+            header.cases.iter().map(|case| context.find_mode(&case.variant)).collect::<Option<Vec<_>>>()?;
+        let sweep = Self::from_header(header.clone(), Outputs::new(&[]), context.limits).ok()?;
         Some(Self { rows: mode_rows(&modes, recorded.settings().ok()?).ok()?, ..sweep })
     }
 

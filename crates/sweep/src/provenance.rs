@@ -19,7 +19,7 @@ use std::time::SystemTime;
 use std::{fmt, fs};
 
 use anachron_experiment::ENGINE;
-use anachron_output::sha256::sha256;
+use anachron_files::sha256::sha256;
 use anachron_sorted::{SortedMap, SortedSet};
 use anachron_trace::Fingerprint;
 use serde::{Deserialize, Serialize};
@@ -55,7 +55,7 @@ struct Origin {
 }
 
 impl RunIdentity {
-    pub(crate) fn new(files: &FileHashes, fingerprint: Fingerprint) -> Self {
+    pub fn new(files: &FileHashes, fingerprint: Fingerprint) -> Self {
         // The paths may differ between machines.
         let hashes: SortedSet<&str> = files.0.values().map(String::as_str).collect();
         let programs = sha256(String::from_iter(hashes).as_bytes())[..HASH_DIGITS].to_owned();
@@ -115,11 +115,11 @@ impl FromStr for RunIdentity {
 
 /// The hashes of some files, by path. A path is relative to the test's directory if the file is inside it.
 #[derive(Clone, PartialEq, Eq, Default, Debug, Serialize, Deserialize)]
-pub(crate) struct FileHashes(BTreeMap<String, String>);
+pub struct FileHashes(BTreeMap<String, String>);
 
 impl FileHashes {
     /// Hashes those of `paths` that are readable files.
-    pub(crate) fn new(directory: &Path, paths: impl IntoIterator<Item: AsRef<Path>>) -> Self {
+    pub fn new(directory: &Path, paths: impl IntoIterator<Item: AsRef<Path>>) -> Self {
         let real = directory.canonicalize().unwrap_or_default();
         let entry = |path: &Path| {
             let name = path.strip_prefix(directory).or(path.strip_prefix(&real)).unwrap_or(path);
@@ -134,7 +134,7 @@ impl FileHashes {
     ///
     /// The files that a node program opens are not observed, so this searches for names, which finds most imports in any language.
     /// A name that only appears in a comment adds a file, which at worst makes a sweep start over.
-    pub(crate) fn of_scripts(directory: &Path, files: impl IntoIterator<Item = PathBuf>) -> Self {
+    pub fn of_scripts(directory: &Path, files: impl IntoIterator<Item = PathBuf>) -> Self {
         let mut pending: Vec<PathBuf> = files.into_iter().map(|file| directory.join(file)).collect();
         let (mut found, mut seen) = (Vec::new(), BTreeSet::new());
         while let Some(path) = pending.pop() {
@@ -195,7 +195,7 @@ impl FileHashes {
     }
 }
 
-pub(crate) fn is_script(path: &Path) -> bool {
+pub fn is_script(path: &Path) -> bool {
     path.extension().is_some_and(|extension| SCRIPT_EXTENSIONS.iter().any(|known| extension == *known))
 }
 

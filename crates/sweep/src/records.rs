@@ -24,7 +24,7 @@ use super::{Criterion, Entry, Row};
 pub struct RunRecord<'a> {
     pub(super) header: &'a Header,
     pub(crate) row: usize,
-    pub(crate) entry: &'a Entry,
+    pub entry: &'a Entry,
 }
 
 impl<'a> RunRecord<'a> {

@@ -13,7 +13,7 @@ use super::file::StoredSweep;
 use super::fixed::FixedRow;
 use super::selection::pick;
 use super::{Error, RecordedModes, Results, Row, migrate};
-use crate::evaluator::Evaluator;
+use crate::context::Context;
 
 /// The options that a replay may have, besides the [`Flags`] that set one field. A sweep file may be untrusted, so
 /// it must not be able to suggest one that runs a program or writes a file.
@@ -214,9 +214,9 @@ impl Row<'_> {
         self.header().chaos
     }
 
-    /// Returns the name under which `anachron run` finds the scenario of a seed, if the row is a mode that `evaluator` has.
-    pub fn case_name(self, seed: u64, evaluator: &Evaluator<'_>) -> Option<String> {
-        let mode = evaluator.find_mode(self.variant())?;
+    /// Returns the name under which `anachron run` finds the scenario of a seed, if the row is a mode that `context` has.
+    pub fn case_name(self, seed: u64, context: &Context<'_>) -> Option<String> {
+        let mode = context.find_mode(self.variant())?;
         Some(
             DrawnRow::of_mode(mode, self.header().campaign.as_ref()?.settings().ok()?)
                 .ok()?

@@ -38,7 +38,7 @@ pub struct Results {
     pub(super) rows_of_commands: Vec<usize>,
     pub(super) is_out_of_time: bool,
     /// Whether the summary has the columns of a campaign of modes, which a merge of its file lacks.
-    pub(crate) shows_modes: bool,
+    pub shows_modes: bool,
     /// The results by seed, if a report needs them.
     pub(super) seed_map: Option<SeedMap>,
 }
@@ -151,7 +151,7 @@ impl Results {
         self.saved_cases().find(|case| case.number == seed).map(|case| Path::new(&case.file))
     }
 
-    pub(crate) fn saved_cases(&self) -> impl Iterator<Item = &SavedCase> {
+    pub fn saved_cases(&self) -> impl Iterator<Item = &SavedCase> {
         self.progress.tallies.iter().flat_map(|tally| &tally.saved)
     }
 
@@ -230,7 +230,7 @@ impl Results {
 #[derive(Clone, Copy, Debug)]
 pub struct Row<'a> {
     pub(super) results: &'a Results,
-    pub(crate) index: usize,
+    pub index: usize,
 }
 
 impl<'a> Row<'a> {
@@ -295,7 +295,7 @@ impl<'a> Row<'a> {
     }
 
     /// Returns the number of runs for which linearizability or the mode's guarantee is undecided.
-    pub(crate) fn undecided(self) -> u64 {
+    pub fn undecided(self) -> u64 {
         self.summary().undecided
     }
 
@@ -345,17 +345,17 @@ impl<'a> Row<'a> {
     }
 
     /// Returns the sums of the [`counts`](super::Entry::counts) of the runs.
-    pub(crate) fn counts(self) -> &'a std::collections::BTreeMap<String, u64> {
+    pub fn counts(self) -> &'a std::collections::BTreeMap<String, u64> {
         &self.tally().counts
     }
 
     /// Returns the first seed of each of the runs' [`milestones`](super::Entry::milestones).
-    pub(crate) fn first_seeds(self) -> &'a std::collections::BTreeMap<String, u64> {
+    pub fn first_seeds(self) -> &'a std::collections::BTreeMap<String, u64> {
         &self.tally().first_seeds
     }
 
     /// Returns the sum of one of the [`counts`](super::Entry::counts) of the runs.
-    pub(crate) fn count(self, name: &str) -> u64 {
+    pub fn count(self, name: &str) -> u64 {
         self.tally().count(name)
     }
 

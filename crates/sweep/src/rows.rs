@@ -10,7 +10,7 @@ use anachron_strategies::StrategyEntry;
 use super::drawn::DrawnRow;
 use super::fixed::FixedRow;
 use super::{Entry, Limits, Sweep};
-use crate::evaluator::is_custom;
+use crate::context::is_custom;
 
 /// The maximum number of runs for shrinking one failure.
 const MAX_SHRINK_RUNS: u64 = 10_000;
@@ -70,7 +70,7 @@ impl Cases {
 
 impl Sweep {
     /// Shrinks the run of a row and a seed, calling `progress` with the best size so far.
-    pub(crate) fn shrink(
+    pub fn shrink(
         &self,
         row: usize,
         seed: u64,

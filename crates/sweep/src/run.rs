@@ -9,7 +9,7 @@ use anachron_checker::VerdictKind;
 use anachron_experiment::Experiment;
 use anachron_experiment::assess::{SeedSearch, Severity};
 use anachron_experiment::metrics::Selection;
-use anachron_output::Outputs;
+use anachron_files::Outputs;
 use anachron_report::notice::Notice;
 
 use super::drawn::DrawnRow;
@@ -27,7 +27,7 @@ pub(crate) type Runner = Arc<dyn Fn(u64, Repeat, &AtomicBool) -> Option<Entry> +
 
 /// The results after which a seed must run a second time, to test that it is deterministic.
 #[derive(Clone, Copy)]
-pub(crate) struct Repeat {
+pub struct Repeat {
     pub after_pass: bool,
     pub after_failure: bool,
 }
@@ -50,7 +50,7 @@ pub struct Sweep {
     /// If runs depend on earlier ones, the number of runs that may be unfinished when the run at an index starts.
     pub(super) lookahead: Option<fn(u64) -> u64>,
     pub(super) limits: Limits,
-    pub(crate) time: Option<Duration>,
+    pub time: Option<Duration>,
     pub(super) outputs: Outputs,
     pub(super) file: Option<SweepFile>,
     /// The part of the sweep that `file` already holds.
@@ -70,12 +70,12 @@ impl Sweep {
     }
 
     /// Sets the function that [`run_with`](Self::run_with) calls for each seed.
-    pub(crate) fn with_runner(self, runner: Runner) -> Self {
+    pub fn with_runner(self, runner: Runner) -> Self {
         Self { runner: Some(runner), ..self }
     }
 
     /// Declares that each run depends on all earlier ones but the last `lookahead(index)`.
-    pub(crate) fn with_lookahead(mut self, lookahead: fn(u64) -> u64) -> Self {
+    pub fn with_lookahead(mut self, lookahead: fn(u64) -> u64) -> Self {
         if self.loaded.is_some() && !self.remaining_seeds().is_empty() {
             self.notify(Notice::note(
                 "seeds-repeated",
@@ -86,12 +86,12 @@ impl Sweep {
     }
 
     /// Returns the condition that ends the sweep early.
-    pub(crate) fn stop_at(&self) -> Option<StopAt> {
+    pub fn stop_at(&self) -> Option<StopAt> {
         self.results.header.stop_at
     }
 
     /// Returns whether the sweep has a file.
-    pub(crate) fn is_saved(&self) -> bool {
+    pub fn is_saved(&self) -> bool {
         self.file.is_some()
     }
 
@@ -184,7 +184,7 @@ impl Sweep {
     }
 
     /// Calls `work` for the remaining seeds of a search by `test` or `cluster`.
-    pub(crate) fn drive(
+    pub fn drive(
         &mut self,
         interrupted: &AtomicBool,
         work: Work<'_>,
@@ -195,7 +195,7 @@ impl Sweep {
     }
 
     /// Runs the remaining seeds of some rows. Only a sweep without a file can run its rows separately.
-    pub(crate) fn run_rows(
+    pub fn run_rows(
         &mut self,
         rows: Range<usize>,
         time: Option<Duration>,
@@ -215,12 +215,12 @@ impl Sweep {
     }
 
     /// Runs one seed of one row, without counting it.
-    pub(crate) fn run_seed(&self, row: usize, seed: u64, interrupted: &AtomicBool) -> Option<Entry> {
+    pub fn run_seed(&self, row: usize, seed: u64, interrupted: &AtomicBool) -> Option<Entry> {
         self.rows[row].run(seed, self.run_settings(interrupted))
     }
 
     /// Returns a row of a sweep of modes.
-    pub(crate) fn mode_row(&self, row: usize) -> &DrawnRow {
+    pub fn mode_row(&self, row: usize) -> &DrawnRow {
         let Cases::Drawn(row) = &self.rows[row] else { panic!("the sweep is not one of modes") };
         row
     }

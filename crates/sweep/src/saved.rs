@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 use anachron_checker::VerdictKind;
 use anachron_experiment::assess::Severity;
 use anachron_experiment::sweep::in_batches;
-use anachron_output::display_path;
+use anachron_files::display_path;
 use anachron_report::notice::Notice;
 use anachron_report::number::count;
 use anachron_trace::Fingerprint;
@@ -27,7 +27,7 @@ pub(super) const SAMPLES: usize = 16;
 pub(super) const CONFIRMATION_TIME: Duration = Duration::from_millis(500);
 
 /// The programs that a sweep tests.
-pub(crate) struct Programs {
+pub struct Programs {
     /// The directory to which their paths are relative.
     pub directory: PathBuf,
     /// The scripts, if they are known before a run has read them.
@@ -37,7 +37,7 @@ pub(crate) struct Programs {
 
 /// Whether two runs of one seed must be the same.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Repeatability {
+pub enum Repeatability {
     Required,
     /// The programs may be nondeterministic.
     Optional,
@@ -47,7 +47,7 @@ pub(crate) enum Repeatability {
 
 /// What a file records of one run: part of its fingerprint, and whether it failed. Either may be unknown.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
-pub(crate) struct Sample(Option<u32>, Option<bool>);
+pub struct Sample(Option<u32>, Option<bool>);
 
 impl Sample {
     pub(super) fn new(fingerprint: Option<Fingerprint>, has_failed: Option<bool>) -> Self {

@@ -96,7 +96,7 @@ impl Results {
     }
 
     /// Returns a copy with the rows at the `kept` indices.
-    pub(crate) fn keeping_rows(&self, kept: &[usize], baseline: &[String]) -> Result<Self, Error> {
+    pub fn keeping_rows(&self, kept: &[usize], baseline: &[String]) -> Result<Self, Error> {
         let mut results = self.clone();
         results.header.cases = pick(&self.header.cases, kept);
         results.progress.tallies = pick(&self.progress.tallies, kept);
@@ -143,7 +143,7 @@ impl Results {
         }
     }
 
-    pub(crate) fn set_replay_commands(&mut self, commands: impl Iterator<Item = (usize, String)>) {
+    pub fn set_replay_commands(&mut self, commands: impl Iterator<Item = (usize, String)>) {
         (self.rows_of_commands, self.replay_commands) = commands.unzip();
     }
 }

@@ -32,7 +32,7 @@ pub(super) const BROKEN_GUARANTEE: &str = "broken guarantee";
 
 /// A run of a cluster that a search has saved as a file. It has all that is needed to write that file again.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
-pub(crate) struct SavedCase {
+pub struct SavedCase {
     /// The number of the run in its search.
     pub number: u64,
     /// The seed with which it ran.
@@ -44,7 +44,7 @@ pub(crate) struct SavedCase {
 }
 
 #[derive(Clone, PartialEq, Default, Debug)]
-pub(crate) struct Tally {
+pub struct Tally {
     pub severities: Severities,
     /// The first runs, for confirming a saved sweep.
     pub samples: Vec<Sample>,
@@ -82,7 +82,7 @@ pub(crate) struct Tally {
 
 impl Tally {
     /// Returns the sum of one of the [`Entry::counts`].
-    pub(crate) fn count(&self, name: &str) -> u64 {
+    pub fn count(&self, name: &str) -> u64 {
         self.counts.get(name).copied().unwrap_or(0)
     }
 
@@ -115,7 +115,7 @@ impl Tally {
     }
 
     /// Adds a run to the totals that do not depend on a sweep's options.
-    pub(crate) fn add_totals(&mut self, entry: &Entry) {
+    pub fn add_totals(&mut self, entry: &Entry) {
         let Entry { seed, cause, excused, counts, milestones, identity, saved, .. } = entry;
         self.binaries.extend(&entry.binaries);
         self.metrics.add(&entry.metrics);

@@ -19,7 +19,7 @@ pub use coverage::exercised;
 pub(super) use headline::summary;
 pub use headline::{injected_bugs, verdict};
 pub use metrics::metrics_section;
-pub(crate) use remarks::describe_anomaly;
+pub use remarks::describe_anomaly;
 pub use remarks::{describe_group, notes};
 pub(super) use tables::{dash, failed, name_rows};
 
@@ -68,7 +68,7 @@ pub fn totals(results: &Results, account: &Account, layout: Layout, style: Style
     sections.join("\n")
 }
 
-pub(crate) fn capitalize(text: &str) -> String {
+pub fn capitalize(text: &str) -> String {
     let mut characters = text.chars();
     characters.next().into_iter().flat_map(char::to_uppercase).chain(characters).collect()
 }

@@ -56,7 +56,7 @@ pub(super) fn format_float(number: f64) -> String {
 }
 
 /// Writes a quoted string, using only escapes that are valid in both JSON and EDN.
-pub(super) fn quote(text: &str, out: &mut String) {
+pub fn quote(text: &str, out: &mut String) {
     out.push('"');
     let mut rest = text;
     while let Some(index) = rest.find(|c: char| c == '"' || c == '\\' || c < ' ') {

@@ -29,18 +29,18 @@ use super::canonical::{self, Entry, NESTING_LIMIT, emit};
 use super::edn_atom;
 use super::error::{ParseResult, RawError};
 use super::json::Json;
-pub(super) use pool::Pool;
+pub use pool::Pool;
 
 /// A cursor over EDN text.
 #[derive(Clone)]
-pub(super) struct Edn<'a> {
-    pub(super) text: &'a str,
-    pub(super) at: usize,
+pub struct Edn<'a> {
+    pub text: &'a str,
+    pub at: usize,
 }
 
 /// The kind of a collection, as determined by its brackets.
 #[derive(Clone, Copy)]
-pub(super) enum Bracket {
+pub enum Bracket {
     List,
     Vector,
     Map,
@@ -48,7 +48,7 @@ pub(super) enum Bracket {
 }
 
 impl Bracket {
-    pub(super) fn closing(self) -> char {
+    pub fn closing(self) -> char {
         match self {
             Self::List => ')',
             Self::Vector => ']',
@@ -67,12 +67,12 @@ impl Bracket {
 }
 
 impl<'a> Edn<'a> {
-    pub(super) fn new(text: &'a str, at: usize) -> Self {
+    pub fn new(text: &'a str, at: usize) -> Self {
         Self { text, at }
     }
 
     #[inline]
-    pub(super) fn peek(&self) -> Option<u8> {
+    pub fn peek(&self) -> Option<u8> {
         self.text.as_bytes().get(self.at).copied()
     }
 
@@ -83,7 +83,7 @@ impl<'a> Edn<'a> {
 
     /// Consumes `text` if it comes next, and returns whether it did.
     #[inline]
-    pub(super) fn take(&mut self, text: &str) -> bool {
+    pub fn take(&mut self, text: &str) -> bool {
         let is_next = self.looking_at(text);
         if is_next {
             self.at += text.len();
@@ -93,7 +93,7 @@ impl<'a> Edn<'a> {
 
     /// Skips white space, commas, comments and discarded forms.
     #[inline]
-    pub(super) fn skip_blank(&mut self) -> ParseResult<()> {
+    pub fn skip_blank(&mut self) -> ParseResult<()> {
         self.skip_blank_at_depth(0)
     }
 
@@ -133,7 +133,7 @@ impl<'a> Edn<'a> {
 
     /// Skips a value of any kind.
     #[inline]
-    pub(super) fn skip(&mut self) -> ParseResult<()> {
+    pub fn skip(&mut self) -> ParseResult<()> {
         if self.short_integer().is_some() || self.keyword().is_some() {
             return Ok(());
         }
@@ -141,13 +141,13 @@ impl<'a> Edn<'a> {
     }
 
     /// Reads a value.
-    pub(super) fn value(&mut self) -> ParseResult<Value> {
+    pub fn value(&mut self) -> ParseResult<Value> {
         self.pooled_value(&mut Pool::default(), 0)
     }
 
     /// Reads a value at nesting level `depth`, sharing its allocations with equal values in `pool`.
     #[inline]
-    pub(super) fn pooled_value(&mut self, pool: &mut Pool<'a>, depth: usize) -> ParseResult<Value> {
+    pub fn pooled_value(&mut self, pool: &mut Pool<'a>, depth: usize) -> ParseResult<Value> {
         match self.short_integer() {
             Some(number) => Ok(Value::Integer(number)),
             None => self.pooled_value_slow(pool, depth),
@@ -212,7 +212,7 @@ impl<'a> Edn<'a> {
     /// Reads an unsigned integer in canonical form with at most 18 digits. Consumes nothing if there is none.
     #[inline(always)]
     #[allow(clippy::inline_always)] // the call costs more than a short number
-    pub(super) fn short_integer(&mut self) -> Option<i64> {
+    pub fn short_integer(&mut self) -> Option<i64> {
         let mut json = Json::new(self.text, self.at);
         let number = json.short_integer()?;
         let is_complete = json.peek().is_none_or(|byte| byte.is_ascii() && !CONSTITUENTS[usize::from(byte)]);
@@ -222,14 +222,14 @@ impl<'a> Edn<'a> {
 
     /// Reads a keyword that starts with `a`-`z`, including its colon. Consumes nothing otherwise.
     #[inline]
-    pub(super) fn keyword(&mut self) -> Option<&'a str> {
+    pub fn keyword(&mut self) -> Option<&'a str> {
         matches!(self.text.as_bytes()[self.at..], [b':', b'a'..=b'z', ..]).then(|| self.token())
     }
 
     /// Reads a symbol, keyword, number or tag. Returns an empty string if none starts here.
     #[inline(always)]
     #[allow(clippy::inline_always)] // the call costs as much as a short keyword
-    pub(super) fn token(&mut self) -> &'a str {
+    pub fn token(&mut self) -> &'a str {
         let rest = &self.text[self.at..];
         let mut length = rest.bytes().take_while(|&byte| CONSTITUENTS[usize::from(byte)]).count();
         if rest.as_bytes().get(length).is_some_and(|byte| !byte.is_ascii()) {
@@ -247,7 +247,7 @@ impl<'a> Edn<'a> {
     }
 
     /// Reads a string, which may span lines. The result borrows from the input unless the string has escapes.
-    pub(super) fn string(&mut self) -> ParseResult<Cow<'a, str>> {
+    pub fn string(&mut self) -> ParseResult<Cow<'a, str>> {
         let open = self.at;
         self.at += 1;
         let mut out: Option<String> = None;
@@ -447,7 +447,7 @@ impl<'a> Edn<'a> {
     /// closing bracket.
     #[inline(always)]
     #[allow(clippy::inline_always)] // called for every element
-    pub(super) fn has_more(&mut self, bracket: Bracket, open: usize, depth: usize) -> ParseResult<bool> {
+    pub fn has_more(&mut self, bracket: Bracket, open: usize, depth: usize) -> ParseResult<bool> {
         self.skip_blank_at_depth(depth)?;
         let closing = bracket.closing();
         match self.peek() {
@@ -462,7 +462,7 @@ impl<'a> Edn<'a> {
 }
 
 /// Parses the entries of a map from its canonical EDN or JSON text. Returns `None` if the value is not a map.
-pub(super) fn map_entries(map: &Value) -> Option<Vec<(Value, Value)>> {
+pub fn map_entries(map: &Value) -> Option<Vec<(Value, Value)>> {
     let Value::Literal(text) = map else { return None };
     text.starts_with('{').then_some(())?;
     let mut entries = Vec::new();
@@ -484,14 +484,14 @@ pub(super) fn map_entries(map: &Value) -> Option<Vec<(Value, Value)>> {
 }
 
 /// Parses the canonical text of a set into a list of its elements. Returns `None` if the text is not a set.
-pub(super) fn set_elements(text: &str) -> Option<Value> {
+pub fn set_elements(text: &str) -> Option<Value> {
     text.starts_with("#{")
         .then(|| Edn::new(text, 0).list(&mut Pool::default(), Bracket::Set, 1).ok())
         .flatten()
 }
 
 /// Returns the error for an unclosed bracket.
-pub(super) fn unclosed(at: usize, opening: &str, closing: char, open: usize) -> RawError {
+pub fn unclosed(at: usize, opening: &str, closing: char, open: usize) -> RawError {
     RawError::expected(at, format!("`{closing}`")).note_line(format!("the unclosed `{opening}` is"), open)
 }
 

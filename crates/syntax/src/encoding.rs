@@ -1,11 +1,11 @@
 //! Decodes a file to UTF-8. The input may be gzip-compressed, and encoded in UTF-8, UTF-16 or UTF-32.
 //!
 //! ```
-//! use anachron_formats::Decoder;
+//! use anachron_syntax::encoding::Decoder;
 //!
 //! let utf16 = [0xff, 0xfe, b'{', 0, b'}', 0]; // `{}` in UTF-16LE with a byte order mark
 //! assert_eq!(Decoder::default().decode(&utf16)?, b"{}");
-//! # Ok::<(), anachron_formats::ParseError>(())
+//! # Ok::<(), anachron_syntax::error::ParseError>(())
 //! ```
 //!
 //! The encoding is detected from a byte order mark, or from the zero bytes that pad ASCII characters in
@@ -25,19 +25,19 @@ const BLOCK_CHUNK_SIZE: usize = 512;
 const DETECTION_LEN: usize = 4;
 
 /// The decoded contents of a file.
-pub(super) struct Text<'a> {
-    pub(super) text: Cow<'a, str>,
+pub struct Text<'a> {
+    pub text: Cow<'a, str>,
     /// Whether the file is a truncated gzip stream.
-    pub(super) truncated: bool,
+    pub truncated: bool,
 }
 
 /// Decodes an entire file. Uncompressed UTF-8 is borrowed, not copied.
-pub(super) fn decode_file(bytes: &[u8]) -> Result<Text<'_>, ParseError> {
+pub fn decode_file(bytes: &[u8]) -> Result<Text<'_>, ParseError> {
     decode_verbatim(bytes).map(|file| Text { text: remove_inner_marks(file.text), ..file })
 }
 
 /// Removes the byte order marks at the starts of lines, which concatenating files leaves behind.
-pub(super) fn remove_inner_marks(text: Cow<'_, str>) -> Cow<'_, str> {
+pub fn remove_inner_marks(text: Cow<'_, str>) -> Cow<'_, str> {
     const MARK: char = '\u{feff}';
     if !text.contains(MARK) {
         return text;
@@ -126,7 +126,7 @@ impl Decoder {
 
     /// Appends at least `length` bytes of text to `out`, unless the input ends first. Returns whether it has ended, or
     /// `None` if it is unreadable, corrupt or truncated.
-    pub(super) fn read_block(
+    pub fn read_block(
         &mut self,
         input: &mut dyn Read,
         length: usize,

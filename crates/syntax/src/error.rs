@@ -36,11 +36,11 @@ pub struct ParseError {
 }
 
 /// The result type of this crate's parsers.
-pub(super) type ParseResult<T> = Result<T, RawError>;
+pub type ParseResult<T> = Result<T, RawError>;
 
 /// A parse error whose position is still a byte offset. It is boxed to keep `ParseResult` small.
 #[derive(Debug)]
-pub(super) struct RawError(Box<Details>);
+pub struct RawError(Box<Details>);
 
 #[derive(Debug)]
 struct Details {
@@ -54,46 +54,46 @@ impl RawError {
     /// Creates an error at offset `at`. Unless [`Self::found`] is called, the error reports the token at that
     /// offset as what was found.
     #[cold]
-    pub(super) fn expected(at: usize, expected: impl Into<String>) -> Self {
+    pub fn expected(at: usize, expected: impl Into<String>) -> Self {
         Self(Box::new(Details { at, expected: expected.into(), found: None, note: None }))
     }
 
     /// Returns the byte offset of the error.
-    pub(super) fn at(&self) -> usize {
+    pub fn at(&self) -> usize {
         self.0.at
     }
 
     /// Sets what was found, for cases where quoting the next token is not informative.
-    pub(super) fn found(mut self, found: impl Into<String>) -> Self {
+    pub fn found(mut self, found: impl Into<String>) -> Self {
         self.0.found = Some(found.into());
         self
     }
 
     /// Sets what was found, unless it is already set.
-    pub(super) fn or_found(mut self, found: String) -> Self {
+    pub fn or_found(mut self, found: String) -> Self {
         self.0.found.get_or_insert(found);
         self
     }
 
     /// Adds a note.
-    pub(super) fn note(mut self, note: impl Into<String>) -> Self {
+    pub fn note(mut self, note: impl Into<String>) -> Self {
         self.0.note = Some((note.into(), None));
         self
     }
 
     /// Notes that the input can be read only as a whole.
-    pub(super) fn needs_file(self) -> Self {
+    pub fn needs_file(self) -> Self {
         self.note("this cannot be checked as a stream; save the history to a file and check the file")
     }
 
     /// Adds a note that ends with the line number of offset `at`: "… on line 7".
-    pub(super) fn note_line(mut self, note: impl Into<String>, at: usize) -> Self {
+    pub fn note_line(mut self, note: impl Into<String>, at: usize) -> Self {
         self.0.note = Some((note.into(), Some(at)));
         self
     }
 
     /// Translates the error's offsets from a part of the input to the whole.
-    pub(super) fn map_offsets(mut self, translate: impl Fn(usize) -> usize) -> Self {
+    pub fn map_offsets(mut self, translate: impl Fn(usize) -> usize) -> Self {
         self.0.at = translate(self.0.at);
         if let Some((_, Some(at))) = &mut self.0.note {
             *at = translate(*at);
@@ -102,7 +102,7 @@ impl RawError {
     }
 
     /// Like [`Self::locate`] for several texts, each with the offset at which it starts. Also returns the index of the text.
-    pub(super) fn locate_among(mut self, texts: &[(usize, &str)]) -> (usize, ParseError) {
+    pub fn locate_among(mut self, texts: &[(usize, &str)]) -> (usize, ParseError) {
         let index_of = |at| texts.partition_point(|&(start, _)| start <= at) - 1;
         let index = index_of(self.at());
         if let Some((note, Some(at))) =
@@ -120,7 +120,7 @@ impl RawError {
     }
 
     /// Converts the offset to a line and column in `text`, and extracts an excerpt of that line.
-    pub(super) fn locate(self, text: &str) -> ParseError {
+    pub fn locate(self, text: &str) -> ParseError {
         let Details { at, expected, found, note } = *self.0;
         let at = text.floor_char_boundary(at);
         let start = text[..at].rfind('\n').map_or(0, |newline| newline + 1);
@@ -159,7 +159,7 @@ pub(super) fn binary_format_error(bytes: &[u8]) -> Option<ParseError> {
 }
 
 /// Returns the error for input that is valid UTF-8 only up to offset `valid`.
-pub(super) fn not_utf8(bytes: &[u8], valid: usize) -> ParseError {
+pub fn not_utf8(bytes: &[u8], valid: usize) -> ParseError {
     let (before, rest) = bytes.split_at(valid);
     let before = std::str::from_utf8(before).expect("the prefix before the first invalid byte is UTF-8");
     let mut raw = RawError::expected(valid, "UTF-8 text").found(format!("byte 0x{:02x}", rest[0]));
@@ -182,7 +182,7 @@ fn line_number(text: &str, at: usize) -> usize {
 }
 
 /// Counts the newlines in `text`.
-pub(super) fn count_newlines(text: &str) -> usize {
+pub fn count_newlines(text: &str) -> usize {
     // The count for a 255-byte chunk fits in a `u8`, which lets the compiler vectorize the loop.
     let count = |chunk: &[u8]| chunk.iter().map(|&byte| u8::from(byte == b'\n')).sum::<u8>();
     text.as_bytes().chunks(255).map(|chunk| usize::from(count(chunk))).sum()
@@ -247,7 +247,7 @@ fn is_word_char(c: char) -> bool {
 }
 
 /// Puts a name or token in backticks for an error message, truncating it to [`TOKEN_WIDTH`] characters.
-pub(super) fn quoted(text: &str) -> String {
+pub fn quoted(text: &str) -> String {
     let mut line = text.chars().take_while(|c| !matches!(c, '\n' | '\r'));
     let shown: String = line.by_ref().take(TOKEN_WIDTH).map(printable).collect();
     let is_cut = shown.chars().count() == TOKEN_WIDTH && line.next().is_some();

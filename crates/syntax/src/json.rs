@@ -26,7 +26,7 @@ use super::error::{ParseResult, RawError};
 use canonicalize::number_text;
 
 /// The name of the field that wraps a literal without a JSON form.
-pub(super) const LITERAL: &str = "literal";
+pub const LITERAL: &str = "literal";
 
 /// The bytes that end an unescaped run in a string: quote, backslash and control characters.
 const ENDS_UNESCAPED_RUN: [bool; 256] = {
@@ -43,48 +43,48 @@ const ENDS_UNESCAPED_RUN: [bool; 256] = {
 
 /// A parser positioned at byte offset `at` of a text.
 #[derive(Clone)]
-pub(super) struct Json<'a> {
+pub struct Json<'a> {
     text: &'a str,
-    pub(super) at: usize,
+    pub at: usize,
 }
 
 /// The source text of a number.
-pub(super) struct Number<'a> {
-    pub(super) text: &'a str,
+pub struct Number<'a> {
+    pub text: &'a str,
     /// Whether the text has neither a fraction nor an exponent.
     pub(super) is_integer: bool,
 }
 
 impl<'a> Json<'a> {
-    pub(super) fn new(text: &'a str, at: usize) -> Self {
+    pub fn new(text: &'a str, at: usize) -> Self {
         Self { text, at }
     }
 
     /// Returns the text from `start` to the current position.
-    pub(super) fn text_since(&self, start: usize) -> &'a str {
+    pub fn text_since(&self, start: usize) -> &'a str {
         &self.text[start..self.at]
     }
 
     /// Returns the unread input.
     #[inline]
-    pub(super) fn rest(&self) -> &'a [u8] {
+    pub fn rest(&self) -> &'a [u8] {
         &self.text.as_bytes()[self.at..]
     }
 
     #[inline]
-    pub(super) fn peek(&self) -> Option<u8> {
+    pub fn peek(&self) -> Option<u8> {
         self.text.as_bytes().get(self.at).copied()
     }
 
     #[inline]
-    pub(super) fn skip_space(&mut self) {
+    pub fn skip_space(&mut self) {
         while let Some(b' ' | b'\t' | b'\r') = self.peek() {
             self.at += 1;
         }
     }
 
     #[inline]
-    pub(super) fn expect_byte(&mut self, byte: u8, expected: &'static str) -> ParseResult<()> {
+    pub fn expect_byte(&mut self, byte: u8, expected: &'static str) -> ParseResult<()> {
         if self.peek() == Some(byte) {
             self.at += 1;
             return Ok(());
@@ -94,7 +94,7 @@ impl<'a> Json<'a> {
 
     /// Reads a string. The result borrows from the input unless the string has escapes.
     #[inline]
-    pub(super) fn string(&mut self, expected: &'static str) -> ParseResult<Cow<'a, str>> {
+    pub fn string(&mut self, expected: &'static str) -> ParseResult<Cow<'a, str>> {
         self.expect_byte(b'"', expected)?;
         let start = self.at;
         let rest = &self.text.as_bytes()[start..];
@@ -192,7 +192,7 @@ impl<'a> Json<'a> {
 
     /// Reads a number.
     #[inline]
-    pub(super) fn number(&mut self) -> ParseResult<Number<'a>> {
+    pub fn number(&mut self) -> ParseResult<Number<'a>> {
         let start = self.at;
         if self.peek() == Some(b'-') {
             self.at += 1;
@@ -233,7 +233,7 @@ impl<'a> Json<'a> {
 
     /// Reads a 64-bit integer. `expected` describes it in the error message.
     #[inline]
-    pub(super) fn integer(&mut self, expected: &'static str) -> ParseResult<i64> {
+    pub fn integer(&mut self, expected: &'static str) -> ParseResult<i64> {
         match self.short_integer() {
             Some(number) => Ok(number),
             None => self.integer_slow(expected),
@@ -244,7 +244,7 @@ impl<'a> Json<'a> {
     /// other input.
     #[inline(always)]
     #[allow(clippy::inline_always)] // the call costs more than a short number
-    pub(super) fn short_integer(&mut self) -> Option<i64> {
+    pub fn short_integer(&mut self) -> Option<i64> {
         const MAX_DIGITS: usize = 18;
         let rest = &self.text.as_bytes()[self.at..];
         let mut number = 0_i64;
@@ -280,7 +280,7 @@ impl<'a> Json<'a> {
 
     /// Consumes `expected` if the input starts with it, and returns whether it did.
     #[inline]
-    pub(super) fn token(&mut self, expected: &str) -> bool {
+    pub fn token(&mut self, expected: &str) -> bool {
         let is_match = self.text.as_bytes()[self.at..].starts_with(expected.as_bytes());
         if is_match {
             self.at += expected.len();
@@ -289,13 +289,13 @@ impl<'a> Json<'a> {
     }
 
     /// Reads a value.
-    pub(super) fn value(&mut self) -> ParseResult<Value> {
+    pub fn value(&mut self) -> ParseResult<Value> {
         self.nested_value(0)
     }
 
     /// Reads a value that is nested `depth` levels deep.
     #[inline]
-    pub(super) fn nested_value(&mut self, depth: usize) -> ParseResult<Value> {
+    pub fn nested_value(&mut self, depth: usize) -> ParseResult<Value> {
         let at = self.at;
         match self.peek() {
             Some(b'"') => return Ok(Value::Text(self.string("a string")?.into())),
@@ -322,7 +322,7 @@ impl<'a> Json<'a> {
 
     /// Reads an array by calling `element` at the start of each element, which it must consume.
     #[inline]
-    pub(super) fn elements(
+    pub fn elements(
         &mut self,
         expected: &'static str,
         mut element: impl FnMut(&mut Self) -> ParseResult<()>,
@@ -344,7 +344,7 @@ impl<'a> Json<'a> {
 
     /// Reads an object by calling `member` with the offset of each name and the name. It must consume the value.
     #[inline]
-    pub(super) fn members(
+    pub fn members(
         &mut self,
         mut member: impl FnMut(usize, Cow<'a, str>, &mut Self) -> ParseResult<()>,
     ) -> ParseResult<()> {
@@ -376,7 +376,7 @@ impl<'a> Json<'a> {
 
     /// Skips one value of any type.
     #[inline]
-    pub(super) fn skip(&mut self) -> ParseResult<()> {
+    pub fn skip(&mut self) -> ParseResult<()> {
         match self.peek() {
             Some(b'"') => self.string("a string").map(drop),
             Some(b'1'..=b'9') => {

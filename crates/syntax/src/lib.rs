@@ -10,6 +10,7 @@ pub mod error;
 mod gzip;
 pub mod json;
 pub mod literals;
+pub mod names;
 pub mod node;
 pub mod template;
 pub mod timestamp;

@@ -3,12 +3,12 @@
 use anachron_vocabulary::Value;
 
 /// Returns `true` or `false` as a value.
-pub(super) fn boolean(flag: bool) -> Value {
+pub fn boolean(flag: bool) -> Value {
     Value::Literal(if flag { "true" } else { "false" }.into())
 }
 
 /// Returns whether Go would write this value for a field that was not set.
-pub(super) fn is_zero_value(value: &Value) -> bool {
+pub fn is_zero_value(value: &Value) -> bool {
     match value {
         Value::Null => true,
         Value::Integer(number) => *number == 0,
@@ -20,7 +20,7 @@ pub(super) fn is_zero_value(value: &Value) -> bool {
 
 /// What a step of a transaction does.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(super) enum StepKind {
+pub enum StepKind {
     Read,
     Write,
     Append,
@@ -28,16 +28,16 @@ pub(super) enum StepKind {
 
 /// A transaction step as a file states it, such as `[:append 2 3]`. `V` is [`Value`] or a reference to one.
 #[derive(PartialEq, Eq, Debug)]
-pub(super) struct RawStep<V = Value> {
-    pub(super) kind: StepKind,
-    pub(super) register: V,
+pub struct RawStep<V = Value> {
+    pub kind: StepKind,
+    pub register: V,
     /// The value that was written or read.
-    pub(super) value: V,
+    pub value: V,
 }
 
 impl<'a> RawStep<&'a Value> {
     /// Interprets a value as one step.
-    pub(super) fn parse(step: &'a Value) -> Option<Self> {
+    pub fn parse(step: &'a Value) -> Option<Self> {
         let Value::List(parts) = step else { return None };
         let [Value::Literal(name) | Value::Text(name), register, rest @ ..] = &**parts else { return None };
         let (kind, value) = match (name.strip_prefix(':').unwrap_or(name), rest) {
@@ -52,7 +52,7 @@ impl<'a> RawStep<&'a Value> {
 }
 
 /// Parses a possibly empty list of steps.
-pub(super) fn parse_steps(value: &Value) -> Option<Vec<RawStep<&Value>>> {
+pub fn parse_steps(value: &Value) -> Option<Vec<RawStep<&Value>>> {
     let Value::List(list) = value else { return None };
     list.iter().map(RawStep::parse).collect()
 }

@@ -18,11 +18,11 @@ use super::json::Json;
 use super::to_json::{name_of, object_json, to_json};
 
 /// The levels of objects that readers look into: a request, and the argument in it.
-pub(super) const OPEN_DEPTH: usize = 2;
+pub const OPEN_DEPTH: usize = 2;
 
 /// The content of a [`Node`].
 #[derive(Clone, Default, Debug)]
-pub(super) enum Data<'a> {
+pub enum Data<'a> {
     #[default]
     Null,
     Bool(bool),
@@ -43,21 +43,21 @@ pub(super) enum Data<'a> {
 
 /// A value in a record.
 #[derive(Clone, Default, Debug)]
-pub(super) struct Node<'a> {
+pub struct Node<'a> {
     /// The member's name, which is empty for an element of a list.
-    pub(super) name: Cow<'a, str>,
-    pub(super) name_at: usize,
-    pub(super) at: usize,
+    pub name: Cow<'a, str>,
+    pub name_at: usize,
+    pub at: usize,
     /// The value's text, or nothing if it does not appear in the file in this form.
-    pub(super) source: &'a str,
-    pub(super) data: Data<'a>,
+    pub source: &'a str,
+    pub data: Data<'a>,
 }
 
 impl<'a> Data<'a> {
     /// Consumes a JSON value. The members of objects become nodes, down to `depth` levels.
     #[inline(always)]
     #[allow(clippy::inline_always)] // returning a scalar costs as much as reading it
-    pub(super) fn read(json: &mut Json<'a>, depth: usize) -> ParseResult<Self> {
+    pub fn read(json: &mut Json<'a>, depth: usize) -> ParseResult<Self> {
         Ok(match json.peek() {
             Some(b'"') => Self::Text(json.string("a string")?),
             Some(b'0'..=b'9') if let Some(number) = json.short_integer() => Self::Integer(number),
@@ -86,7 +86,7 @@ impl<'a> Data<'a> {
 }
 
 /// Consumes a JSON array or object.
-pub(super) fn read_children<'a>(json: &mut Json<'a>, depth: usize) -> ParseResult<Vec<Node<'a>>> {
+pub fn read_children<'a>(json: &mut Json<'a>, depth: usize) -> ParseResult<Vec<Node<'a>>> {
     let mut children = Vec::new();
     let mut push = |name_at, name, json: &mut Json<'a>| {
         let at = json.at;
@@ -103,20 +103,20 @@ pub(super) fn read_children<'a>(json: &mut Json<'a>, depth: usize) -> ParseResul
 }
 
 impl<'a> Node<'a> {
-    pub(super) fn new(at: usize, data: Data<'a>) -> Self {
+    pub fn new(at: usize, data: Data<'a>) -> Self {
         Self { name: "".into(), name_at: at, at, source: "", data }
     }
 
-    pub(super) fn string(at: usize, text: impl Into<Cow<'a, str>>) -> Self {
+    pub fn string(at: usize, text: impl Into<Cow<'a, str>>) -> Self {
         Self::new(at, Data::Text(text.into()))
     }
 
-    pub(super) fn named(self, name: impl Into<Cow<'a, str>>) -> Self {
+    pub fn named(self, name: impl Into<Cow<'a, str>>) -> Self {
         Self { name: name.into(), ..self }
     }
 
     /// Parses a text at offset `at` if all of it is one JSON value.
-    pub(super) fn from_json(at: usize, source: &'a str) -> Option<Self> {
+    pub fn from_json(at: usize, source: &'a str) -> Option<Self> {
         let mut json = Json::new(source, 0);
         let mut node = Self { source, ..Self::new(0, Data::read(&mut json, OPEN_DEPTH).ok()?) };
         node.shift(at);
@@ -124,7 +124,7 @@ impl<'a> Node<'a> {
     }
 
     /// Converts a value to the types of JSON. A keyword becomes a string, and a set becomes a list.
-    pub(super) fn from_value(at: usize, value: &Value) -> Self {
+    pub fn from_value(at: usize, value: &Value) -> Self {
         let data = match value {
             Value::Null => Data::Null,
             Value::Integer(number) => Data::Integer(*number),
@@ -149,13 +149,13 @@ impl<'a> Node<'a> {
     }
 
     /// Like [`Self::from_value`], but borrows an object's JSON text, and has no position.
-    pub(super) fn view(value: &'a Value) -> Self {
+    pub fn view(value: &'a Value) -> Self {
         let object = if let Value::Literal(text) = value { Self::from_json(0, text) } else { None };
         object.unwrap_or_else(|| Self::from_value(0, value))
     }
 
     /// Adds `distance` to all positions.
-    pub(super) fn shift(&mut self, distance: usize) {
+    pub fn shift(&mut self, distance: usize) {
         self.name_at += distance;
         self.at += distance;
         if let Data::Map(children) | Data::List(children) = &mut self.data {
@@ -166,7 +166,7 @@ impl<'a> Node<'a> {
     }
 
     /// Makes nodes of the contents of JSON collections, down to `depth` levels.
-    pub(super) fn open(&mut self, depth: usize) -> ParseResult<()> {
+    pub fn open(&mut self, depth: usize) -> ParseResult<()> {
         let Some(depth) = depth.checked_sub(1) else { return Ok(()) };
         if matches!(self.data, Data::Json(_) | Data::Steps(_)) {
             let mut children = self.parse(|json| read_children(json, 0))?;
@@ -180,12 +180,12 @@ impl<'a> Node<'a> {
     }
 
     /// Runs a parser on the source of a JSON value.
-    pub(super) fn parse<T>(&self, parse: impl FnOnce(&mut Json<'a>) -> ParseResult<T>) -> ParseResult<T> {
+    pub fn parse<T>(&self, parse: impl FnOnce(&mut Json<'a>) -> ParseResult<T>) -> ParseResult<T> {
         parse(&mut Json::new(self.source, 0)).map_err(|error| error.map_offsets(|at| self.at + at))
     }
 
     #[inline]
-    pub(super) fn value(&self) -> ParseResult<Value> {
+    pub fn value(&self) -> ParseResult<Value> {
         match &self.data {
             Data::Null => Ok(Value::Null),
             Data::Integer(number) => Ok(Value::Integer(*number)),
@@ -213,13 +213,13 @@ impl<'a> Node<'a> {
     }
 
     /// Returns the members or elements that are nodes. See [`OPEN_DEPTH`].
-    pub(super) fn children(&self) -> &[Self] {
+    pub fn children(&self) -> &[Self] {
         if let Data::Map(children) | Data::List(children) = &self.data { children } else { &[] }
     }
 
     /// Returns the content of a string, or the name of a keyword.
     #[inline]
-    pub(super) fn text(&self) -> Option<&str> {
+    pub fn text(&self) -> Option<&str> {
         match &self.data {
             Data::Text(text) => Some(text),
             Data::Keyword => self.source.strip_prefix("::").or_else(|| self.source.strip_prefix(':')),
@@ -230,7 +230,7 @@ impl<'a> Node<'a> {
     /// Returns the [`text`](Self::text), or else the value as it is written.
     #[inline(always)]
     #[allow(clippy::inline_always)] // nearly every call only borrows a string
-    pub(super) fn word(&self) -> Cow<'_, str> {
+    pub fn word(&self) -> Cow<'_, str> {
         match (self.text(), &self.data) {
             (Some(text), _) => text.into(),
             (_, Data::Number(text)) => Cow::Borrowed(text),
@@ -241,7 +241,7 @@ impl<'a> Node<'a> {
 
     /// Returns a string or an integer of any size as a name. `description` says what it names.
     #[inline]
-    pub(super) fn identifier(&self, description: &str) -> ParseResult<Cow<'_, str>> {
+    pub fn identifier(&self, description: &str) -> ParseResult<Cow<'_, str>> {
         match &self.data {
             Data::Text(_) | Data::Integer(_) => Ok(self.word()),
             Data::Number(text) if let Ok(Some(digits)) = Json::new(text, 0).integer_text() => Ok(digits),
@@ -250,7 +250,7 @@ impl<'a> Node<'a> {
     }
 
     #[inline]
-    pub(super) fn integer(&self) -> Option<i64> {
+    pub fn integer(&self) -> Option<i64> {
         match self.data {
             Data::Integer(number) => Some(number),
             _ if let Ok(Value::Integer(number)) = self.value() => Some(number),
@@ -258,39 +258,39 @@ impl<'a> Node<'a> {
         }
     }
 
-    pub(super) fn flag(&self) -> Option<bool> {
+    pub fn flag(&self) -> Option<bool> {
         if let Data::Bool(flag) = self.data { Some(flag) } else { None }
     }
 
-    pub(super) fn is_null(&self) -> bool {
+    pub fn is_null(&self) -> bool {
         matches!(self.data, Data::Null)
     }
 
-    pub(super) fn is_number(&self) -> bool {
+    pub fn is_number(&self) -> bool {
         matches!(self.data, Data::Integer(_) | Data::Number(_))
     }
 
-    pub(super) fn is_map(&self) -> bool {
+    pub fn is_map(&self) -> bool {
         matches!(self.data, Data::Map(_)) || self.source.starts_with('{')
     }
 
-    pub(super) fn is_list(&self) -> bool {
+    pub fn is_list(&self) -> bool {
         matches!(self.data, Data::List(_)) || self.source.starts_with('[')
     }
 
-    pub(super) fn is_container(&self) -> bool {
+    pub fn is_container(&self) -> bool {
         self.is_map() || self.is_list()
     }
 
     /// Returns whether `other` is this very node.
-    pub(super) fn is(&self, other: Option<&Self>) -> bool {
+    pub fn is(&self, other: Option<&Self>) -> bool {
         other.is_some_and(|other| std::ptr::eq(self, other))
     }
 }
 
 /// The notation of a record, which determines the words of error messages.
 #[derive(Clone, Copy, PartialEq, Eq, Default, Debug)]
-pub(super) enum Notation {
+pub enum Notation {
     #[default]
     Json,
     Edn,
@@ -299,43 +299,43 @@ pub(super) enum Notation {
 
 /// An object, a map or a row that describes an operation or an event.
 #[derive(Default, Debug)]
-pub(super) struct Row<'a> {
-    pub(super) notation: Notation,
-    pub(super) at: usize,
+pub struct Row<'a> {
+    pub notation: Notation,
+    pub at: usize,
     /// The offset at which a missing field is reported.
-    pub(super) end: usize,
-    pub(super) members: Vec<Node<'a>>,
+    pub end: usize,
+    pub members: Vec<Node<'a>>,
     /// Whether the members are the elements of an array.
-    pub(super) is_list: bool,
+    pub is_list: bool,
     /// The content of `:value`, if it has been parsed as the steps of a transaction.
-    pub(super) steps: Vec<RawStep>,
+    pub steps: Vec<RawStep>,
     /// The values of earlier EDN records in the same text.
-    pub(super) pool: super::edn::Pool<'a>,
+    pub pool: super::edn::Pool<'a>,
     /// The client that the enclosing array or file belongs to.
-    pub(super) owner: Option<&'a str>,
+    pub owner: Option<&'a str>,
     /// The text that the record is in, or nothing if no template may be made of it.
-    pub(super) text: &'a str,
+    pub text: &'a str,
     /// The offset of that text among all offsets.
-    pub(super) base: usize,
+    pub base: usize,
     /// The offset in that text after the record, or 0 if the syntax cannot resume there. A reader that has consumed the following records
     /// by their templates moves it past them.
-    pub(super) resume_at: usize,
+    pub resume_at: usize,
 }
 
 impl<'a> Row<'a> {
-    pub(super) fn get(&self, name: &str) -> Option<&Node<'a>> {
+    pub fn get(&self, name: &str) -> Option<&Node<'a>> {
         self.members.iter().rfind(|member| member.name == name && !name.is_empty())
     }
 
     /// Moves the members into one node.
-    pub(super) fn take(&mut self) -> Node<'a> {
+    pub fn take(&mut self) -> Node<'a> {
         let members = self.members.drain(..).collect();
         Node::new(self.at, if self.is_list { Data::List(members) } else { Data::Map(members) })
     }
 
     /// Returns the error for a missing field. `purpose` follows its name.
     #[cold]
-    pub(super) fn missing(&self, name: &str, purpose: &str) -> RawError {
+    pub fn missing(&self, name: &str, purpose: &str) -> RawError {
         let expected = |text| RawError::expected(self.end, text);
         match self.notation {
             Notation::Json => expected(format!("a field `{name}`{purpose} before the end of the object")),
@@ -346,7 +346,7 @@ impl<'a> Row<'a> {
 
     /// Returns the error for a member whose name is not unique.
     #[cold]
-    pub(super) fn duplicate(&self, member: &Node<'_>) -> RawError {
+    pub fn duplicate(&self, member: &Node<'_>) -> RawError {
         let (expected, note) = match self.notation {
             Notation::Json => ("unique field names", "this field appears more than once"),
             Notation::Edn => ("unique map keys", "this key appears earlier in the same map"),

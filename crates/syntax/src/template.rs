@@ -18,10 +18,10 @@ mod trie;
 use std::cell::RefCell;
 use std::sync::Arc;
 
-use anachron_history::Names;
+use crate::names::Names;
 use anachron_vocabulary::Value;
 use class::{Class, DATE_BYTES};
-pub(super) use trie::Matches;
+pub use trie::Matches;
 pub use trie::SharedTrie;
 use trie::{Match, Trie};
 
@@ -40,7 +40,7 @@ const MAX_RECORD_BYTES: usize = 4_096;
 
 /// What a hole holds. It is also an index into [`Captures`].
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum Slot {
+pub enum Slot {
     Client,
     Key,
     /// The time of a call or of an event.
@@ -59,19 +59,19 @@ const MAX_VALUES: usize = 5;
 
 /// The content of a hole.
 #[derive(Clone, Copy, Default)]
-pub(super) struct Capture {
+pub struct Capture {
     /// The offsets from the end of the previous record.
     at: u16,
     end: u16,
     /// The value of an integer.
-    pub(super) number: i64,
+    pub number: i64,
     class: Class,
 }
 
 type Slots = [Capture; Slot::Values as usize + MAX_VALUES];
 
 /// The contents of a record's holes.
-pub(super) struct Captures<'a> {
+pub struct Captures<'a> {
     /// The text from the end of the previous record, and its offset in the file.
     text: &'a str,
     base: usize,
@@ -80,13 +80,13 @@ pub(super) struct Captures<'a> {
 
 impl<'a> Captures<'a> {
     #[inline]
-    pub(super) fn get(&self, slot: Slot) -> &Capture {
+    pub fn get(&self, slot: Slot) -> &Capture {
         &self.slots[slot as usize]
     }
 
     /// Returns the content of a hole as it is written.
     #[inline]
-    pub(super) fn word(&self, slot: Slot) -> &'a str {
+    pub fn word(&self, slot: Slot) -> &'a str {
         self.content(self.get(slot))
     }
 
@@ -98,7 +98,7 @@ impl<'a> Captures<'a> {
     /// Returns the number of the name in a hole.
     #[inline(always)]
     #[allow(clippy::inline_always)] // runs for each record, and the call costs as much as the work
-    pub(super) fn intern(&self, slot: Slot, names: &mut Names) -> u32 {
+    pub fn intern(&self, slot: Slot, names: &mut Names) -> u32 {
         match self.natural(slot) {
             Some(number) => names.intern_integer(number),
             None => names.intern(self.word(slot)),
@@ -107,7 +107,7 @@ impl<'a> Captures<'a> {
 
     /// Returns the offset of a position in the record.
     #[inline]
-    pub(super) fn offset(&self, anchor: Anchor) -> usize {
+    pub fn offset(&self, anchor: Anchor) -> usize {
         self.base
             + match anchor {
                 Anchor::Start(distance) => distance,
@@ -134,7 +134,7 @@ impl<'a> Captures<'a> {
 
     #[inline(always)]
     #[allow(clippy::inline_always)] // runs for each record, and the call costs as much as the work
-    pub(super) fn value(&self, operand: &Operand) -> Value {
+    pub fn value(&self, operand: &Operand) -> Value {
         match *operand {
             Operand::Integer(index) => Value::Integer(self.slots[index].number),
             Operand::Constant(Value::Null) => Value::Null,
@@ -144,7 +144,7 @@ impl<'a> Captures<'a> {
 
     /// Like [`Self::value`], but builds the value in its final place. Copying one that was just built stalls the processor.
     #[inline]
-    pub(super) fn store(&self, operand: &Operand, place: &mut Value) {
+    pub fn store(&self, operand: &Operand, place: &mut Value) {
         match *operand {
             Operand::Integer(index) => *place = Value::Integer(self.slots[index].number),
             Operand::Constant(Value::Null) => *place = Value::Null,
@@ -164,14 +164,14 @@ impl<'a> Captures<'a> {
 
 /// A position in a template for error messages, as a distance from its start or from the hole with an index.
 #[derive(Clone, Copy)]
-pub(super) enum Anchor {
+pub enum Anchor {
     Start(usize),
     Before(usize, usize),
     After(usize, usize),
 }
 
 /// An argument or a result in a template.
-pub(super) enum Operand {
+pub enum Operand {
     Constant(Value),
     /// The hole with this index.
     Integer(usize),
@@ -188,7 +188,7 @@ struct Hole {
 }
 
 /// The holes of a record that is becoming a template. A method returns `None` if the record cannot become one.
-pub(super) struct Draft<'a> {
+pub struct Draft<'a> {
     text: &'a str,
     /// The offset of the text, which those of nodes include.
     base: usize,
@@ -201,7 +201,7 @@ pub(super) struct Draft<'a> {
 
 impl Draft<'_> {
     /// Makes a hole of a number or a string.
-    pub(super) fn scalar(&mut self, node: &Node<'_>, slot: Slot) -> Option<()> {
+    pub fn scalar(&mut self, node: &Node<'_>, slot: Slot) -> Option<()> {
         let class = match node.data {
             Data::Integer(_) => Class::Natural,
             Data::Number(_) if matches!(slot, Slot::Time | Slot::Return | Slot::Ignored) => Class::Decimal,
@@ -226,7 +226,7 @@ impl Draft<'_> {
     }
 
     /// Makes holes of the digits between the previous record and offset `end`, which must have no meaning.
-    pub(super) fn ignore_digits_before(&mut self, end: usize) {
+    pub fn ignore_digits_before(&mut self, end: usize) {
         let mut at = self.start;
         for run in self.text.as_bytes()[at..end - self.base]
             .chunk_by(|a, b| a.is_ascii_digit() == b.is_ascii_digit())
@@ -244,12 +244,12 @@ impl Draft<'_> {
     }
 
     /// Makes holes of the scalars in an argument or a result.
-    pub(super) fn operand(&mut self, node: &Node<'_>) -> Option<Operand> {
+    pub fn operand(&mut self, node: &Node<'_>) -> Option<Operand> {
         self.element(&node.value().ok()?, &mut (node.at - self.base), false)
     }
 
     /// Makes one hole of an EDN vector, which the plan must parse. The record may have no operands besides.
-    pub(super) fn vector(&mut self, node: &Node<'_>) -> Option<()> {
+    pub fn vector(&mut self, node: &Node<'_>) -> Option<()> {
         self.add(node.at - self.base, node.source, Class::Vector, Slot::Values as usize).map(drop)
     }
 
@@ -297,7 +297,7 @@ impl Draft<'_> {
     }
 
     /// Describes an offset of the record. All holes must have been made.
-    pub(super) fn anchor(&self, at: usize) -> Option<Anchor> {
+    pub fn anchor(&self, at: usize) -> Option<Anchor> {
         let at = at - self.base;
         // Several holes may share the slot for metadata, so its capture may belong to another one.
         let is_known = |index: usize| index != Slot::Ignored as usize;
@@ -330,7 +330,7 @@ impl Draft<'_> {
 }
 
 /// The templates of one text, each with a plan of type `P`.
-pub(super) struct Templates<'a, P> {
+pub struct Templates<'a, P> {
     trie: Arc<Trie>,
     plans: Vec<P>,
     lookahead: Option<&'a Lookahead<'a>>,
@@ -342,24 +342,24 @@ pub(super) struct Templates<'a, P> {
 }
 
 impl<'a, P> Templates<'a, P> {
-    pub(super) fn new(lookahead: Option<&'a Lookahead<'a>>) -> Self {
+    pub fn new(lookahead: Option<&'a Lookahead<'a>>) -> Self {
         Self { trie: Arc::default(), plans: Vec::new(), lookahead, base: 0, end: 0, records: 0, attempts: 0 }
     }
 
     /// Forgets all templates, because the reader would now interpret their records differently.
-    pub(super) fn clear(&mut self) {
+    pub fn clear(&mut self) {
         self.trie = Arc::default();
         self.plans.clear();
     }
 
     /// Moves on to offset `end` of the only block, past a text that is not a record.
-    pub(super) fn skip_to(&mut self, end: usize) {
+    pub fn skip_to(&mut self, end: usize) {
         self.end = end;
     }
 
     /// Makes a template of a record that the general reader has read, if `plan` can describe it. If the template is already
     /// known, returns its plan and the new one.
-    pub(super) fn learn(
+    pub fn learn(
         &mut self,
         row: &Row<'_>,
         plan: impl FnOnce(&mut Draft<'_>) -> Option<P>,
@@ -405,7 +405,7 @@ impl<'a, P> Templates<'a, P> {
     /// Passes the records after `row` to `read`, until one fits no template or `read` returns `false`.
     /// The syntax then resumes with that one.
     #[inline]
-    pub(super) fn read_following<E>(
+    pub fn read_following<E>(
         &mut self,
         row: &mut Row<'_>,
         mut read: impl FnMut(&P, &Captures<'_>) -> Result<bool, E>,
@@ -438,8 +438,8 @@ impl<'a, P> Templates<'a, P> {
 }
 
 /// What a reader shares with the thread that scans its blocks.
-pub(super) struct Lookahead<'a> {
-    pub(super) trie: &'a SharedTrie,
+pub struct Lookahead<'a> {
+    pub trie: &'a SharedTrie,
     /// The result for the current block.
-    pub(super) matches: RefCell<Matches>,
+    pub matches: RefCell<Matches>,
 }

@@ -15,13 +15,13 @@ use super::node::{Data, Node};
 use super::template::{Captures, Slot};
 
 /// What Go writes for a `time.Time` that was never set.
-pub(super) const GO_ZERO_TIME: &str = "0001-01-01T00:00:00Z";
+pub const GO_ZERO_TIME: &str = "0001-01-01T00:00:00Z";
 
 const NANOS_PER_SECOND: i64 = 1_000_000_000;
 
 /// The format of a file's timestamps.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
-pub(super) enum TimeFormat {
+pub enum TimeFormat {
     /// No timestamp has been read yet.
     #[default]
     Unknown,
@@ -37,7 +37,7 @@ impl TimeFormat {
     /// The first decimal after a series of integers changes the format. The caller must then multiply all
     /// earlier timestamps by [`Self::scale`].
     #[inline]
-    pub(super) fn read(&mut self, node: &Node<'_>, expected: &'static str) -> ParseResult<i64> {
+    pub fn read(&mut self, node: &Node<'_>, expected: &'static str) -> ParseResult<i64> {
         if *self == Self::Integers
             && let Data::Integer(number) = node.data
         {
@@ -48,7 +48,7 @@ impl TimeFormat {
 
     /// Reads a timestamp from the hole of a template, unless it is invalid or would change the format.
     #[inline]
-    pub(super) fn read_capture(self, captures: &Captures<'_>, slot: Slot) -> Option<i64> {
+    pub fn read_capture(self, captures: &Captures<'_>, slot: Slot) -> Option<i64> {
         if self == Self::Integers
             && let Some(number) = captures.natural(slot)
         {
@@ -70,7 +70,7 @@ impl TimeFormat {
     }
 
     /// Returns the fixed-point scale factor, or 1 if timestamps are not decimals.
-    pub(super) fn scale(self) -> i64 {
+    pub fn scale(self) -> i64 {
         if let Self::Decimals(decimals) = self { 10_i64.pow(decimals) } else { 1 }
     }
 
@@ -109,12 +109,12 @@ impl TimeFormat {
 }
 
 /// Returns whether a value is a timestamp: a date, or a number that may be quoted.
-pub(super) fn is_time(node: &Node<'_>) -> bool {
+pub fn is_time(node: &Node<'_>) -> bool {
     node.is_number() || node.text().is_some_and(|text| is_number(text) || parse_date(text).is_some())
 }
 
 /// Returns whether a value that is out of the range of timestamps stands for "never", as infinity and Go's zero time do.
-pub(super) fn is_never(node: &Node<'_>) -> bool {
+pub fn is_never(node: &Node<'_>) -> bool {
     /// Just below JavaScript's greatest integer.
     const HUGE: f64 = 9e15;
     let word = node.word();

@@ -32,7 +32,7 @@ pub fn to_json(value: &Value) -> String {
 }
 
 /// Returns the text of a value that names something, such as a client or a key.
-pub(crate) fn name_of(value: &Value) -> String {
+pub fn name_of(value: &Value) -> String {
     match value {
         Value::Null => String::new(),
         Value::Text(text) => text.to_string(),
@@ -42,7 +42,7 @@ pub(crate) fn name_of(value: &Value) -> String {
 }
 
 /// Returns the JSON text of an object with these members.
-pub(crate) fn object_json<'a>(members: impl Iterator<Item = (&'a str, &'a Value)>) -> String {
+pub fn object_json<'a>(members: impl Iterator<Item = (&'a str, &'a Value)>) -> String {
     let members = members.map(|(name, value)| format!("{}:{}", to_json(&name.into()), to_json(value)));
     format!("{{{}}}", members.collect::<Vec<_>>().join(","))
 }

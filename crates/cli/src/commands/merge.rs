@@ -66,7 +66,7 @@ pub(crate) fn merge(args: &MergeArgs, output: &mut Output) -> Result<Exit, CliEr
     };
     let mut reports = Reports::open(&requested, &results, merge.outputs(), output)?;
     let confirmed_source = if confirms_runs { source.as_ref() } else { None };
-    output.notify_all(merge.confirm(confirmed_source, &study::evaluator())?);
+    output.notify_all(merge.confirm(confirmed_source, &study::evaluator().context())?);
     merge.write(Some(&INTERRUPTED))?;
 
     let seeds = count(results.rows().map(|row| row.summary().seeds).max().unwrap_or(0), "seed");

@@ -21,6 +21,7 @@ mod rewrites;
 mod roles;
 mod round_trip;
 mod spellings;
+mod staleness;
 mod streams;
 mod tables;
 mod templates;

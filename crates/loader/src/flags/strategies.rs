@@ -135,7 +135,7 @@ pub(super) fn variants(source: &Source, typed: &[String], nodes: &[String]) -> R
 }
 
 /// Returns the modes that a variant may be running: those of its strategy that make no other choice between named alternatives.
-pub(crate) fn possible_modes(table: &[StrategyEntry], strategy: &Strategy) -> Vec<&'static Mode> {
+pub fn possible_modes(table: &[StrategyEntry], strategy: &Strategy) -> Vec<&'static Mode> {
     let entry = table.iter().find(|entry| entry.name == strategy.name);
     entry.map(|entry| entry.possible_modes(strategy)).unwrap_or_default()
 }

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use anachron_loader as scenarios;
 use anachron_loader::Source;
-use anachron_output::display_path;
+use anachron_files::display_path;
 use anachron_report::Style;
 use anachron_scenario::strip_comments;
 use serde_json::Value as Json;

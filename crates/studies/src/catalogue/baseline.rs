@@ -11,6 +11,7 @@ mod format;
 mod lines;
 mod lock;
 mod matching;
+mod migrate;
 mod paths;
 mod results;
 
@@ -18,7 +19,7 @@ use std::io;
 use std::path::{Path, PathBuf};
 
 use anachron_loader::{Error, check_extension};
-use anachron_output::display_path;
+use anachron_files::display_path;
 use anachron_report::notice::{Failure, Level, Notice, Subject};
 use anachron_report::number::count;
 pub(super) use difference::Difference;
@@ -175,7 +176,7 @@ impl Baseline {
 }
 
 fn read_if_present(path: &Path) -> Result<Option<String>, Error> {
-    match anachron_output::text_file::read(path) {
+    match anachron_files::text_file::read(path) {
         Ok(text) => Ok(Some(text)),
         Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(None),
         Err(source) => Err(Error::Read { path: path.to_owned(), source }),

@@ -4,7 +4,7 @@ use std::fs::File;
 use std::io::{self, BufRead, BufReader, Read as _, Write};
 use std::path::{Path, PathBuf};
 
-use anachron_output::sweep_state_path;
+use anachron_files::sweep_state_path;
 use anachron_report::jsonl;
 use serde::Deserialize;
 
@@ -140,7 +140,7 @@ impl StoredSweep {
     }
 
     /// Returns whether the sweep has reached its last seed or its stop condition.
-    pub(crate) fn is_complete(&self) -> bool {
+    pub fn is_complete(&self) -> bool {
         self.progress.as_ref().is_some_and(|progress| progress.is_complete)
     }
 

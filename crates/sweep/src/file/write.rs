@@ -6,7 +6,7 @@ use std::path::Path;
 use std::sync::atomic::AtomicBool;
 use std::time::{Duration, Instant};
 
-use anachron_output::{Kind, OutputFile, Outputs, Staged, Writer, keep_while_replacing, sweep_state_path};
+use anachron_files::{Kind, OutputFile, Outputs, Staged, Writer, keep_while_replacing, sweep_state_path};
 
 use super::read::for_each_run;
 use super::{Format, LineWriter, Prefix, StoredSweep};

@@ -6,7 +6,7 @@
 use std::io::Write as _;
 use std::path::Path;
 
-use anachron_output::{Checksum, Kind, OutputFile, Outputs, Replaces, marks};
+use anachron_files::{Checksum, Kind, OutputFile, Outputs, Replaces, marks};
 
 use super::{Figure, ImageFile, PlotStyle, data};
 use crate::{Error, Results};
@@ -85,7 +85,7 @@ impl PlotFiles {
     }
 
     /// Writes `NAME.svg` and its data files to a directory, for a plot whose name the user has not given.
-    pub(crate) fn write_in(
+    pub fn write_in(
         directory: &Path,
         name: &str,
         results: &Results,

@@ -4,8 +4,8 @@ use std::io::{self, Write as _};
 use std::path::Path;
 use std::process::{Command, Stdio};
 
-use anachron_output::marks::ImageFormat;
-use anachron_output::{Checksum, Kind, OutputFile, Outputs};
+use anachron_files::marks::ImageFormat;
+use anachron_files::{Checksum, Kind, OutputFile, Outputs};
 
 use crate::Error;
 

@@ -19,7 +19,6 @@ use crate::{Error, Results};
 ///
 /// A role names a field by its path or by the last segment of that. `variant` and `strategy` name the variants.
 #[derive(Clone, Debug, Default)]
-#[non_exhaustive]
 pub struct PlotStyle {
     /// The title. The default is the scenario's ID. An empty title also removes the subtitle.
     pub title: Option<String>,

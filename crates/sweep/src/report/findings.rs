@@ -73,7 +73,7 @@ pub(super) fn of_row(results: &Results, row: Row<'_>, subject: &Subject, executa
 
 impl Row<'_> {
     /// Returns the first seed of each kind of failure, if the row fails.
-    pub(crate) fn first_failures(self) -> BTreeSet<u64> {
+    pub fn first_failures(self) -> BTreeSet<u64> {
         if self.severity() < Severity::Failure {
             return BTreeSet::new();
         }

@@ -41,7 +41,7 @@ pub fn describe_group(cause: &str, runs: u64, seed: u64) -> String {
 }
 
 /// Describes the runs that have an anomaly, and names the first of them.
-pub(crate) fn describe_anomaly(kind: AnomalyKind, runs: u64, seed: u64) -> String {
+pub fn describe_anomaly(kind: AnomalyKind, runs: u64, seed: u64) -> String {
     let title = kind.title().to_lowercase().replace(' ', "-");
     let name = if kind == AnomalyKind::Phantom { "sibling-read or garbage-read" } else { &title };
     format!("{name} {} (first at seed {seed})", thousands(runs))

@@ -5,7 +5,7 @@
 //! cached by its register instead. A collision only evicts an entry, so the cache affects speed and memory but
 //! never the result.
 
-use anachron_history::names::hash;
+use crate::names::hash;
 use anachron_vocabulary::Value;
 
 use super::{Bracket, Edn};
@@ -13,7 +13,7 @@ use crate::error::ParseResult;
 
 /// Scratch space and a cache for reading many values from one text. The default pool caches nothing.
 #[derive(Default, Debug)]
-pub(crate) struct Pool<'a> {
+pub struct Pool<'a> {
     /// The elements of the lists that are being read.
     pub(super) stack: Vec<Value>,
     /// The cache. Its length is zero or a power of two.
@@ -30,7 +30,7 @@ struct Slot<'a> {
 }
 
 impl<'a> Pool<'a> {
-    pub(crate) fn for_text(text: &str) -> Self {
+    pub fn for_text(text: &str) -> Self {
         let slots = (text.len() / 64).next_power_of_two().min(1 << 10);
         Self { stack: Vec::new(), slots: vec![Slot::default(); slots] }
     }

@@ -152,18 +152,18 @@ impl SharedTrie {
 
 /// Records of a block that fit the templates of `trie`, in order.
 #[derive(Default)]
-pub(crate) struct Matches {
+pub struct Matches {
     trie: Arc<Trie>,
     found: Vec<Match>,
 }
 
 impl Matches {
-    pub(crate) fn clear(&mut self) {
+    pub fn clear(&mut self) {
         self.found.clear();
     }
 
     /// Finds the records of a block, given that they end where its lines do. The reader never asks for a wrong guess.
-    pub(crate) fn find(&mut self, text: &str, shared: &SharedTrie) {
+    pub fn find(&mut self, text: &str, shared: &SharedTrie) {
         self.trie = Arc::clone(&shared.0.lock().unwrap_or_else(PoisonError::into_inner));
         let mut found = Match::default();
         let mut at = 0;

@@ -1,7 +1,7 @@
 //! A built-in strategy that is compiled in another crate and registered under another name gives the same text.
 
 /// The source of the built-in strategies, which can use only the public API here.
-#[path = "../../../../experiment/src/strategy/built_in/mod.rs"]
+#[path = "../../../../strategies/src/built_in/mod.rs"]
 mod copies;
 
 use std::sync::atomic::AtomicBool;

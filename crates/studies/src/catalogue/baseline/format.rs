@@ -13,7 +13,7 @@
 //!
 //! Indentation, blank lines, line ends and lines that start with `#` have no meaning. The last line reveals a truncated file.
 
-use super::{Entry, Origin, VariantEntry};
+use super::{Entry, Origin, VariantEntry, migrate};
 
 const HEADER: &str = "anachron baseline ";
 const VERSION: &str = "1";
@@ -111,6 +111,7 @@ fn parse_side(lines: &[(usize, &str)]) -> (Vec<Entry>, Option<Problem>) {
             problem.get_or_insert(Problem::Malformed(number));
         }
     }
+    entries.iter_mut().for_each(migrate::rename_fields);
     (entries, problem)
 }
 

@@ -1,6 +1,6 @@
 //! Formats JSON values as the `label: value` lines of a baseline, so that a small edit changes one short line.
 
-use anachron_output::sha256::sha256;
+use anachron_files::sha256::sha256;
 use serde_json::{Map, Value as Json};
 
 /// The length above which an object gets a line for each field.

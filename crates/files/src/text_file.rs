@@ -16,7 +16,7 @@ pub fn read(path: &Path) -> io::Result<String> {
 
 /// Converts UTF-16, which Windows PowerShell writes, to UTF-8, and removes a byte order mark. Bytes that cannot be
 /// converted are returned unchanged, so the result may not be UTF-8.
-pub(crate) fn decode(bytes: Vec<u8>) -> Vec<u8> {
+pub fn decode(bytes: Vec<u8>) -> Vec<u8> {
     let mut decoder = Decoder::default();
     let Ok(mut text) = decoder.decode(&bytes).map(<[u8]>::to_vec) else { return bytes };
     let Ok(rest) = decoder.finish() else { return bytes };

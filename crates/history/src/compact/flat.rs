@@ -1,9 +1,10 @@
-//! Splits a flat JSON Lines record into the fields that [`CompactReader`](anachron_history::CompactReader) understands.
+//! Splits a flat JSON Lines record into the fields that [`CompactReader`](super::CompactReader) understands.
 
 use std::borrow::Cow;
 
-use anachron_history::compact::{Fields, Scalar};
 use anachron_syntax::json::Json;
+
+use super::{Fields, Scalar};
 
 impl<'a> Fields<'a> {
     /// Parses the object at the start of `text`, and returns it with the remaining text, which starts at the

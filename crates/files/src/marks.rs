@@ -14,7 +14,7 @@ use super::Kind;
 use super::ownership::Checksum;
 
 /// The first line of a cluster file that shrinking has saved.
-pub(crate) const SHRUNK_CLUSTER: &str =
+pub const SHRUNK_CLUSTER: &str =
     "# Saved by `anachron cluster --shrink`, which may replace this file.";
 
 /// Returns the start of the comment in an image, which the checksums and `]` follow.
@@ -39,7 +39,7 @@ pub(super) fn is_simulated(first_line: &str) -> bool {
 
 /// The format of an image.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(crate) enum ImageFormat {
+pub enum ImageFormat {
     Svg,
     Pdf,
     Png,
@@ -47,7 +47,7 @@ pub(crate) enum ImageFormat {
 
 impl ImageFormat {
     /// Adds the comment to a complete image.
-    pub(crate) fn mark(self, image: &mut Vec<u8>, kind: Kind, data: &[Checksum]) {
+    pub fn mark(self, image: &mut Vec<u8>, kind: Kind, data: &[Checksum]) {
         let checksums: Vec<&str> = data.iter().map(Checksum::as_str).collect();
         let comment = format!("{}{}]", image_comment(kind), checksums.join(" "));
         let (before, mark): (&[u8], Vec<u8>) = match self {
@@ -82,7 +82,7 @@ fn png_text_chunk(comment: &str) -> Vec<u8> {
 }
 
 /// Returns the checksums in the comment of an image, or `None` if the file has no such comment.
-pub(crate) fn data_checksums(image: &Path, kind: Kind) -> Option<Vec<Checksum>> {
+pub fn data_checksums(image: &Path, kind: Kind) -> Option<Vec<Checksum>> {
     // Opening a pipe would block.
     if !image.is_file() {
         return None;

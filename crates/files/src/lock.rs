@@ -51,7 +51,7 @@ pub(super) fn acquire(file: &File) -> io::Result<()> {
 
 /// Returns whichever locks may be held while their files are replaced. Windows cannot replace a file that is open. If
 /// another process opens the file first, replacing it therefore fails, and nothing is lost.
-pub(crate) fn keep_while_replacing<T>(files: T) -> Option<T> {
+pub fn keep_while_replacing<T>(files: T) -> Option<T> {
     cfg!(unix).then_some(files)
 }
 

@@ -72,7 +72,7 @@ impl Names {
     /// Like [`Self::intern`], for the name that is the decimal form of `number`.
     #[inline(always)]
     #[allow(clippy::inline_always)] // runs for each record, and the call costs as much as the work
-    pub(crate) fn intern_integer(&mut self, number: i64) -> u32 {
+    pub fn intern_integer(&mut self, number: i64) -> u32 {
         match usize::try_from(number).ok().and_then(|index| self.integers.get(index)) {
             Some(&known) if known != FREE => known,
             _ => self.intern_digits(number),
@@ -123,7 +123,7 @@ impl Names {
     }
 
     /// Returns the approximate memory use in bytes.
-    pub(crate) fn bytes(&self) -> usize {
+    pub fn bytes(&self) -> usize {
         self.text.len()
             + size_of_val(&self.ends[..])
             + size_of_val(&self.slots[..])
@@ -191,7 +191,7 @@ impl Names {
 
 /// Compares two names. For short ones, calling `memcmp` costs more than the comparison.
 #[inline]
-pub(crate) fn is_same(a: &str, b: &str) -> bool {
+pub fn is_same(a: &str, b: &str) -> bool {
     if a.len() > 8 { a == b } else { a.len() == b.len() && pack(a.as_bytes()) == pack(b.as_bytes()) }
 }
 
@@ -230,7 +230,7 @@ fn low_bits(hash: u64) -> u32 {
 
 /// Hashes eight bytes at a time with wyhash's mixing step (xor, multiply, fold), then mixes in the length.
 #[inline]
-pub(crate) fn hash(bytes: &[u8]) -> u64 {
+pub fn hash(bytes: &[u8]) -> u64 {
     fn mix(state: u64, word: u64) -> u64 {
         let product = u128::from(state ^ word ^ 0xa076_1d64_78bd_642f) * 0xe703_7ed1_a0b4_28db_u128;
         #[allow(clippy::cast_possible_truncation)] // the two halves are folded together

@@ -1,21 +1,18 @@
-//! The settings that sweeps and studies share, and the events with which they report progress.
+//! The settings that the studies share, and the events with which they report progress.
 
 use std::sync::atomic::AtomicBool;
 
 use anachron_history_check::check::Limits;
 use anachron_report::Style;
 use anachron_report::notice::Notice;
-use anachron_strategies as strategy;
-use anachron_strategies::{Mode, StrategyEntry, built_in_strategies, modes_in};
-
-/// A mode, which is a named configuration of a strategy, together with that strategy.
-pub type StrategyMode = (&'static StrategyEntry, &'static Mode);
+use anachron_strategies::{StrategyEntry, built_in_strategies};
+use anachron_sweep::{Context, StrategyMode};
 
 /// Runs studies. Start from [`Evaluator::default`] and assign to its fields.
 #[derive(Clone, Copy)]
 #[non_exhaustive]
 pub struct Evaluator<'a> {
-    /// The available strategies; see [`strategy_table`](anachron_studies::strategy_table). The default is the built-in ones.
+    /// The available strategies; see [`strategy_table`](crate::strategy_table). The default is the built-in ones.
     pub strategies: &'static [StrategyEntry],
     /// The first word of replay commands. The default is `anachron`.
     pub executable: &'a str,
@@ -26,7 +23,7 @@ pub struct Evaluator<'a> {
     /// Receives progress and partial results, possibly on worker threads.
     pub observer: &'a (dyn Fn(Event<'_>) + Sync),
     /// The end of a command line that selects the program in `strategies`. It is empty if there is none.
-    pub(crate) program_command: &'a str,
+    pub program_command: &'a str,
     /// The files of that program.
     pub program_files: &'a [std::path::PathBuf],
 }
@@ -46,10 +43,16 @@ impl Default for Evaluator<'_> {
     }
 }
 
-impl Evaluator<'_> {
+impl<'a> Evaluator<'a> {
+    /// Returns the settings that a sweep needs.
+    pub fn context(&self) -> Context<'a> {
+        let Self { strategies, limits, interrupted, program_command, program_files, .. } = *self;
+        Context { strategies, limits, interrupted, program_command, program_files }
+    }
+
     /// Returns the mode with this name.
-    pub(crate) fn find_mode(&self, name: &str) -> Option<StrategyMode> {
-        modes_in(self.strategies).find(|(_, mode)| mode.name == name)
+    pub fn find_mode(&self, name: &str) -> Option<StrategyMode> {
+        self.context().find_mode(name)
     }
 }
 
@@ -87,9 +90,4 @@ pub trait Render {
     fn json_lines(&self) -> Vec<String> {
         Vec::new()
     }
-}
-
-/// Returns whether an entry of a [`strategy_table`](anachron_studies::strategy_table) is a custom strategy.
-pub fn is_custom(entry: &StrategyEntry) -> bool {
-    !strategy::is_built_in(entry.name)
 }

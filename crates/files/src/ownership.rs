@@ -17,10 +17,10 @@ use crate::sha256::sha256;
 
 /// The SHA-256 hash of a file's content, without the carriage returns that Git may add on Windows.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub(crate) struct Checksum(String);
+pub struct Checksum(String);
 
 impl Checksum {
-    pub(crate) fn of(content: &[u8]) -> Self {
+    pub fn of(content: &[u8]) -> Self {
         let content: Vec<u8> = content.iter().copied().filter(|&byte| byte != b'\r').collect();
         Self(sha256(&content))
     }
@@ -36,7 +36,7 @@ impl Checksum {
 
 /// The existing files that an output may replace.
 #[derive(Clone, Debug)]
-pub(crate) enum Replaces {
+pub enum Replaces {
     /// None.
     Nothing,
     /// An earlier output of this kind.

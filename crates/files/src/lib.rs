@@ -5,7 +5,7 @@
 mod chosen;
 mod kind;
 mod lock;
-pub(crate) mod marks;
+pub mod marks;
 mod ownership;
 mod resolve;
 pub mod sha256;
@@ -20,8 +20,9 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use anachron_report::{Style, text};
 pub use chosen::{LEDGER, write_numbered};
 pub use kind::{IMAGE_EXTENSIONS, Kind};
-pub(crate) use lock::keep_while_replacing;
-pub(crate) use ownership::{Checksum, Replaces};
+pub use lock::keep_while_replacing;
+pub use ownership::Checksum;
+pub use ownership::Replaces;
 use resolve::FileId;
 use temp_file::TempFile;
 
@@ -146,7 +147,7 @@ impl Outputs {
         self.open_replacing(path, Replaces::Nothing)
     }
 
-    pub(crate) fn open_replacing(&mut self, path: &Path, replaces: Replaces) -> Result<OutputFile, Error> {
+    pub fn open_replacing(&mut self, path: &Path, replaces: Replaces) -> Result<OutputFile, Error> {
         let (destination, id) =
             resolve::destination(path).map_err(|error| Error::from_open_error(path, error))?;
         if let Some(id) = id {
@@ -198,7 +199,7 @@ impl OutputFile {
     }
 
     /// Changes which file this one may replace, and checks that again.
-    pub(crate) fn replacing(self, replaces: Replaces) -> Result<Self, Error> {
+    pub fn replacing(self, replaces: Replaces) -> Result<Self, Error> {
         let file = Self { replaces, ..self };
         file.check_ownership().map(|()| file)
     }
@@ -272,7 +273,7 @@ impl OutputFile {
 
     /// Keeps other processes from writing to the existing file, until the result is dropped. Fails if one is doing so, or has
     /// created the file since it was opened.
-    pub(crate) fn lock_existing(&self) -> Result<Option<File>, Error> {
+    pub fn lock_existing(&self) -> Result<Option<File>, Error> {
         let locked = match &self.destination {
             Destination::File(path, Some(_)) if path.exists() => lock::open(path),
             Destination::File(path, None) if path.exists() => Err(lock::conflict()),
@@ -282,7 +283,7 @@ impl OutputFile {
     }
 
     /// Fails if another process has removed or replaced the file to which `log` appends.
-    pub(crate) fn ensure_current(&self, log: &File) -> io::Result<()> {
+    pub fn ensure_current(&self, log: &File) -> io::Result<()> {
         match &self.destination {
             Destination::File(path, _) if !lock::is_current(log, path)? => {
                 Err(io::Error::other("another process has removed or replaced it"))
@@ -292,7 +293,7 @@ impl OutputFile {
     }
 
     /// Replaces the file with one that contains `header`, and returns it locked and ready for appending.
-    pub(crate) fn start_log(&self, header: &[u8]) -> Result<File, Error> {
+    pub fn start_log(&self, header: &[u8]) -> Result<File, Error> {
         let Destination::File(path, old) = &self.destination else {
             let mut stream = self.resume_log(0)?;
             return stream.write_all(header).map(|()| stream).map_err(|error| self.io_error(error));
@@ -312,7 +313,7 @@ impl OutputFile {
     }
 
     /// Truncates the file to `length` bytes, and returns it locked and ready for appending.
-    pub(crate) fn resume_log(&self, length: u64) -> Result<File, Error> {
+    pub fn resume_log(&self, length: u64) -> Result<File, Error> {
         let open = || match &self.destination {
             Destination::Stream(file) => file.try_clone(),
             Destination::File(path, _) => {
@@ -325,7 +326,7 @@ impl OutputFile {
         open().map_err(|error| Error::from_open_error(&self.path, error))
     }
 
-    pub(crate) fn io_error(&self, error: io::Error) -> Error {
+    pub fn io_error(&self, error: io::Error) -> Error {
         Error::Io { path: self.path.clone(), error }
     }
 }
@@ -410,7 +411,7 @@ fn is_set(flag: Option<&AtomicBool>) -> bool {
 }
 
 /// Returns the path of the state file that accompanies a sweep's CSV file.
-pub(crate) fn sweep_state_path(csv: &Path) -> PathBuf {
+pub fn sweep_state_path(csv: &Path) -> PathBuf {
     csv.with_added_extension("state")
 }
 
