@@ -81,7 +81,7 @@ fn may_match(file: &BuiltIn, theme: Option<&str>, filter: &str) -> bool {
 }
 
 /// A variant in the catalogue that is not linearizable, although it has no injected bug.
-pub(crate) struct KnownViolation {
+pub struct KnownViolation {
     /// The arguments of `run` that select it.
     pub arguments: String,
     pub strategy: Strategy,

@@ -49,7 +49,7 @@ pub struct Source {
     /// The built-in scenario with the same ID, if this is a modified copy of it.
     pub original: Option<Arc<Scenario>>,
     /// The fields of the file, with all changes applied except injected bugs.
-    pub(crate) document: Arc<Document>,
+    pub document: Arc<Document>,
     /// The scenario that `document` resolves to, without injected bugs, and with the strategies' names as they are written.
     /// It is `None` if the document has not been resolved.
     pub(super) stated: Option<Arc<Scenario>>,
@@ -58,15 +58,15 @@ pub struct Source {
     /// The executable name used in replay commands. The default is `anachron`.
     pub executable: String,
     /// The file that the scenario was read from. Unlike `file`, it need not be UTF-8.
-    pub(crate) path: Option<PathBuf>,
+    pub path: Option<PathBuf>,
     /// That file before any change, with its delays inlined.
-    pub(crate) file_document: Option<Arc<Document>>,
+    pub file_document: Option<Arc<Document>>,
     /// A script as it was written. The text of a changed document is JSON, whose lines the user has never seen.
     pub(super) script: Option<Arc<Document>>,
     /// The options that a replay command needs, each with a leading space.
     pub options: String,
     /// The node program that the strategy `program` refers to.
-    pub(crate) program: Option<ProgramInfo>,
+    pub program: Option<ProgramInfo>,
     pub(super) named: Named,
     /// The strategy of the first variant before any change, with which other runs of a script are compared.
     pub first_strategy: Strategy,

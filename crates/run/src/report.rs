@@ -448,7 +448,7 @@ impl<'a> Report<'a> {
     }
 
     /// Returns this run as one tab of an HTML report.
-    pub(crate) fn view(&self, command: String) -> View<'_> {
+    pub fn view(&self, command: String) -> View<'_> {
         let mut view =
             views::view(&self.scenario_run(), &self.nodes, self.unanswered.clients.clone(), command);
         if let Some(failure) = leading_failure(self) {
