@@ -29,7 +29,7 @@
 //! second of work. Memory use does not grow with the number of seeds.
 
 pub use anachron_sweep::{
-    Axis, Comparison, Context, Criterion, Error, ImageFile, Limits, Merge, MergeProblem, Mismatch, Options, Parameter,
-    PlotFiles, PlotSize, PlotStyle, Recorded, RecordedModes, Results, Row, RunIdentity, RunRecord, Shard,
-    SmallCase, StopAt, Storage, Summary, Sweep, field_meanings, grid, metrics, text,
+    Axis, Comparison, Context, Criterion, Error, ImageFile, Limits, Merge, MergeProblem, Mismatch, Options,
+    Parameter, PlotFiles, PlotSize, PlotStyle, Recorded, RecordedModes, Results, Row, RunIdentity, RunRecord,
+    Shard, SmallCase, StopAt, Storage, Summary, Sweep, field_meanings, grid, metrics, text,
 };

@@ -5,9 +5,9 @@ use std::path::{Path, PathBuf};
 use std::process::Stdio;
 use std::sync::atomic::{AtomicBool, Ordering};
 
+use anachron_files::LEDGER;
 use anachron_loader::scenario_files;
 pub(crate) use anachron_loader::split_words;
-use anachron_files::LEDGER;
 
 use super::policy::{Approved, ParsedCommand, approve};
 use super::sandbox::{Sandbox, delay_files};

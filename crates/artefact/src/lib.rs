@@ -18,9 +18,9 @@ use std::path::{Path, PathBuf};
 use std::sync::atomic::AtomicBool;
 
 use anachron_experiment::ENGINE;
-use anachron_loader::MissingGenerator;
 use anachron_files as output;
 use anachron_files::display_path;
+use anachron_loader::MissingGenerator;
 use anachron_sorted::SortedMap;
 pub use command::Executable;
 pub use compare::Differences;

@@ -24,8 +24,8 @@
 //!
 //! This requires Linux on x86-64. Elsewhere, [`simulate`] returns an error.
 
-pub mod description;
-pub mod guide;
+pub(crate) mod description;
+pub(crate) mod guide;
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 mod linux;
 mod options;
@@ -37,28 +37,28 @@ use std::sync::atomic::AtomicBool;
 use std::{fmt, io};
 
 use anachron_sim::{Environment, Fault};
-pub use anachron_supervisor::{CrashPoint, Damage, LostChange, check_support, diagnostics};
+pub(crate) use anachron_supervisor::{CrashPoint, Damage, LostChange, check_support, diagnostics};
 use anachron_trace::{Event, Fingerprint};
 use anachron_vocabulary::{NodeId, VirtualDuration, VirtualTime};
-pub use options::{Effect, Inspector, Options, ServerState};
+pub(crate) use options::{Effect, Inspector, Options, ServerState};
 
 /// The default time limit for the client to print its first line.
-pub const START_LIMIT: VirtualDuration = VirtualDuration::secs(120);
+pub(crate) const START_LIMIT: VirtualDuration = VirtualDuration::secs(120);
 
 /// The initial reading of the monotonic clock of a host that boots at the start of a run, in nanoseconds.
-pub const UPTIME: u64 = 1_000_000_000_000;
+pub(crate) const UPTIME: u64 = 1_000_000_000_000;
 
 /// The default wall-clock time at the start of a run (1 January 2026), in nanoseconds since the Unix epoch.
-pub const EPOCH: u64 = 1_767_225_600_000_000_000;
+pub(crate) const EPOCH: u64 = 1_767_225_600_000_000_000;
 
 /// The start of a log line that the command of an action has written.
-pub const ACTION_PREFIX: &str = "[action] ";
+pub(crate) const ACTION_PREFIX: &str = "[action] ";
 
 /// The start of a log line that was written to the output file of the Antithesis SDKs.
-pub const SDK_PREFIX: &str = "[sdk] ";
+pub(crate) const SDK_PREFIX: &str = "[sdk] ";
 
 /// Replaces [`SDK_PREFIX`] if the program ended before it had written the newline.
-pub const UNFINISHED_SDK_PREFIX: &str = "[sdk, unfinished] ";
+pub(crate) const UNFINISHED_SDK_PREFIX: &str = "[sdk, unfinished] ";
 
 /// The start of the line with which the client names the leader in its log.
 const LEADER_PREFIX: &str = "anachron: leader ";
@@ -66,7 +66,7 @@ const LEADER_PREFIX: &str = "anachron: leader ";
 /// The configuration of one host: its name, commands, environment and initial files.
 #[derive(Clone, Debug, Default)]
 #[non_exhaustive]
-pub struct HostSpec {
+pub(crate) struct HostSpec {
     /// The host name.
     pub name: String,
     /// A shell command that prepares the disk before the first start.
@@ -94,7 +94,7 @@ pub struct HostSpec {
 /// The directories of which a host gets a private, writable view.
 #[derive(Clone, PartialEq, Eq, Debug)]
 #[non_exhaustive]
-pub struct Root {
+pub(crate) struct Root {
     /// The canonical path of the directory that becomes `/`.
     pub source: PathBuf,
     /// The canonical path of the test's directory.
@@ -105,7 +105,7 @@ pub struct Root {
 
 /// The disk that one host's setup command has left. Clones share it.
 #[derive(Clone, Default)]
-pub struct SetupCache(
+pub(crate) struct SetupCache(
     #[cfg(all(target_os = "linux", target_arch = "x86_64"))] std::sync::Arc<linux::setup::Slot>,
 );
 
@@ -118,7 +118,7 @@ impl fmt::Debug for SetupCache {
 /// The reason that a run ended early.
 #[derive(Clone, PartialEq, Eq, Debug)]
 #[non_exhaustive]
-pub struct Termination {
+pub(crate) struct Termination {
     /// The host whose command ended.
     pub node: NodeId,
     /// The command.
@@ -138,7 +138,7 @@ pub struct Termination {
 /// One of the commands that a host runs.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 #[non_exhaustive]
-pub enum Command {
+pub(crate) enum Command {
     /// [`HostSpec::setup`].
     Setup,
     /// The first start of [`HostSpec::run`].
@@ -152,7 +152,7 @@ pub enum Command {
 /// A packet between two hosts.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 #[non_exhaustive]
-pub struct PacketRecord {
+pub(crate) struct PacketRecord {
     /// The time at which it was sent.
     pub sent: VirtualTime,
     /// The sender and the receiver.
@@ -168,7 +168,7 @@ pub struct PacketRecord {
 /// The result of one run. Times are measured from the boot of the hosts.
 #[derive(Clone, Debug)]
 #[non_exhaustive]
-pub struct Outcome {
+pub(crate) struct Outcome {
     /// A hash of the history without its memory addresses, and of the time, endpoints and length of every packet.
     pub fingerprint: Fingerprint,
     /// The client's standard output.
@@ -232,7 +232,7 @@ pub struct Outcome {
 /// Fails if this machine cannot supervise programs, or if the directories cannot be written. A cached setup that
 /// contacts another host gives an error of kind [`io::ErrorKind::InvalidInput`] that has no OS error code, and so does
 /// a root without a shell. If a root cannot be mounted, the kind is [`io::ErrorKind::Unsupported`].
-pub fn simulate(
+pub(crate) fn simulate(
     hosts: &[HostSpec],
     environment: &Environment,
     directory: &Path,
@@ -246,7 +246,7 @@ pub fn simulate(
 ///
 /// # Errors
 /// The same as [`simulate`].
-pub fn simulate_with(
+pub(crate) fn simulate_with(
     hosts: &[HostSpec],
     environment: &Environment,
     options: Options,

@@ -25,9 +25,9 @@ use std::sync::atomic::AtomicBool;
 use std::time::Duration;
 use std::{fs, io};
 
-use anachron_history_check::check::{Guarantee, Limits};
 use anachron_files::display_path;
 use anachron_files::sha256::sha256;
+use anachron_history_check::check::{Guarantee, Limits};
 use anachron_scenario::{Scenario, ScenarioError};
 use anachron_sweep as sweeps;
 use anachron_sweep::{Programs, Repeatability, Sweep};

@@ -5,9 +5,9 @@ use std::io::{self, Write};
 
 use anachron_analysis::notices;
 use anachron_checker::HistoryVerdict;
+use anachron_files::display_path;
 use anachron_history_check::check::{Model, Verdict};
 use anachron_history_check::cluster_support;
-use anachron_files::display_path;
 use anachron_page::{PropertyVerdict, View};
 use anachron_report::notice::{Account, Notice, Shown, Subject};
 use anachron_report::number::{count, thousands};

@@ -14,8 +14,7 @@ use super::Kind;
 use super::ownership::Checksum;
 
 /// The first line of a cluster file that shrinking has saved.
-pub const SHRUNK_CLUSTER: &str =
-    "# Saved by `anachron cluster --shrink`, which may replace this file.";
+pub const SHRUNK_CLUSTER: &str = "# Saved by `anachron cluster --shrink`, which may replace this file.";
 
 /// Returns the start of the comment in an image, which the checksums and `]` follow.
 fn image_comment(kind: Kind) -> String {

@@ -19,8 +19,8 @@ use std::borrow::Cow;
 use std::mem::take;
 
 use anachron_history::Names;
-use anachron_syntax::names::is_same;
 use anachron_syntax::error::{ParseResult, RawError, quoted};
+use anachron_syntax::names::is_same;
 use anachron_syntax::node::{Data, Node, Notation, Row};
 use anachron_syntax::template::Templates;
 use anachron_syntax::timestamp::TimeFormat;

@@ -392,7 +392,12 @@ fn conclude(mut reading: Reading, text: &str, options: ReadOptions) -> ParseResu
 
 /// Returns the names and values of a JSON object or an EDN map, or `None` for any other value.
 pub fn members(map: &Value) -> Option<Vec<(String, Value)>> {
-    Some(anachron_syntax::edn::map_entries(map)?.into_iter().map(|(name, value)| (keys::key_name(&name), value)).collect())
+    Some(
+        anachron_syntax::edn::map_entries(map)?
+            .into_iter()
+            .map(|(name, value)| (keys::key_name(&name), value))
+            .collect(),
+    )
 }
 
 /// The syntax of a file. Plume files, dbcop files and tables have no [`Format`] of their own.

@@ -7,7 +7,6 @@
 //! Overlapping operations of one client are therefore detected only if calls and returns are on separate
 //! lines: the general check would need state for every client ever seen.
 
-
 use anachron_history::Successes;
 use anachron_syntax::error::{ParseResult, RawError, not_utf8};
 use anachron_syntax::json::Json;

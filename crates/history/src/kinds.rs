@@ -64,5 +64,3 @@ pub fn returns_element(operation: &Operation) -> bool {
 pub fn is_observer(operation: &Operation) -> bool {
     operation.is_read() || returns_element(operation)
 }
-
-

@@ -60,9 +60,9 @@ pub use overrides::varied_change;
 pub use overrides::{changeable_fields, varies_program_argument};
 pub use program::PROGRAM_STRATEGY;
 pub use program::ProgramInfo;
-pub use shell::{quote, quote_path};
 pub use shell::split_quoted;
 pub use shell::split_words;
+pub use shell::{quote, quote_path};
 pub use source::strategy_warning;
 pub use source::{Source, ensure_memory};
 

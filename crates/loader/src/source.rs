@@ -608,12 +608,7 @@ impl Source {
         )
     }
 
-    pub fn chaos_replay_command(
-        &self,
-        variant: &Variant,
-        seed: u64,
-        fingerprint: Fingerprint,
-    ) -> String {
+    pub fn chaos_replay_command(&self, variant: &Variant, seed: u64, fingerprint: Fingerprint) -> String {
         self.replay_command_with(&self.options_with_chaos(), variant, seed, fingerprint)
     }
 
@@ -674,11 +669,7 @@ impl Source {
     }
 
     /// Builds an experiment for this scenario or one derived from it, such as a candidate during shrinking.
-    pub fn prepare(
-        &self,
-        scenario: &Scenario,
-        variant: &Variant,
-    ) -> Result<Experiment, ExperimentError> {
+    pub fn prepare(&self, scenario: &Scenario, variant: &Variant) -> Result<Experiment, ExperimentError> {
         Experiment::with_strategies(self.strategies, scenario, variant)
     }
 

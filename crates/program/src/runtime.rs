@@ -70,24 +70,24 @@ mod test;
 mod topology;
 mod workload;
 
-pub use anachron_supervisor::{StartError, check_support};
-pub use awaited::awaited_messages;
-pub use causality::{causal_messages, summarize_message};
-pub use check::{
+pub(crate) use anachron_supervisor::{StartError, check_support};
+pub(crate) use awaited::awaited_messages;
+pub(crate) use causality::{causal_messages, summarize_message};
+pub(crate) use check::{
     Finding, LIVENESS, Liveness, OperationStats, SetStats, check_history, check_liveness, check_write_order,
     lacks_final_reads, operation_stats, set_stats,
 };
-pub use environment::NodeEnvironment;
-pub use export::write_history;
-pub use integers::{Substitutes, integer_keys};
-pub use journal::{JournalEntry, MessageCounts, NetStats, first_difference, with_service_messages};
-pub use live::Recording;
-pub use node::{IDLE_INVARIANT, Message, NO_VIRTUAL_TIME_HINT, Program, START_INVARIANT, Timer};
-pub use scenario::{final_reads_start, from_file_form, to_file_form};
-pub use shared_state::{ProgramConfig, SharedState};
-pub use simulation::{RunOptions, simulate, simulate_with};
-pub use stderr::{Diagnostic, DiagnosticKind, LogLine};
-pub use storm::loop_warning;
-pub use test::{Nemesis, Test, variant};
+pub(crate) use environment::NodeEnvironment;
+pub(crate) use export::write_history;
+pub(crate) use integers::{Substitutes, integer_keys};
+pub(crate) use journal::{JournalEntry, MessageCounts, first_difference, with_service_messages};
+pub(crate) use live::Recording;
+pub(crate) use node::{IDLE_INVARIANT, NO_VIRTUAL_TIME_HINT, Program, START_INVARIANT};
+pub(crate) use scenario::{final_reads_start, from_file_form, to_file_form};
+pub(crate) use shared_state::{ProgramConfig, SharedState};
+pub(crate) use simulation::{RunOptions, simulate_with};
+pub(crate) use stderr::{Diagnostic, DiagnosticKind, LogLine};
+pub(crate) use storm::loop_warning;
+pub(crate) use test::{Nemesis, Test, variant};
 pub use topology::Topology;
 pub use workload::Workload;

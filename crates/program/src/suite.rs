@@ -27,8 +27,8 @@ mod traceback;
 use std::io;
 use std::path::{Path, PathBuf};
 
-use anachron_loader::did_you_mean;
 use anachron_files::display_path;
+use anachron_loader::did_you_mean;
 use anachron_report::number::count;
 use anachron_report::{Style, verdict};
 pub use grader::{Grader, Grading};

@@ -108,11 +108,7 @@ fn describe(verdict: VerdictKind, anomaly: Option<AnomalyKind>) -> String {
 }
 
 /// Converts the warnings of a run. Of the idle faults with the same name and remedy, a terminal shows only the first by default.
-pub fn warning_notices(
-    coverage: &Coverage,
-    warnings: &[CoverageWarning],
-    policy: Policy,
-) -> Vec<Notice> {
+pub fn warning_notices(coverage: &Coverage, warnings: &[CoverageWarning], policy: Policy) -> Vec<Notice> {
     let convert = |(index, warning): (usize, &CoverageWarning)| {
         let is_alike = |other: &CoverageWarning| other.name == warning.name && other.hint == warning.hint;
         let is_repeated = warning.is_about_idle_fault() && warnings[..index].iter().any(is_alike);

@@ -97,4 +97,3 @@ pub(super) fn ensure_supported(
     }
     Err(OptionError { option: "name".to_owned(), message })
 }
-

@@ -4,10 +4,10 @@ use std::io;
 use std::ops::Range;
 use std::path::{Path, PathBuf};
 
-use anachron_loader as scenarios;
-use anachron_loader::did_you_mean;
 use anachron_files as output;
 use anachron_files::display_path;
+use anachron_loader as scenarios;
+use anachron_loader::did_you_mean;
 
 /// An error from planning, running, reading or merging a sweep.
 #[derive(Debug, thiserror::Error)]

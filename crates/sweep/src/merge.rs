@@ -7,9 +7,9 @@ use std::path::Path;
 use std::sync::atomic::AtomicBool;
 use std::time::Instant;
 
+use anachron_files::Outputs;
 use anachron_loader as scenarios;
 use anachron_loader::Source;
-use anachron_files::Outputs;
 use anachron_report::notice::Notice;
 
 use super::criterion::Severities;
@@ -106,11 +106,7 @@ impl Merge {
     ///
     /// # Errors
     /// Fails if the runs of some files differ from those of the others, or may differ and cannot be compared.
-    pub fn confirm(
-        &self,
-        source: Option<&Source>,
-        context: &Context<'_>,
-    ) -> Result<Option<Notice>, Error> {
+    pub fn confirm(&self, source: Option<&Source>, context: &Context<'_>) -> Result<Option<Notice>, Error> {
         let [first, _, ..] = &self.shards[..] else { return Ok(None) };
         let other_build = self.shards.iter().find(|shard| shard.header.build != first.header.build);
         // The runs of one build belong together, even if this build cannot draw them.
@@ -119,8 +115,7 @@ impl Merge {
         {
             return Ok(None);
         }
-        let sweep =
-            if first.header.host.is_none() { Sweep::of_saved(first, source, context) } else { None };
+        let sweep = if first.header.host.is_none() { Sweep::of_saved(first, source, context) } else { None };
         let Some(sweep) = sweep else {
             let text = "the files are from different builds, and their runs could not be repeated here to compare them";
             return Ok(other_build.map(|_| Notice::note("other-build", text)));

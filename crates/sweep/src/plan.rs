@@ -8,8 +8,8 @@ use std::sync::Arc;
 use anachron_experiment::Experiment;
 use anachron_experiment::assess::Severity;
 use anachron_experiment::metrics::statistic_names;
-use anachron_loader::{Delays, PROGRAM_STRATEGY, Source, ensure_memory};
 use anachron_files::{Outputs, display_path};
+use anachron_loader::{Delays, PROGRAM_STRATEGY, Source, ensure_memory};
 use anachron_report::notice::Notice;
 use anachron_sorted::SortedMap;
 

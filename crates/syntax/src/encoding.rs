@@ -126,12 +126,7 @@ impl Decoder {
 
     /// Appends at least `length` bytes of text to `out`, unless the input ends first. Returns whether it has ended, or
     /// `None` if it is unreadable, corrupt or truncated.
-    pub fn read_block(
-        &mut self,
-        input: &mut dyn Read,
-        length: usize,
-        out: &mut Vec<u8>,
-    ) -> Option<bool> {
+    pub fn read_block(&mut self, input: &mut dyn Read, length: usize, out: &mut Vec<u8>) -> Option<bool> {
         let end = out.len() + length;
         let mut chunk = Vec::new();
         while out.len() < end {

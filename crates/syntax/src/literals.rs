@@ -56,4 +56,3 @@ pub fn parse_steps(value: &Value) -> Option<Vec<RawStep<&Value>>> {
     let Value::List(list) = value else { return None };
     list.iter().map(RawStep::parse).collect()
 }
-

@@ -11,10 +11,10 @@ use std::sync::Arc;
 
 use anachron_vocabulary::{Step, Value};
 
-use super::literals::{RawStep, boolean};
 use super::edn::{Edn, map_entries, set_elements};
 use super::error::{ParseResult, RawError};
 use super::json::Json;
+use super::literals::{RawStep, boolean};
 use super::to_json::{name_of, object_json, to_json};
 
 /// The levels of objects that readers look into: a request, and the argument in it.

@@ -9,8 +9,8 @@ use anachron_experiment::assess::{AssessedRun, Assessment, Assessor, Recording, 
 use anachron_experiment::catalogue::{declare_failure, declare_idle_parts};
 use anachron_experiment::shrink::{Settings, Shrinker, Shrunk};
 use anachron_experiment::{Experiment, RunResult};
-use anachron_history_check::assertion::{report_path, save_report};
 use anachron_files::write_numbered;
+use anachron_history_check::assertion::{report_path, save_report};
 use anachron_page::Page;
 use anachron_report::number::count;
 use anachron_report::{Cause, FailureTrace, ReportInput, Style, Window, timeline};

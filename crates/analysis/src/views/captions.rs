@@ -51,7 +51,11 @@ struct RawSignal {
 /// Returns the captions for a run of `variant`, or `None` if the scenario file has none for that run.
 ///
 /// Parsing the scenario has already reported any malformed field, with its location.
-pub(super) fn read_captions(fields: &serde_json::Value, variant: &str, fingerprint: Fingerprint) -> Option<Captions> {
+pub(super) fn read_captions(
+    fields: &serde_json::Value,
+    variant: &str,
+    fingerprint: Fingerprint,
+) -> Option<Captions> {
     let file = ScenarioFile::deserialize(fields).ok()?;
     let walkthrough = file.variants.into_iter().find(|entry| entry.name == variant)?.walkthrough?;
     if walkthrough.fingerprint.parse() != Ok(fingerprint) {

@@ -36,8 +36,6 @@ mod write;
 
 pub(crate) use branch::{Brancher, Trunk};
 pub(crate) use episode::Episode;
-pub use file::ClusterFile;
-pub use known::KnownFailure;
-pub use plan::{Plan, damage_name};
-pub use times::Times;
-pub use workload::{ClientModel, Expectation, Initial, Workload};
+pub(crate) use file::ClusterFile;
+pub(crate) use plan::{Plan, damage_name};
+pub(crate) use workload::{ClientModel, Initial};

@@ -54,12 +54,12 @@ const MAX_FAMILY: u32 = 256;
 /// Returns how many of the runs just before the one at `index` may still be unfinished when it starts.
 ///
 /// A discovery goes unused for that many runs, so the number stays a small fraction of the search.
-pub fn lookahead(index: u64) -> u64 {
+pub(crate) fn lookahead(index: u64) -> u64 {
     if index < FIRST_ORDINARY_RUNS { index } else { (1 + index / 12).min(255) }
 }
 
 /// One run of a guided search.
-pub struct Case {
+pub(crate) struct Case {
     /// Its seed and faults.
     pub plan: Plan,
     index: u64,
@@ -69,7 +69,7 @@ pub struct Case {
 
 impl Case {
     /// Returns whether the plan is not the one that its seed generates.
-    pub fn is_branch(&self) -> bool {
+    pub(crate) fn is_branch(&self) -> bool {
         self.cut.is_some()
     }
 }
@@ -134,7 +134,7 @@ struct State {
 }
 
 /// The state of a guided search, which its threads share.
-pub struct Guide {
+pub(crate) struct Guide {
     brancher: Brancher,
     first_seed: u64,
     state: Mutex<State>,
@@ -142,7 +142,7 @@ pub struct Guide {
 
 impl Guide {
     /// Starts a search whose runs are numbered from `first_seed`. Returns `None` if the file has no random faults.
-    pub fn new(file: &ClusterFile, first_seed: u64) -> Option<Self> {
+    pub(crate) fn new(file: &ClusterFile, first_seed: u64) -> Option<Self> {
         Some(Self { brancher: Brancher::new(file)?, first_seed, state: Mutex::default() })
     }
 
@@ -151,7 +151,7 @@ impl Guide {
     }
 
     /// Returns the run with the number `seed`. The runs before its [`lookahead`] must have been [recorded](Self::record).
-    pub fn case(&self, seed: u64) -> Case {
+    pub(crate) fn case(&self, seed: u64) -> Case {
         let index = seed - self.first_seed;
         // The first run may be repeated, to confirm the results in a file.
         let choice = if index < FIRST_ORDINARY_RUNS { Choice::Ordinary(index) } else { self.choice(index) };
@@ -192,7 +192,7 @@ impl Guide {
     }
 
     /// Records a run's outcome, if it has one. `assertions` has the time, host and name of each assertion that it has reached.
-    pub fn record(
+    pub(crate) fn record(
         &self,
         case: &Case,
         outcome: Option<&Outcome>,

@@ -7,7 +7,7 @@ use crate::hosts::{CrashPoint, Damage};
 /// What a host does in place of a scheduled fault, which then supplies only its times and its targets.
 #[derive(Clone, PartialEq, Eq, Debug)]
 #[non_exhaustive]
-pub enum Effect {
+pub(crate) enum Effect {
     /// Delays a crash of one host until a system call. If the fault ends first, nothing happens.
     AimedCrash {
         /// The calls to count.
@@ -46,7 +46,7 @@ pub enum Effect {
 /// The state of a server while an action runs on its host.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 #[non_exhaustive]
-pub enum ServerState {
+pub(crate) enum ServerState {
     /// It keeps running.
     #[default]
     Running,
@@ -57,13 +57,13 @@ pub enum ServerState {
 }
 
 /// Receives a host and the real IDs of its main processes.
-pub type Inspector = Box<dyn Fn(NodeId, &[u32])>;
+pub(crate) type Inspector = Box<dyn Fn(NodeId, &[u32])>;
 
 /// The options of [`simulate_with`](crate::hosts::simulate_with). Those for tracing and inspecting do not affect the run.
 #[derive(Default)]
 #[non_exhaustive]
 #[allow(clippy::struct_excessive_bools, reason = "the options are independent")]
-pub struct Options {
+pub(crate) struct Options {
     /// The effect, if any, of each fault of the environment, by index.
     pub effects: Vec<Option<Effect>>,
     /// The time limit for the client's first line, in place of [`START_LIMIT`](crate::hosts::START_LIMIT).

@@ -10,9 +10,9 @@
 //! in both types. The table is therefore examined only when a cell needs it, and such a cell fits no template before that.
 
 use anachron_history::History;
-use anachron_syntax::names::hash;
 use anachron_sorted::SortedMap;
 use anachron_syntax::error::{ParseResult, RawError};
+use anachron_syntax::names::hash;
 use anachron_syntax::node::{Data, Node};
 use anachron_vocabulary::{Operation, Outcome, Reply, Value};
 

@@ -14,7 +14,7 @@ use anachron_checker::{
 };
 use anachron_formats::raw::{InvalidRaw, RawModel, raw_model};
 use anachron_formats::{Note, Parsed, etcd, strict_hint, watch};
-use anachron_history::stores::etcd::{EtcdHistory, Request};
+use anachron_history::stores::etcd::Request;
 use anachron_history::stores::watch::WatchHistory;
 use anachron_report::notice::Notice;
 use anachron_sorted::SortedMap;

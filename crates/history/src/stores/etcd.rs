@@ -17,7 +17,6 @@ pub struct EtcdHistory {
     pub watches: Vec<Watch>,
 }
 
-
 /// A read of one key or of a range of keys.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
 pub struct Range {

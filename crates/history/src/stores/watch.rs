@@ -75,4 +75,3 @@ pub struct WatchHistory {
     pub accesses: Vec<(OperationId, Access)>,
     pub watches: Vec<Watch>,
 }
-

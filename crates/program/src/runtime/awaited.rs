@@ -25,7 +25,7 @@ const MAX_UNANSWERED_SPAN: usize = 2_000;
 /// Returns the indices of an operation's request and response, of the messages that the response waited for, and of the
 /// operation's first lost message on each link, in the order sent. Without a response, returns its first message of each
 /// type on each link.
-pub fn awaited_messages(journal: &[JournalEntry], operation: OperationId) -> Vec<usize> {
+pub(crate) fn awaited_messages(journal: &[JournalEntry], operation: OperationId) -> Vec<usize> {
     let belongs = |entry: &JournalEntry| entry.operation == Some(operation);
     let Some(request) = journal.iter().position(belongs) else { return Vec::new() };
     let response = journal.iter().rposition(|entry| belongs(entry) && entry.dest == journal[request].src);

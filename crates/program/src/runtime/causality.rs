@@ -26,7 +26,7 @@ const MAX_FIELD_CHARS: usize = 72;
 /// counterexample is about a `value`, the messages that spread it are added. If there is no value, or no message
 /// carried it, the messages that each request caused directly are added instead. A request to a service always
 /// comes with its response.
-pub fn causal_messages(
+pub(crate) fn causal_messages(
     journal: &[JournalEntry],
     operations: &[OperationId],
     value: Option<&Value>,
@@ -70,7 +70,7 @@ pub fn causal_messages(
 }
 
 /// Describes a message with its delivery status and its fields: `120 ms  n1 → n4  gossip, dropped: link cut  {"message":7}`.
-pub fn summarize_message(entry: &JournalEntry) -> String {
+pub(crate) fn summarize_message(entry: &JournalEntry) -> String {
     let description = Hop::from(entry).describe();
     let Ok(Json::Object(mut fields)) = serde_json::from_str(&entry.body) else { return description };
     fields.retain(|name, _| !PROTOCOL_FIELDS.contains(&name.as_str()));

@@ -79,18 +79,18 @@ use std::collections::BTreeMap;
 use anachron_history::{History, Record, Timestamp};
 use anachron_sorted::SortedSet;
 use anachron_vocabulary::{ClientId, Operation, OperationId, Outcome, Reply, Value, VirtualTime};
-pub use liveness::{LIVENESS, Liveness, OperationStats, check_liveness, operation_stats};
+pub(crate) use liveness::{LIVENESS, Liveness, OperationStats, check_liveness, operation_stats};
 pub(crate) use liveness::{fixed_node, timestamp};
-pub use set_stats::{SetStats, set_stats};
+pub(crate) use set_stats::{SetStats, set_stats};
 use sums::Sums;
-pub use write_order::check_write_order;
+pub(crate) use write_order::check_write_order;
 
 use crate::runtime::Workload;
 use crate::runtime::consumer::is_complete;
 
 /// A violation of a workload's guarantee.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub struct Finding {
+pub(crate) struct Finding {
     /// The name of the violated property, such as `Durability`.
     pub rule: &'static str,
     /// A description of the violation.
@@ -111,7 +111,7 @@ const INTEGRITY: &str = "Integrity";
 ///
 /// `final_reads_at` is the time at which the final reads start, and `node_name` returns the name of a
 /// client's node.
-pub fn check_history(
+pub(crate) fn check_history(
     workload: Workload,
     history: &History,
     final_reads_at: VirtualTime,
@@ -129,7 +129,7 @@ pub fn check_history(
 }
 
 /// Returns whether no final read succeeded, in which case lost writes cannot be detected.
-pub fn lacks_final_reads(history: &History, final_reads_at: VirtualTime) -> bool {
+pub(crate) fn lacks_final_reads(history: &History, final_reads_at: VirtualTime) -> bool {
     !history
         .records
         .iter()

@@ -56,7 +56,7 @@ const SESSION_VARIABLES: [&str; 21] = [
 /// What nodes take from their caller's environment. By default, they inherit it.
 #[derive(Clone, Default, Debug)]
 #[non_exhaustive]
-pub struct NodeEnvironment {
+pub(crate) struct NodeEnvironment {
     /// Whether nodes get fixed variables and limits instead, as the hosts of a cluster do.
     pub is_clean: bool,
     /// Further variables, of which later ones override earlier ones. One without a value has the caller's.

@@ -16,7 +16,11 @@ use crate::runtime::message::to_json;
 ///
 /// # Errors
 /// Fails if writing to `out` fails.
-pub fn write_history(workload: Workload, history: &History, mut out: impl io::Write) -> io::Result<()> {
+pub(crate) fn write_history(
+    workload: Workload,
+    history: &History,
+    mut out: impl io::Write,
+) -> io::Result<()> {
     if workload != Workload::Kafka {
         return write_json_lines(history, out);
     }

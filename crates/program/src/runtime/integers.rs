@@ -27,7 +27,7 @@ pub(crate) fn unused_keys(keys: &[String]) -> impl Iterator<Item = i64> + use<> 
 }
 
 /// Returns a different integer for each key. A key that is an integer already stays as it is.
-pub fn integer_keys(keys: &[String]) -> Vec<String> {
+pub(crate) fn integer_keys(keys: &[String]) -> Vec<String> {
     let mut unused = unused_keys(keys);
     let number = |key: &String| key_number(key).or_else(|| unused.next());
     keys.iter().filter_map(number).map(|number: i64| number.to_string()).collect()
@@ -35,11 +35,11 @@ pub fn integer_keys(keys: &[String]) -> Vec<String> {
 
 /// The values that integers have replaced in one run, in the order of their first use.
 #[derive(Clone, Default)]
-pub struct Substitutes(Vec<Value>);
+pub(crate) struct Substitutes(Vec<Value>);
 
 impl Substitutes {
     /// Returns the value that the program has received in place of a scenario's.
-    pub fn as_sent(&self, value: &Value) -> Value {
+    pub(crate) fn as_sent(&self, value: &Value) -> Value {
         let mut substitutes = (FIRST_SUBSTITUTE..).zip(&self.0);
         substitutes
             .find(|(_, known)| *known == value)

@@ -19,7 +19,7 @@ use crate::runtime::service::Services;
 /// A message that was sent during a run.
 #[derive(Clone, PartialEq, Eq, Debug)]
 #[non_exhaustive]
-pub struct JournalEntry {
+pub(crate) struct JournalEntry {
     /// The `src` field, such as `n1`, `c2` or `lin-kv`. The client `c0` sends `init` and `topology`.
     pub src: Arc<str>,
     /// The `dest` field.
@@ -56,7 +56,7 @@ impl fmt::Display for JournalEntry {
 
 /// Returns the first pair of messages that differ between two runs, or `None` if the runs sent the same messages
 /// at the same times. If one run has no more messages, its side of the pair is `None`.
-pub fn first_difference<'a>(
+pub(crate) fn first_difference<'a>(
     first: &'a [JournalEntry],
     second: &'a [JournalEntry],
 ) -> Option<(Option<&'a JournalEntry>, Option<&'a JournalEntry>)> {
@@ -70,7 +70,7 @@ pub fn first_difference<'a>(
 ///
 /// Also returns the names of the services that were used. The one at index `i` appears in the trace as the
 /// node with index `nodes.len() + i`.
-pub fn with_service_messages(
+pub(crate) fn with_service_messages(
     events: Vec<Event>,
     journal: &[JournalEntry],
     nodes: &[String],
@@ -110,7 +110,7 @@ pub fn with_service_messages(
 /// The numbers of messages in a run, grouped as in Maelstrom's results.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 #[non_exhaustive]
-pub struct NetStats {
+pub(crate) struct NetStats {
     /// All messages.
     pub all: MessageCounts,
     /// The messages whose `src` or `dest` is a client, including `init` and `topology`.
@@ -122,7 +122,7 @@ pub struct NetStats {
 /// The numbers of messages in one group of [`NetStats`].
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 #[non_exhaustive]
-pub struct MessageCounts {
+pub(crate) struct MessageCounts {
     /// The messages sent, which Maelstrom reports as both `:send-count` and `:msg-count`.
     pub sent: u64,
     /// The messages received.
@@ -131,7 +131,7 @@ pub struct MessageCounts {
 
 impl MessageCounts {
     /// Returns the number of messages sent per operation, or `None` if there are no operations.
-    pub fn per_operation(&self, history: &History) -> Option<f64> {
+    pub(crate) fn per_operation(&self, history: &History) -> Option<f64> {
         #[allow(clippy::cast_precision_loss)] // far fewer than 2^52 messages
         (!history.records.is_empty()).then(|| self.sent as f64 / history.records.len() as f64)
     }
@@ -187,7 +187,7 @@ impl SharedState {
     ///
     /// A field that holds an object, or an array of arrays or objects, changes element by element, as in `store.x` and
     /// `log[3]`. A crash removes all fields.
-    pub fn state_changes(&self) -> Vec<(VirtualTime, NodeId, String, Option<String>)> {
+    pub(crate) fn state_changes(&self) -> Vec<(VirtualTime, NodeId, String, Option<String>)> {
         self.lock().journal.state_changes.clone()
     }
 }

@@ -36,7 +36,7 @@ const MAX_DRAINED_LINES: usize = 100_000;
 
 /// The timestamped output of all programs in one real-time run.
 #[derive(Clone, Default, Debug)]
-pub struct Recording(Arc<Mutex<Inner>>);
+pub(crate) struct Recording(Arc<Mutex<Inner>>);
 
 #[derive(Default, Debug)]
 struct Inner {
@@ -66,7 +66,7 @@ impl Recording {
     }
 
     /// Discards the recording, so that the next run is recorded.
-    pub fn clear(&self) {
+    pub(crate) fn clear(&self) {
         *self.lock() = Inner::default();
     }
 

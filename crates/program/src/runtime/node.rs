@@ -27,7 +27,7 @@ use anachron_supervisor::{Clocks, DiskUse, KillReason, PolicyViolation, RunStatu
 use anachron_vocabulary::{Key, NodeId, Value, VirtualDuration, VirtualTime};
 use probes::ProbeQueue;
 use routing::{MAX_BATCHED_DEPTH, Task, parse_client};
-pub use setup::NO_VIRTUAL_TIME_HINT;
+pub(crate) use setup::NO_VIRTUAL_TIME_HINT;
 pub(crate) use setup::{MAX_SETUP_TIME, SetupMode, Startup};
 use setup::{Phase, SetupClock};
 
@@ -48,10 +48,10 @@ const UPTIME: u64 = 1_000_000_000_000;
 const EPOCH: i64 = 1_767_225_600_000_000_000;
 
 /// The invariant that a node violates if its process cannot be started.
-pub const START_INVARIANT: &str = "a node starts";
+pub(crate) const START_INVARIANT: &str = "a node starts";
 
 /// The invariant that a node violates if it is killed for exceeding a limit on its computation.
-pub const IDLE_INVARIANT: &str = "a node comes to rest";
+pub(crate) const IDLE_INVARIANT: &str = "a node comes to rest";
 
 /// The timer that makes the program read a batch of input. No task has the ID 0.
 const READ_TIMER: Timer = Timer::Answered(0);
@@ -73,7 +73,7 @@ const ROLES: [&str; 6] = ["leader", "follower", "candidate", "primary", "backup"
 
 /// A message between programs.
 #[derive(Clone)]
-pub struct Message {
+pub(crate) struct Message {
     envelope: Envelope,
     journal_ref: JournalRef,
     /// The message's position in its causal chain. See [`crate::runtime::storm`].
@@ -106,7 +106,7 @@ impl fmt::Debug for Message {
 
 /// The timers of a node program.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
-pub enum Timer {
+pub(crate) enum Timer {
     /// One of the program's own timeouts expires.
     Wake,
     /// The next step or deadline of the node's setup is due.
@@ -119,7 +119,7 @@ pub enum Timer {
 }
 
 /// A replica that runs as a separate process.
-pub struct Program {
+pub(crate) struct Program {
     id: NodeId,
     me: Arc<str>,
     clock_speed: u16,

@@ -27,7 +27,7 @@ const READS: [(Operation, &str); 3] =
     [(Operation::Dequeue, "new"), (Operation::Peek, "committed"), (Operation::Drain, "all")];
 
 /// Converts a test's scenario to the form stored in a file.
-pub fn to_file_form(workload: Workload, mut scenario: Scenario) -> Scenario {
+pub(crate) fn to_file_form(workload: Workload, mut scenario: Scenario) -> Scenario {
     if workload != Workload::Kafka {
         return encode_transactions(scenario);
     }
@@ -89,7 +89,7 @@ fn decode_transaction(workload: Workload, plan: &[Clause]) -> Result<Operation, 
 /// # Errors
 /// Fails if the scenario uses something that the workload does not support, or that would mislead its
 /// checker.
-pub fn from_file_form(workload: Workload, mut scenario: Scenario) -> Result<Scenario, String> {
+pub(crate) fn from_file_form(workload: Workload, mut scenario: Scenario) -> Result<Scenario, String> {
     if scenario.model != workload.model() && Workload::for_model(scenario.model) != Some(workload) {
         return Err(format!(
             "the scenario uses the `{}` model, but the `{workload}` workload uses `{}`\nhint: select a matching workload with `-w`",
@@ -184,7 +184,7 @@ fn decode_log_operations(keys: &[String], mut scenario: Scenario) -> Result<Scen
 ///
 /// This is 10 s after the last scheduled write or the end of the last fault, whichever is later. To allow for slow
 /// nodes, it is also at least 5 s after the last acknowledged write.
-pub fn final_reads_start(scenario: &Scenario, history: &History) -> Option<VirtualTime> {
+pub(crate) fn final_reads_start(scenario: &Scenario, history: &History) -> Option<VirtualTime> {
     let scripts = scenario.clients.iter().flat_map(|client| match &client.workload {
         ClientWorkload::Script(script) => script.as_slice(),
         ClientWorkload::Generated(_) => &[],

@@ -31,7 +31,7 @@ use crate::runtime::storm::StormDetector;
 
 /// The configuration of the node programs, which is the same for every run.
 #[derive(Clone, Debug)]
-pub struct ProgramConfig {
+pub(crate) struct ProgramConfig {
     /// The path of the executable.
     pub program: PathBuf,
     /// The command-line arguments.
@@ -63,7 +63,7 @@ impl ProgramConfig {
 
 /// The state shared by all nodes in one run.
 #[derive(Clone, Default)]
-pub struct SharedState(Arc<Mutex<Inner>>);
+pub(crate) struct SharedState(Arc<Mutex<Inner>>);
 
 #[allow(clippy::struct_excessive_bools)] // the flags are independent
 #[derive(Default)]
@@ -139,7 +139,7 @@ impl SharedState {
 
     /// Returns the number of messages that nodes have sent to nodes. [`net_stats`](Self::net_stats) also counts
     /// those of services and clients.
-    pub fn messages_between_nodes(&self) -> u64 {
+    pub(crate) fn messages_between_nodes(&self) -> u64 {
         self.lock().messages_between_nodes
     }
 
@@ -147,75 +147,75 @@ impl SharedState {
     ///
     /// The counts cover the entire run if no operation ended, or if [`RunOptions`](crate::runtime::RunOptions) requested
     /// neither a journal nor progress reports, because operations are then not traced.
-    pub fn net_stats(&self) -> NetStats {
+    pub(crate) fn net_stats(&self) -> NetStats {
         let journal = &self.lock().journal;
         journal.stats_at_last_return.unwrap_or(journal.stats)
     }
 
     /// Returns the number of messages sent in the entire run, including those after the last operation.
-    pub fn total_messages(&self) -> u64 {
+    pub(crate) fn total_messages(&self) -> u64 {
         self.lock().journal.stats.all.sent
     }
 
     /// Returns the messages in the order sent, or as many of the first ones as
     /// [`RunOptions::journal_bytes`](crate::runtime::RunOptions::journal_bytes) allows.
-    pub fn journal(&self) -> Vec<JournalEntry> {
+    pub(crate) fn journal(&self) -> Vec<JournalEntry> {
         self.lock().journal.entries.clone()
     }
 
     /// Returns descriptions of likely bugs that do not affect the verdict, because Maelstrom tolerates them, and of
     /// the supervisor's limitations in this run.
-    pub fn warnings(&self) -> Vec<String> {
+    pub(crate) fn warnings(&self) -> Vec<String> {
         self.lock().warnings.clone()
     }
 
     /// Returns whether a request of this type has had a well-formed response other than the error `not-supported`, or `None` if
     /// none has had any response.
-    pub fn understands(&self, request_type: &str) -> Option<bool> {
+    pub(crate) fn understands(&self, request_type: &str) -> Option<bool> {
         self.lock().clients.understood.get(request_type).copied()
     }
 
     /// Returns the integers that were sent in place of the scenario's values.
-    pub fn substitutes(&self) -> Substitutes {
+    pub(crate) fn substitutes(&self) -> Substitutes {
         self.lock().clients.substitutes.clone()
     }
 
     /// Returns when a node first exited or was stopped for an error, and a description with its last output.
-    pub fn first_stop(&self) -> Option<(VirtualTime, String)> {
+    pub(crate) fn first_stop(&self) -> Option<(VirtualTime, String)> {
         self.lock().first_stop.clone()
     }
 
     /// Describes the first node that failed before it had answered `init` and `topology` at the start of the run.
-    pub fn failed_setup(&self) -> Option<String> {
+    pub(crate) fn failed_setup(&self) -> Option<String> {
         self.lock().failed_setup.clone()
     }
 
     /// Returns whether the run was stopped because of a storm or an endless loop of messages.
-    pub fn has_storm(&self) -> bool {
+    pub(crate) fn has_storm(&self) -> bool {
         self.lock().has_storm
     }
 
     /// Returns whether the nodes were stopped early, because of a failed or late setup or a message storm. All
     /// later operations fail, so the history has no meaningful verdict.
-    pub fn is_aborted(&self) -> bool {
+    pub(crate) fn is_aborted(&self) -> bool {
         self.lock().is_aborted
     }
 
     /// Returns the nodes' standard error lines, in the order written.
-    pub fn logs(&self) -> Vec<(NodeId, String)> {
+    pub(crate) fn logs(&self) -> Vec<(NodeId, String)> {
         self.lock().logs.iter().map(|line| (line.node, line.text.clone())).collect()
     }
 
     /// Calls `read` with the nodes' standard error lines, in the order written. It must not use this state.
     ///
     /// The times are valid only if [`RunOptions`](crate::runtime::RunOptions) requested a journal or progress reports.
-    pub fn with_log<T>(&self, read: impl FnOnce(&[LogLine]) -> T) -> T {
+    pub(crate) fn with_log<T>(&self, read: impl FnOnce(&[LogLine]) -> T) -> T {
         read(&self.lock().logs)
     }
 
     /// Returns the tracebacks and sanitizer reports in the nodes' logs, except those that explain a node's exit
     /// in a violation.
-    pub fn diagnostics(&self) -> Vec<Diagnostic> {
+    pub(crate) fn diagnostics(&self) -> Vec<Diagnostic> {
         let inner = self.lock();
         diagnostics(&inner.logs, 0)
             .filter(|found| !inner.quoted_diagnostics.contains(&found.position))
@@ -223,17 +223,17 @@ impl SharedState {
     }
 
     /// Returns the types of the first few thousand messages that nodes sent to nodes and services.
-    pub fn message_types(&self) -> Vec<String> {
+    pub(crate) fn message_types(&self) -> Vec<String> {
         self.lock().message_types.iter().cloned().collect()
     }
 
     /// Returns the error message if the program could not be started.
-    pub fn start_error(&self) -> Option<String> {
+    pub(crate) fn start_error(&self) -> Option<String> {
         self.lock().start_error.clone()
     }
 
     /// Returns whether a node did not start because this machine cannot run programs in virtual time.
-    pub fn lacks_virtual_time(&self) -> bool {
+    pub(crate) fn lacks_virtual_time(&self) -> bool {
         self.lock().lacks_virtual_time
     }
 }

@@ -27,7 +27,7 @@ const PROGRESS_INTERVAL: u64 = 256;
 #[derive(Clone, Copy, Default)]
 #[non_exhaustive]
 #[allow(clippy::struct_excessive_bools)] // the options are independent
-pub struct RunOptions<'a> {
+pub(crate) struct RunOptions<'a> {
     /// The factor by which the programs' clocks run faster than those of their nodes. Zero means one.
     pub clock_speed: u16,
     /// Lets a client use its remaining attempts after error 11, "temporarily unavailable".
@@ -59,7 +59,7 @@ pub struct RunOptions<'a> {
 ///
 /// If `config` has an empty recording, the programs first run in real time to fill it. The run returned is a
 /// replay of the recording.
-pub fn simulate(
+pub(crate) fn simulate(
     environment: &Environment,
     config: &Arc<ProgramConfig>,
     observer: &mut dyn Observer,
@@ -69,7 +69,7 @@ pub fn simulate(
 }
 
 /// Like [`simulate`], with options.
-pub fn simulate_with(
+pub(crate) fn simulate_with(
     environment: &Environment,
     config: &Arc<ProgramConfig>,
     observer: &mut dyn Observer,

@@ -12,7 +12,7 @@ pub(crate) const STATE_PREFIX: &str = "@state ";
 /// A line of a node's standard error.
 #[derive(Clone, Debug)]
 #[non_exhaustive]
-pub struct LogLine {
+pub(crate) struct LogLine {
     /// The node.
     pub node: NodeId,
     /// The simulator's time, which the node's clock faults do not affect.
@@ -29,7 +29,7 @@ pub struct LogLine {
 
 impl LogLine {
     /// Returns the text after `@state`, if the line starts with that.
-    pub fn state(&self) -> Option<&str> {
+    pub(crate) fn state(&self) -> Option<&str> {
         self.text.strip_prefix(STATE_PREFIX)
     }
 }
@@ -37,7 +37,7 @@ impl LogLine {
 /// The source of a [`Diagnostic`].
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 #[non_exhaustive]
-pub enum DiagnosticKind {
+pub(crate) enum DiagnosticKind {
     /// Go's race detector or ThreadSanitizer.
     DataRace,
     /// Another sanitizer.
@@ -51,7 +51,7 @@ pub enum DiagnosticKind {
 /// A report of a bug that a language runtime or a sanitizer wrote to standard error.
 #[derive(Clone, Debug)]
 #[non_exhaustive]
-pub struct Diagnostic {
+pub(crate) struct Diagnostic {
     /// The source.
     pub kind: DiagnosticKind,
     /// The node.

@@ -76,7 +76,7 @@ pub(crate) struct Window {
 }
 
 /// Returns the warning about a loop that [`RunOptions::on_loop`](crate::runtime::RunOptions::on_loop) has named.
-pub fn loop_warning(name: &str) -> String {
+pub(crate) fn loop_warning(name: &str) -> String {
     format!(
         "The nodes were caught in {name}, which makes the run slow. Look for a handler that immediately answers or \
          passes on every such message."

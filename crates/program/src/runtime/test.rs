@@ -67,7 +67,7 @@ impl Nemesis {
 
 /// The parameters of a test, as given on the command line.
 #[derive(Clone, Debug)]
-pub struct Test {
+pub(crate) struct Test {
     /// The workload.
     pub workload: Workload,
     /// The node names.
@@ -138,7 +138,7 @@ impl Test {
     }
 
     /// Returns the time at which the final reads start in the result of [`scenario`](Self::scenario).
-    pub fn final_reads_start(&self) -> VirtualTime {
+    pub(crate) fn final_reads_start(&self) -> VirtualTime {
         CLIENT_START + self.time + QUIET_PERIOD
     }
 
@@ -152,7 +152,7 @@ impl Test {
     ///
     /// This is later than the start of the final reads if an update was acknowledged too late for nodes to
     /// converge, which can happen in real time even [without a backlog](Self::without_backlog).
-    pub fn convergence_deadline(&self, scenario: &Scenario, history: &History) -> VirtualTime {
+    pub(crate) fn convergence_deadline(&self, scenario: &Scenario, history: &History) -> VirtualTime {
         let start = self.final_reads_start_in(scenario);
         // A final poll waits for the messages that have been acknowledged.
         if self.workload == Workload::Kafka {
@@ -176,7 +176,7 @@ impl Test {
 
     /// Returns a copy of `scenario` whose clients and faults start after the nodes' setup, or `None` if the run
     /// that produced `shared` was not stopped by [`RunOptions::stop_if_late`](crate::runtime::RunOptions::stop_if_late).
-    pub fn with_later_start(&self, scenario: &Scenario, shared: &SharedState) -> Option<Scenario> {
+    pub(crate) fn with_later_start(&self, scenario: &Scenario, shared: &SharedState) -> Option<Scenario> {
         let delay = VirtualDuration(shared.lock().setup_time?.0.next_multiple_of(CLIENT_START.0));
         let mut later = scenario.clone();
         for scripted in crate::runtime::scenario::scripted_operations(&mut later) {
@@ -195,7 +195,7 @@ impl Test {
     }
 
     /// Generates the scenario for `seed`.
-    pub fn scenario(&self, seed: u64) -> Scenario {
+    pub(crate) fn scenario(&self, seed: u64) -> Scenario {
         self.scenario_with_operations(seed, self.workload.operation_names())
     }
 
@@ -204,7 +204,7 @@ impl Test {
     ///
     /// # Panics
     /// Panics if `names` has none of the workload's [operations](Workload::operation_names).
-    pub fn scenario_with_operations(&self, seed: u64, names: &[&str]) -> Scenario {
+    pub(crate) fn scenario_with_operations(&self, seed: u64, names: &[&str]) -> Scenario {
         assert!(
             self.workload.operation_names().iter().any(|name| names.contains(name)),
             "`names` must include an operation of the workload"
@@ -270,7 +270,7 @@ impl Test {
     /// If nodes are slower than the request rate, clients would otherwise still be working through their
     /// scripts when the final reads should start. In `lin-kv` and the transaction workloads, they would use
     /// keys that faster clients have retired.
-    pub fn without_backlog(&self, scenario: &Scenario, history: &History) -> Option<Scenario> {
+    pub(crate) fn without_backlog(&self, scenario: &Scenario, history: &History) -> Option<Scenario> {
         let called_at_or_after = |time: VirtualTime, record: &Record| record.call >= timestamp(time.0);
         if !self.workload.has_dedicated_checker() {
             return backlog::thin_slow_clients(scenario, history, self.time);
@@ -332,7 +332,7 @@ impl Test {
 }
 
 /// Returns a test scenario's only variant, in which the nodes run the program.
-pub fn variant(seed: u64) -> Variant {
+pub(crate) fn variant(seed: u64) -> Variant {
     let mut variant = Variant::new("program", Strategy::named("program"));
     "The node program passed with `--bin`".clone_into(&mut variant.title);
     variant.result = Some(anachron_scenario::DEPENDS_ON_PROGRAM.to_owned());

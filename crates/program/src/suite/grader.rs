@@ -14,9 +14,9 @@ use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
+use anachron_files::display_path;
 use anachron_history_check::check::Limits;
 use anachron_history_check::check::analysis::Wording;
-use anachron_files::display_path;
 use anachron_report::number::format_elapsed;
 use anachron_report::text::{paragraph, sanitize};
 use anachron_report::{Style, verdict};

@@ -4,9 +4,9 @@ use std::fmt::{Display, Write as _};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use anachron_files::display_path;
 use anachron_loader as scenarios;
 use anachron_loader::Source;
-use anachron_files::display_path;
 use anachron_report::Style;
 use anachron_scenario::strip_comments;
 use serde_json::Value as Json;

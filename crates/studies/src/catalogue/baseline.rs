@@ -18,8 +18,8 @@ mod results;
 use std::io;
 use std::path::{Path, PathBuf};
 
-use anachron_loader::{Error, check_extension};
 use anachron_files::display_path;
+use anachron_loader::{Error, check_extension};
 use anachron_report::notice::{Failure, Level, Notice, Subject};
 use anachron_report::number::count;
 pub(super) use difference::Difference;

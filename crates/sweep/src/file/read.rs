@@ -140,7 +140,7 @@ impl StoredSweep {
     }
 
     /// Returns whether the sweep has reached its last seed or its stop condition.
-    pub fn is_complete(&self) -> bool {
+    pub(crate) fn is_complete(&self) -> bool {
         self.progress.as_ref().is_some_and(|progress| progress.is_complete)
     }
 

@@ -85,12 +85,7 @@ impl PlotFiles {
     }
 
     /// Writes `NAME.svg` and its data files to a directory, for a plot whose name the user has not given.
-    pub fn write_in(
-        directory: &Path,
-        name: &str,
-        results: &Results,
-        style: &PlotStyle,
-    ) -> Result<(), Error> {
+    pub fn write_in(directory: &Path, name: &str, results: &Results, style: &PlotStyle) -> Result<(), Error> {
         let Contents { svg, csv, dat } = Contents::new(results, style)?;
         let files = [("svg", svg), ("csv", csv), ("dat", dat)];
         let files = files.map(|(extension, text)| (format!("{name}.{extension}"), text.into_bytes()));

@@ -16,7 +16,7 @@ pub fn verdict(results: &Results, account: &Account, style: Style) -> String {
 }
 
 /// Returns the overall result in a few words.
-pub fn summary<'a>(results: &'a Results) -> String {
+pub(crate) fn summary<'a>(results: &'a Results) -> String {
     let sum = |count: fn(Row<'a>) -> u64| results.rows().map(count).sum::<u64>();
     let (total, has_expectation) = (results.runs(), results.expectation().is_some());
     let runs = count(total, "run");

@@ -69,7 +69,7 @@ pub(super) enum ClientProgram {
 
 /// A valid cluster file.
 #[derive(Clone, Debug)]
-pub struct ClusterFile {
+pub(crate) struct ClusterFile {
     /// The file as it was written.
     pub(super) table: Table,
     /// The absolute path of the directory against which relative paths are resolved.
@@ -101,7 +101,7 @@ impl ClusterFile {
     ///
     /// # Errors
     /// Returns every error in the file.
-    pub fn parse(text: &str, directory: &Path) -> Result<Self, Vec<ScenarioError>> {
+    pub(crate) fn parse(text: &str, directory: &Path) -> Result<Self, Vec<ScenarioError>> {
         let text = text.strip_prefix('\u{feff}').unwrap_or(text);
         let mut errors = Diagnostics::new(text);
         match text.parse().and_then(|table| Ok((table, toml::from_str(text)?))) {
@@ -146,7 +146,7 @@ impl ClusterFile {
     ///
     /// # Errors
     /// Returns the names of the variables if there is no such one.
-    pub fn set_variable(&mut self, name: &str, value: &str) -> Result<(), Vec<String>> {
+    pub(crate) fn set_variable(&mut self, name: &str, value: &str) -> Result<(), Vec<String>> {
         let Some(entry) = self.variables.get_mut(name) else {
             return Err(self.variables.keys().cloned().collect());
         };
@@ -158,7 +158,7 @@ impl ClusterFile {
     ///
     /// # Errors
     /// Fails if the guarantee does not apply to the model, or if the client prints no history.
-    pub fn set_guarantee(&mut self, guarantee: Guarantee) -> Result<(), String> {
+    pub(crate) fn set_guarantee(&mut self, guarantee: Guarantee) -> Result<(), String> {
         self.workload.set_guarantee(guarantee)?;
         // The table identifies the test in a sweep file, and a shrunk file is written from it.
         if let Some(toml::Value::Table(clients)) = self.table.get_mut("clients") {
@@ -168,12 +168,12 @@ impl ClusterFile {
     }
 
     /// Returns a text with every field and variable, which does not depend on the file's comments and layout.
-    pub fn canonical_text(&self) -> String {
+    pub(crate) fn canonical_text(&self) -> String {
         format!("{}{:?}", self.table, self.variables)
     }
 
     /// Returns the number of servers.
-    pub fn server_count(&self) -> usize {
+    pub(crate) fn server_count(&self) -> usize {
         self.servers.len()
     }
 
@@ -181,13 +181,13 @@ impl ClusterFile {
     ///
     /// # Errors
     /// Returns a message that lists the hosts.
-    pub fn find_host(&self, name: &str) -> Result<NodeId, String> {
+    pub(crate) fn find_host(&self, name: &str) -> Result<NodeId, String> {
         let names = self.servers.iter().map(|server| &*server.name).chain([CLIENT_HOST]);
         choose("host", name, names.zip((0..).map(NodeId)))
     }
 
     /// Returns the path of the Python file that defines the client class, or `None` if the client is a shell command.
-    pub fn python_file(&self) -> Option<&str> {
+    pub(crate) fn python_file(&self) -> Option<&str> {
         match &self.client {
             ClientProgram::Python(class) => Some(class.rsplit_once(':')?.0),
             ClientProgram::Shell(_) => None,
@@ -195,18 +195,18 @@ impl ClusterFile {
     }
 
     /// Returns whether the client is a Python class that runs with the machine's interpreter.
-    pub fn needs_python(&self) -> bool {
+    pub(crate) fn needs_python(&self) -> bool {
         self.python_file().is_some() && self.client_root.as_ref().is_none_or(RootSource::is_machine)
     }
 
     /// Returns the hosts' roots other than the machine's own.
-    pub fn images(&self) -> impl Iterator<Item = &Path> {
+    pub(crate) fn images(&self) -> impl Iterator<Item = &Path> {
         let roots = self.servers.iter().map(|server| &server.root).chain([&self.client_root]).flatten();
         roots.filter(|root| !root.is_machine()).map(|root| &*root.directory)
     }
 
     /// Returns the plan of one seed.
-    pub fn plan(&self, seed: u64) -> Plan {
+    pub(crate) fn plan(&self, seed: u64) -> Plan {
         generator::plan(&self.faults, seed)
     }
 

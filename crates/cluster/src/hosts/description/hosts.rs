@@ -36,7 +36,7 @@ impl ClusterFile {
 
     /// Returns the specification of each server's host, followed by that of the client's host. A Python client runs with the
     /// interpreter `python`, on a disk that starts with the files in `package`.
-    pub fn hosts(
+    pub(crate) fn hosts(
         &self,
         python: Option<&Path>,
         package: &'static [(&'static str, &'static str)],

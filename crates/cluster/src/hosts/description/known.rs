@@ -20,7 +20,7 @@ pub(super) struct RawKnown {
 
 /// A failure that a cluster file has marked as known.
 #[derive(Clone, Debug)]
-pub struct KnownFailure {
+pub(crate) struct KnownFailure {
     /// The name of its table.
     pub name: String,
     /// Some words of its description, in lowercase.
@@ -31,7 +31,7 @@ pub struct KnownFailure {
 
 impl KnownFailure {
     /// Returns whether this is the failure that has one of these `descriptions`, and for which these `lines` were logged.
-    pub fn matches(&self, descriptions: &[&str], lines: &[&str]) -> bool {
+    pub(crate) fn matches(&self, descriptions: &[&str], lines: &[&str]) -> bool {
         descriptions.iter().any(|text| contains_words(&text.to_lowercase(), &self.failure))
             && self.log.as_ref().is_none_or(|part| lines.iter().any(|line| line.contains(part)))
     }

@@ -22,7 +22,7 @@ pub(super) const DAMAGES: [(&str, Damage); 3] =
     [("bit-flip", Damage::BitFlip), ("truncation", Damage::Truncation), ("stale-block", Damage::StaleBlock)];
 
 /// Returns the name by which a cluster file asks for a type of corruption.
-pub fn damage_name(damage: Damage) -> &'static str {
+pub(crate) fn damage_name(damage: Damage) -> &'static str {
     DAMAGES.iter().find(|(_, other)| *other == damage).unwrap_or(&DAMAGES[0]).0
 }
 
@@ -143,7 +143,7 @@ impl PlannedFault {
 
 /// The network, clocks and faults of one run.
 #[derive(Clone, Debug)]
-pub struct Plan {
+pub(crate) struct Plan {
     /// The hosts, their links and clocks, and the duration. It has no faults. The last node is the client's host.
     pub(super) scenario: Scenario,
     /// The faults in the order of their starts. All have fixed times.
@@ -154,17 +154,17 @@ pub struct Plan {
 
 impl Plan {
     /// Returns the seed of the run.
-    pub fn seed(&self) -> u64 {
+    pub(crate) fn seed(&self) -> u64 {
         self.scenario.variants[0].seed
     }
 
     /// Returns whether any fault targets the leader.
-    pub fn targets_leader(&self) -> bool {
+    pub(crate) fn targets_leader(&self) -> bool {
         self.faults.iter().any(|fault| matches!(fault.scheduled.fault, Fault::AtLeader(_)))
     }
 
     /// Returns the scenario with the faults and their labels.
-    pub fn labelled_scenario(&self) -> Scenario {
+    pub(crate) fn labelled_scenario(&self) -> Scenario {
         let label = |fault: &PlannedFault| ScheduledFault {
             label: fault.label(&self.scenario.cluster.nodes),
             ..fault.scheduled.clone()
@@ -174,7 +174,7 @@ impl Plan {
 
     /// Returns the plan for a copy of its [scenario](Self::labelled_scenario) in which faults were removed or ended earlier.
     #[must_use]
-    pub fn reduced_to(&self, scenario: &Scenario) -> Self {
+    pub(crate) fn reduced_to(&self, scenario: &Scenario) -> Self {
         let labelled = self.labelled_scenario().faults;
         let mut originals = labelled.into_iter().zip(&self.faults);
         let restore = |kept: &ScheduledFault| {
@@ -194,20 +194,20 @@ impl Plan {
 
     /// Returns this plan without the faults that have found no leader, or no link of the leader.
     #[must_use]
-    pub fn without_empty_faults(mut self) -> Self {
+    pub(crate) fn without_empty_faults(mut self) -> Self {
         self.faults.retain(|fault| !fault.is_empty());
         self
     }
 
     /// Returns the effect of each fault, for [`Options::effects`](crate::hosts::Options::effects).
-    pub fn effects(&self) -> Vec<Option<Effect>> {
+    pub(crate) fn effects(&self) -> Vec<Option<Effect>> {
         self.faults.iter().map(|fault| fault.effect.clone()).collect()
     }
 
     /// Returns this plan with each fault that targets the leader replaced by what it did in a run. One that found no leader has
     /// no parts.
     #[must_use]
-    pub fn resolve(&self, outcome: &Outcome) -> Self {
+    pub(crate) fn resolve(&self, outcome: &Outcome) -> Self {
         let mut resolved = self.clone();
         for (PlannedFault { scheduled, .. }, fault) in resolved.faults.iter_mut().zip(&outcome.faults) {
             if scheduled.fault != *fault {

@@ -10,7 +10,7 @@ use crate::hosts::Effect;
 
 impl ClusterFile {
     /// Returns a request for each entry of `schedule` and `faults`. `misses` has the result of each fault of `plan`.
-    pub fn requests(&self, plan: &Plan, misses: &[Option<Miss>]) -> Vec<Request> {
+    pub(crate) fn requests(&self, plan: &Plan, misses: &[Option<Miss>]) -> Vec<Request> {
         let instances = |is_instance: &dyn Fn(&PlannedFault) -> bool| -> Vec<Option<Miss>> {
             plan.faults
                 .iter()

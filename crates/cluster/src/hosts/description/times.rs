@@ -12,7 +12,7 @@ const FINISH_LIMIT: VirtualDuration = VirtualDuration::secs(180);
 /// The values of `boot_timeout`, `recovery_timeout`, `settle` and `start_date`, or their defaults.
 #[derive(Clone, Copy, Debug)]
 #[non_exhaustive]
-pub struct Times {
+pub(crate) struct Times {
     /// The time within which the cluster must become available.
     pub boot_timeout: VirtualDuration,
     /// The time within which it must recover after the faults have healed.

@@ -41,7 +41,7 @@ pub(super) struct RawClients {
 /// A value of `initial`.
 #[derive(Clone, Debug)]
 #[non_exhaustive]
-pub enum Initial {
+pub(crate) enum Initial {
     /// Every object starts with this value.
     Value(Value),
     /// The value is unknown.
@@ -60,7 +60,7 @@ fn resolve_initial(value: &toml::Value) -> Result<Initial, String> {
 /// A value of `model`.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 #[non_exhaustive]
-pub enum ClientModel {
+pub(crate) enum ClientModel {
     /// Objects of one data type.
     Object(Model),
     /// Transfers between accounts.
@@ -75,7 +75,7 @@ impl ClientModel {
     }
 
     /// Returns the model that a cluster file calls `name`.
-    pub fn from_name(name: &str) -> Option<Self> {
+    pub(crate) fn from_name(name: &str) -> Option<Self> {
         Self::all().find(|model| model.name() == name)
     }
 
@@ -91,7 +91,7 @@ impl ClientModel {
 /// A value of `expect` other than `linearizable`.
 #[derive(Clone, Debug)]
 #[non_exhaustive]
-pub struct Expectation {
+pub(crate) struct Expectation {
     /// The name as it was written.
     pub name: String,
     /// The guarantee that the name stands for.
@@ -121,7 +121,7 @@ impl Expectation {
     ///
     /// # Errors
     /// Returns a message that lists the models for which it is.
-    pub fn validate(&self, model: ClientModel) -> Result<(), String> {
+    pub(crate) fn validate(&self, model: ClientModel) -> Result<(), String> {
         if self.guarantee.models().any(|other| ClientModel::Object(other) == model) {
             return Ok(());
         }
@@ -137,7 +137,7 @@ impl Expectation {
 /// The fields of `[clients]` that describe the workload.
 #[derive(Clone, Debug)]
 #[non_exhaustive]
-pub struct Workload {
+pub(crate) struct Workload {
     /// The model, unless it is to be inferred.
     pub model: Option<ClientModel>,
     /// The guarantee to check, unless that is linearizability.

@@ -14,7 +14,7 @@ impl Plan {
     ///
     /// # Errors
     /// Fails if TOML cannot represent them.
-    pub fn schedule(&self) -> Result<String, String> {
+    pub(crate) fn schedule(&self) -> Result<String, String> {
         // One fault per line is easier to read than an array of tables.
         Ok(schedule::write(self)?
             .iter()
@@ -29,7 +29,7 @@ impl ClusterFile {
     ///
     /// # Errors
     /// Fails if TOML cannot represent the plan.
-    pub fn with_plan(&self, plan: &Plan, path: &Path) -> Result<String, String> {
+    pub(crate) fn with_plan(&self, plan: &Plan, path: &Path) -> Result<String, String> {
         let scenario = &plan.scenario;
         let seed = i64::try_from(scenario.variants[0].seed).map_err(|_| "the seed is too large for TOML")?;
         let mut head = toml::Table::new();
@@ -59,7 +59,7 @@ impl ClusterFile {
     ///
     /// # Errors
     /// Fails if the schedule is not valid for this file.
-    pub fn plan_with_schedule(&self, seed: u64, schedule: &str) -> Result<Plan, String> {
+    pub(crate) fn plan_with_schedule(&self, seed: u64, schedule: &str) -> Result<Plan, String> {
         let mut table = self.table.clone();
         table.retain(|key, _| key != "directory" && !FAULT_FIELDS.contains(&key));
         table.insert(
@@ -75,7 +75,7 @@ impl ClusterFile {
     ///
     /// # Errors
     /// Fails if TOML cannot represent the seed.
-    pub fn with_seed(&self, plan: &Plan, path: &Path) -> Result<String, String> {
+    pub(crate) fn with_seed(&self, plan: &Plan, path: &Path) -> Result<String, String> {
         let text = self.with_plan(
             &Plan { faults: Vec::new(), scenario: plan.scenario.clone(), splits_sends: false },
             path,

@@ -27,7 +27,7 @@ use crate::runtime::disruption::{is_disruptive, stopped_node};
 use crate::runtime::{SharedState, Workload};
 
 /// The rule of the findings of [`check_liveness`].
-pub const LIVENESS: &str = "Liveness";
+pub(crate) const LIVENESS: &str = "Liveness";
 
 /// How far apart two failed requests must be to show a lasting problem, in nanoseconds. A node may drop or
 /// reject requests during an election.
@@ -39,7 +39,7 @@ const MIN_WAIT: i64 = 1_000_000_000;
 /// The outcomes of one kind of operation, as Jepsen's `stats` checker counts them.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 #[non_exhaustive]
-pub struct OperationStats {
+pub(crate) struct OperationStats {
     /// Maelstrom's name for the operation.
     pub name: &'static str,
     /// The number that succeeded.
@@ -54,7 +54,7 @@ pub struct OperationStats {
 }
 
 /// Counts the outcomes of each kind of operation. The result is sorted by name.
-pub fn operation_stats(workload: Workload, history: &History) -> Vec<OperationStats> {
+pub(crate) fn operation_stats(workload: Workload, history: &History) -> Vec<OperationStats> {
     let mut kinds: SortedMap<&str, OperationStats> = SortedMap::new();
     for record in &history.records {
         let name = workload.operation_name(&record.operation);
@@ -77,7 +77,7 @@ pub fn operation_stats(workload: Workload, history: &History) -> Vec<OperationSt
 
 /// The input of [`check_liveness`].
 #[derive(Clone, Copy)]
-pub struct Liveness<'a> {
+pub(crate) struct Liveness<'a> {
     /// The workload.
     pub workload: Workload,
     /// The environment of the run.
@@ -97,7 +97,7 @@ pub struct Liveness<'a> {
 /// Checks that the nodes made progress.
 ///
 /// Returns no findings if no operation succeeded, because such a history is already reported as vacuous.
-pub fn check_liveness(input: Liveness<'_>) -> Vec<Finding> {
+pub(crate) fn check_liveness(input: Liveness<'_>) -> Vec<Finding> {
     let Liveness { workload, environment, run, shared, node_names, is_generated } = input;
     let successes = run.history.records.iter().filter(|record| is_ok(record));
     let Some(first_success) = successes.filter_map(|record| record.end).min() else { return Vec::new() };

@@ -18,7 +18,7 @@ const PERCENTILES: [u8; 5] = [0, 50, 95, 99, 100];
 /// Statistics of the added values in a `broadcast` or `g-set` history.
 #[derive(Clone, PartialEq, Debug, Default)]
 #[non_exhaustive]
-pub struct SetStats {
+pub(crate) struct SetStats {
     /// The number of values that clients tried to add.
     pub attempt_count: usize,
     /// The number of values that every read contains from some time on.
@@ -42,7 +42,7 @@ pub(super) fn track_elements(history: &History) -> BTreeMap<&Value, Element<'_>>
 }
 
 /// Returns the statistics of a `broadcast` or `g-set` history, or `None` for another workload.
-pub fn set_stats(workload: Workload, history: &History) -> Option<SetStats> {
+pub(crate) fn set_stats(workload: Workload, history: &History) -> Option<SetStats> {
     if !matches!(workload, Workload::Broadcast | Workload::GSet) {
         return None;
     }

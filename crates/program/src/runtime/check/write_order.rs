@@ -73,7 +73,7 @@ struct Overwrite<'h> {
 }
 
 /// Reports a cycle of transactions in which each overwrote a value that the next one wrote, if there is one.
-pub fn check_write_order(history: &History) -> Option<Finding> {
+pub(crate) fn check_write_order(history: &History) -> Option<Finding> {
     let cycle = find_cycle(&overwrites(history))?;
     let name = |id| {
         let record = history.record(id);

@@ -44,7 +44,7 @@ use crate::runtime::schema::{Response, parse_response};
 pub(super) const SETUP_CLIENT: &str = "c0";
 
 /// The hint that is appended to a start error if this machine cannot run programs in virtual time.
-pub const NO_VIRTUAL_TIME_HINT: &str = "use `anachron test --live` to run them in real time";
+pub(crate) const NO_VIRTUAL_TIME_HINT: &str = "use `anachron test --live` to run them in real time";
 
 const INIT_ID: u64 = 1;
 const TOPOLOGY_ID: u64 = 2;

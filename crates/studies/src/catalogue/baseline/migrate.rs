@@ -79,8 +79,14 @@ mod tests {
     fn lines([send_to, interval]: [&str; 2], padding: usize) -> Vec<String> {
         let retry = json!({interval: "5ms", "attempts": 50, "backoff": "1".repeat(padding) + "ms", "max_backoff": "1s"});
         let mut lines = Lines::default();
-        lines.add("client tell", &json!({"node": "ask_again_for_lock", "retry": retry, "timeout": "a, \"b\": {"}));
-        lines.add("operator", &json!([{"at": "1s", send_to: "tell", "step_down": true, "voters": ["n1", "tell"]}]));
+        lines.add(
+            "client tell",
+            &json!({"node": "ask_again_for_lock", "retry": retry, "timeout": "a, \"b\": {"}),
+        );
+        lines.add(
+            "operator",
+            &json!([{"at": "1s", send_to: "tell", "step_down": true, "voters": ["n1", "tell"]}]),
+        );
         lines.add("seed", &json!(1));
         lines.0
     }
