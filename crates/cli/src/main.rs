@@ -1,5 +1,5 @@
 //! The `anachron` binary.
 
 fn main() -> std::process::ExitCode {
-    crate::main()
+    anachron_cli::main()
 }

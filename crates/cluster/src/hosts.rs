@@ -22,7 +22,7 @@
 //! | Running the simulation, and collecting its trace | `linux.rs` |
 //! | Packet captures | `linux/capture.rs` |
 //!
-//! This requires Linux on x86-64. Elsewhere, [`simulate`] returns an error.
+//! This requires Linux on x86-64. Elsewhere, [`simulate_with`] returns an error.
 
 pub(crate) mod description;
 pub(crate) mod guide;
@@ -226,26 +226,12 @@ pub(crate) struct Outcome {
 ///
 /// `environment` has one node per host and no clients, and its faults have fixed times and targets. Each host's disk is a
 /// subdirectory of `directory`, which must be empty. The disks are kept after the run, and the changes to a host's root
-/// are in `NAME.root`.
+/// are in `NAME.root`. A fault may target the leader, which is the host that the client last named by logging `anachron: leader NAME`.
 ///
 /// # Errors
 /// Fails if this machine cannot supervise programs, or if the directories cannot be written. A cached setup that
 /// contacts another host gives an error of kind [`io::ErrorKind::InvalidInput`] that has no OS error code, and so does
 /// a root without a shell. If a root cannot be mounted, the kind is [`io::ErrorKind::Unsupported`].
-pub(crate) fn simulate(
-    hosts: &[HostSpec],
-    environment: &Environment,
-    directory: &Path,
-    interrupted: &AtomicBool,
-) -> io::Result<Option<Outcome>> {
-    simulate_with(hosts, environment, Options::default(), directory, interrupted)
-}
-
-/// Like [`simulate`], with faults that only a host can implement, and tools for debugging. A fault may target the leader, which
-/// is the host that the client last named by logging `anachron: leader NAME`.
-///
-/// # Errors
-/// The same as [`simulate`].
 pub(crate) fn simulate_with(
     hosts: &[HostSpec],
     environment: &Environment,

@@ -7,6 +7,8 @@ mod assertions;
 mod coverage;
 mod debug;
 mod diagnostics;
+#[cfg_attr(not(all(target_os = "linux", target_arch = "x86_64")), allow(dead_code))]
+// only a supervisor needs some parts
 mod hosts;
 
 mod history;

@@ -18,6 +18,8 @@ mod progress;
 mod recording;
 mod report;
 mod run;
+#[cfg_attr(not(all(target_os = "linux", target_arch = "x86_64")), allow(dead_code))]
+// only a supervisor needs some parts
 mod runtime;
 mod search;
 mod server;

@@ -88,6 +88,7 @@ pub(crate) use shared_state::{ProgramConfig, SharedState};
 pub(crate) use simulation::{RunOptions, simulate_with};
 pub(crate) use stderr::{Diagnostic, DiagnosticKind, LogLine};
 pub(crate) use storm::loop_warning;
-pub(crate) use test::{Nemesis, Test, variant};
+pub use test::Nemesis;
+pub(crate) use test::{Test, variant};
 pub use topology::Topology;
 pub use workload::Workload;

@@ -65,11 +65,6 @@ impl Recording {
         self.0.lock().expect("the mutex is not poisoned")
     }
 
-    /// Discards the recording, so that the next run is recorded.
-    pub(crate) fn clear(&self) {
-        *self.lock() = Inner::default();
-    }
-
     pub(crate) fn is_recorded(&self) -> bool {
         self.lock().is_recorded
     }

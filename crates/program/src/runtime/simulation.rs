@@ -59,16 +59,6 @@ pub(crate) struct RunOptions<'a> {
 ///
 /// If `config` has an empty recording, the programs first run in real time to fill it. The run returned is a
 /// replay of the recording.
-pub(crate) fn simulate(
-    environment: &Environment,
-    config: &Arc<ProgramConfig>,
-    observer: &mut dyn Observer,
-    interrupted: &AtomicBool,
-) -> (Run, SharedState) {
-    simulate_with(environment, config, observer, interrupted, RunOptions::default())
-}
-
-/// Like [`simulate`], with options.
 pub(crate) fn simulate_with(
     environment: &Environment,
     config: &Arc<ProgramConfig>,

@@ -194,12 +194,12 @@ impl Test {
         Some(later)
     }
 
-    /// Generates the scenario for `seed`.
+    #[cfg(test)]
     pub(crate) fn scenario(&self, seed: u64) -> Scenario {
         self.scenario_with_operations(seed, self.workload.operation_names())
     }
 
-    /// Like [`scenario`](Self::scenario), but generates only the operations with these `names`. They keep their
+    /// Generates the scenario for `seed`, with only the operations that have these `names`. They keep their
     /// relative frequencies, and the workload keeps its final reads.
     ///
     /// # Panics

@@ -48,7 +48,6 @@ pub(super) fn values(entry: &StrategyEntry, option: &OptionDoc) -> Vec<String> {
         OptionType::Quorum => &["1", "2", "quorum", "all"],
         OptionType::Node => &["n1", "n2", "n3"],
         OptionType::Nodes => &[r#"["n1"]"#, r#"["n3"]"#, r#"["n1","n2"]"#],
-        other => panic!("no values for {other:?}"),
     };
     words.iter().map(|&word| word.to_owned()).collect()
 }
