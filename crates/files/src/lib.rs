@@ -147,6 +147,10 @@ impl Outputs {
         self.open_replacing(path, Replaces::Nothing)
     }
 
+    /// Opens an output that may replace only what `replaces` allows.
+    ///
+    /// # Errors
+    /// Fails if the file cannot be created, or may not be replaced.
     pub fn open_replacing(&mut self, path: &Path, replaces: Replaces) -> Result<OutputFile, Error> {
         let (destination, id) =
             resolve::destination(path).map_err(|error| Error::from_open_error(path, error))?;
@@ -326,6 +330,7 @@ impl OutputFile {
         open().map_err(|error| Error::from_open_error(&self.path, error))
     }
 
+    /// Returns the error for a failed write to this file.
     pub fn io_error(&self, error: io::Error) -> Error {
         Error::Io { path: self.path.clone(), error }
     }

@@ -38,6 +38,7 @@ pub(super) fn is_simulated(first_line: &str) -> bool {
 
 /// The format of an image.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[allow(missing_docs)] // the names document the variants
 pub enum ImageFormat {
     Svg,
     Pdf,

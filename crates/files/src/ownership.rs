@@ -20,6 +20,7 @@ use crate::sha256::sha256;
 pub struct Checksum(String);
 
 impl Checksum {
+    /// Hashes a file's content, whatever its line ends.
     pub fn of(content: &[u8]) -> Self {
         let content: Vec<u8> = content.iter().copied().filter(|&byte| byte != b'\r').collect();
         Self(sha256(&content))

@@ -158,6 +158,7 @@ impl History {
         10_i64.pow(self.time_decimals)
     }
 
+    /// Sets the number of timestamps per unit of time, which is a power of ten.
     pub fn set_time_scale(&mut self, scale: i64) {
         self.time_decimals = scale.ilog10();
     }

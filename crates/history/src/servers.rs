@@ -37,6 +37,7 @@ impl Servers {
         self.by_operation.retain(|_| ids.next().is_some_and(&keep));
     }
 
+    /// Records the server that answered an operation.
     pub fn set(&mut self, id: OperationId, name: &str) {
         // If there are more names than fit in a `u16`, the field probably does not identify a server.
         if let Ok(node) = u16::try_from(self.names.intern(name)) {

@@ -132,6 +132,10 @@ impl Named {
     }
 }
 
+/// Returns the generator of a variant's runs under `--chaos`.
+///
+/// # Errors
+/// Fails if the variant is invalid, or if its scenario cannot have drawn faults.
 pub fn chaos_runner(source: &Source, variant: &Variant) -> Result<Runner<'static>, Error> {
     source.refuse_steps("`--chaos`", "it draws its own clients and faults")?;
     if source.experiment(variant)?.simulation_settings().benchmark {
@@ -220,6 +224,7 @@ pub fn named_assumptions(source: &Source) -> Vec<&'static str> {
         .collect()
 }
 
+/// Returns the error for a seed whose drawn scenario is invalid.
 pub fn undrawable(seed: u64, error: &dyn Display) -> Error {
     Error::Flag(format!(
         "`--chaos` drew an invalid scenario for seed {seed}: {error}\nhint: set the field yourself, so that it is not drawn"

@@ -411,14 +411,17 @@ impl Source {
         }
     }
 
+    /// Returns whether flags alone have built the scenario.
     pub fn is_from_flags(&self) -> bool {
         self.named.ignores_document
     }
 
+    /// Returns the paths of the fields that the user has set.
     pub fn overridden_paths(&self) -> &BTreeSet<String> {
         &self.named.paths
     }
 
+    /// Returns the flags that were given several values.
     pub fn flag_lists(&self) -> &[FlagList] {
         &self.flag_lists.lists
     }
@@ -608,6 +611,7 @@ impl Source {
         )
     }
 
+    /// Returns the command that replays a seed of `--chaos`.
     pub fn chaos_replay_command(&self, variant: &Variant, seed: u64, fingerprint: Fingerprint) -> String {
         self.replay_command_with(&self.options_with_chaos(), variant, seed, fingerprint)
     }
@@ -664,6 +668,7 @@ impl Source {
         }
     }
 
+    /// Returns the position of a variant in the scenario.
     pub fn variant_index(&self, variant: &Variant) -> usize {
         self.scenario.variants.iter().position(|other| other.name == variant.name).unwrap_or(0)
     }

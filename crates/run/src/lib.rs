@@ -93,6 +93,7 @@ impl<'a> Runner<'a> {
         Ok(Self::with_experiment(source, variant, source.experiment(variant)?))
     }
 
+    /// Creates a runner for a variant that has already been prepared.
     pub fn with_experiment(source: &'a Source, variant: &'a Variant, experiment: Experiment) -> Self {
         let (seed, limits) = (variant.seed, Limits::default());
         Self {
@@ -171,6 +172,7 @@ impl<'a> Runner<'a> {
         Ok(report)
     }
 
+    /// Calls a function with the shrinker of this runner's variant.
     pub fn with_shrinker<T>(
         &self,
         max_runs: Option<u64>,

@@ -11,14 +11,21 @@ use anachron_trace::Fingerprint;
 use anachron_vocabulary::Outcome;
 use serde_json::{Value as Json, json};
 
-// The names under which a sweep file has the totals of a mode.
+/// The number of operations that were called. A sweep file has the totals of a mode under this name and the following ones.
 pub const CALLED: &str = "called";
+/// The number of operations that were answered.
 pub const ANSWERED: &str = "answered";
+/// The number of faults.
 pub const FAULTS: &str = "faults";
+/// The runs whose consistency levels were checked.
 pub const GRADED: &str = "graded";
+/// The runs in which a level holds.
 pub const HOLDS: &str = "holds";
+/// The runs in which a level is violated.
 pub const BROKEN: &str = "broken";
+/// The runs whose replicas have diverged.
 pub const DIVERGED: &str = "diverged";
+/// The runs that have made no progress.
 pub const STUCK: &str = "stuck";
 
 /// Converts a run's failures to the objects of the JSON field `troubles`.
@@ -44,6 +51,7 @@ pub(crate) fn run_failures_json(result: &RunResult) -> Vec<Json> {
 
 /// What a campaign's records say about one run.
 #[derive(Debug)]
+#[allow(missing_docs)] // the names document the fields
 pub struct ModeRun {
     pub seed: u64,
     /// The name under which `anachron run` finds the scenario.

@@ -49,6 +49,7 @@ pub enum Status {
 }
 
 impl Status {
+    /// Returns the status of a run with this severity.
     pub fn new(severity: Severity) -> Self {
         match severity {
             Severity::Pass => Self::Pass,

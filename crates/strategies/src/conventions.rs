@@ -31,6 +31,7 @@ pub(super) fn option_for(purpose: Purpose) -> Option<&'static str> {
     })
 }
 
+/// Returns whether the strategy's options leave failover to the operator.
 pub fn has_manual_failover(entry: &StrategyEntry, strategy: &Strategy) -> bool {
     entry.value(strategy, "failover").is_some_and(|failover| failover == "manual")
 }

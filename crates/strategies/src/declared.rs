@@ -108,10 +108,12 @@ impl Declared {
         self.subject(scenario, variant).map(Subject::promises)
     }
 
+    /// Returns what the replicas store, if the strategy has a description.
     pub fn data_type(self, strategy: &anachron_scenario::Strategy) -> Option<DataType> {
         self.protocol.map(|description| (description.data_type)(strategy))
     }
 
+    /// Returns the roles of the nodes, if the strategy has a description.
     pub fn roles(self, scenario: &Scenario, variant: &Variant) -> Option<Roles> {
         self.subject(scenario, variant).map(|subject| (subject.description.roles)(subject))
     }

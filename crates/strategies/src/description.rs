@@ -66,6 +66,7 @@ type ListDrills = fn(Subject<'_>, &[NodeId]) -> Vec<Drill>;
 ///   on a new, healthy cluster with the options that it drew, unless a bug is injected. The built-in drills cover promotions,
 ///   transfers, membership changes, sloppy quorums and rejoining leaders.
 #[derive(Clone, Copy)]
+#[allow(missing_docs)] // the names document the fields
 pub struct Description {
     pub entry: StrategyEntry,
     pub options: &'static [OptionRow],
@@ -249,6 +250,7 @@ impl Description {
         Ok(declared.attach(strategy))
     }
 
+    /// Returns the name of the option that has this purpose.
     pub fn option_for(&self, purpose: Purpose) -> Option<&'static str> {
         self.options.iter().find(|row| row.purpose == Some(purpose)).map(|row| row.name)
     }

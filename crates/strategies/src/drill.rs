@@ -16,6 +16,7 @@ use anachron_vocabulary::{NodeId, OperatorCommand, VirtualDuration};
 /// ```
 #[derive(Clone, Debug)]
 #[must_use]
+#[allow(missing_docs)] // the names document the fields
 pub struct Drill {
     pub period: VirtualDuration,
     pub steps: Vec<DrillStep>,
@@ -23,6 +24,7 @@ pub struct Drill {
 
 /// A step of a drill. The methods of [`Drill`] describe each kind.
 #[derive(Clone, Debug)]
+#[allow(missing_docs)] // the names document the variants
 pub enum DrillStep {
     Isolate(NodeId),
     StallDisk(NodeId),

@@ -13,6 +13,7 @@ use crate::rng::Rng;
 const ATTEMPTS: usize = 8;
 
 /// A combination of options, and what it needs in order to act. Changing a strategy's features changes the runs of `--chaos`.
+#[allow(missing_docs)] // the names document the fields
 pub struct FeatureDraw {
     pub name: &'static str,
     options: &'static [(&'static str, Range)],

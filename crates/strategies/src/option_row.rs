@@ -21,6 +21,7 @@ use super::draw::Range;
 /// assert_eq!(DOCS[0].values, "a number from 1 to 100");
 /// ```
 #[derive(Clone, Copy, Debug)]
+#[allow(missing_docs)] // the names document the fields
 pub struct OptionRow {
     pub name: &'static str,
     pub(super) value_type: ValueType,

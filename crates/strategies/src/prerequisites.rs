@@ -13,6 +13,7 @@ use super::description::Description;
 
 /// An option or injected bug that cannot act.
 #[derive(Clone, PartialEq, Eq, Debug)]
+#[allow(missing_docs)] // the names document the fields
 pub struct Inactive {
     pub is_bug: bool,
     pub name: String,
@@ -60,6 +61,7 @@ pub enum Remedy {
 
 /// A configuration of a described strategy, and its scenario.
 #[derive(Clone, Copy)]
+#[allow(missing_docs)] // the names document the fields
 pub struct Subject<'a> {
     pub description: &'static Description,
     /// The scenario.
@@ -189,6 +191,7 @@ impl Need {
         }
     }
 
+    /// Describes the need, for a message.
     pub fn describe(&self) -> String {
         match self {
             Self::Is(option, ["true"]) => format!("`{option}` to be true"),

@@ -104,6 +104,7 @@ impl Promises {
         }
     }
 
+    /// Returns whether the replicas converge without any further write.
     pub fn converges_when_idle(&self) -> bool {
         self.catches_up && !self.needs_write_to_catch_up
     }
@@ -121,6 +122,7 @@ impl Promises {
 }
 
 impl Subject<'_> {
+    /// Returns what the configuration promises.
     pub fn promises(self) -> Promises {
         let mut promises = (self.description.promises)(self);
         // Followers depose a leader whose heartbeats are too rare.

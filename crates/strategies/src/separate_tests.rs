@@ -28,6 +28,7 @@ const MIN_PERIOD: VirtualDuration = VirtualDuration::millis(500);
 
 /// The tests that accompany the run of a seed, each on a new cluster.
 #[derive(Clone, Default)]
+#[allow(missing_docs)] // the names document the fields
 pub struct SeparateTests {
     pub drill: Option<Drill>,
     /// Whether `drill` is the test of answers, and not one of the strategy's own.

@@ -7,6 +7,7 @@ use super::prerequisites::{Need, Subject};
 /// A run reaches a situation when a replica passes its name to [`Context::sometimes`](anachron_node::Context::sometimes). The
 /// simulator recognizes the constants of this type by itself.
 #[derive(Clone, Copy)]
+#[allow(missing_docs)] // the names document the fields
 pub struct Situation {
     pub name: &'static str,
     conditions: &'static [Need],
@@ -41,6 +42,7 @@ impl Situation {
         Self { needs, ..self }
     }
 
+    /// Returns whether a configuration can reach the situation.
     pub fn applies_to(&self, subject: Subject<'_>) -> bool {
         self.conditions.iter().all(|condition| condition.is_met(subject))
     }

@@ -28,6 +28,7 @@ pub(super) const COLUMN_COUNTS: &[&str] = &[BROKEN_GUARANTEE];
 
 /// One run of a sweep.
 #[derive(Debug)]
+#[allow(missing_docs)] // the names document the fields
 pub struct Entry {
     pub seed: u64,
     pub fingerprint: Fingerprint,
@@ -147,6 +148,7 @@ impl Entry {
         }
     }
 
+    /// Returns the verdict on the run's history.
     pub fn verdict_kind(&self) -> VerdictKind {
         match &self.verdict {
             None => VerdictKind::Linearizable,

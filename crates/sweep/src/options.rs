@@ -78,6 +78,7 @@ pub enum Storage {
 }
 
 impl Storage {
+    /// Returns the path of the file, if there is one.
     pub fn path(&self) -> Option<&Path> {
         match self {
             Self::None => None,

@@ -55,6 +55,7 @@ struct Origin {
 }
 
 impl RunIdentity {
+    /// Identifies a run by its programs and its fingerprint.
     pub fn new(files: &FileHashes, fingerprint: Fingerprint) -> Self {
         // The paths may differ between machines.
         let hashes: SortedSet<&str> = files.0.values().map(String::as_str).collect();
@@ -195,6 +196,7 @@ impl FileHashes {
     }
 }
 
+/// Returns whether a path has the extension of a script.
 pub fn is_script(path: &Path) -> bool {
     path.extension().is_some_and(|extension| SCRIPT_EXTENSIONS.iter().any(|known| extension == *known))
 }

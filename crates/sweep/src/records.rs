@@ -21,6 +21,7 @@ use super::{Criterion, Entry, Row};
 
 /// One run of a sweep.
 #[derive(Clone, Copy, Debug)]
+#[allow(missing_docs)] // the names document the fields
 pub struct RunRecord<'a> {
     pub(super) header: &'a Header,
     pub(crate) row: usize,

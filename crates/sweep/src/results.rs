@@ -151,6 +151,7 @@ impl Results {
         self.saved_cases().find(|case| case.number == seed).map(|case| Path::new(&case.file))
     }
 
+    /// Returns the saved cases of all rows.
     pub fn saved_cases(&self) -> impl Iterator<Item = &SavedCase> {
         self.progress.tallies.iter().flat_map(|tally| &tally.saved)
     }
@@ -228,6 +229,7 @@ impl Results {
 
 /// The results of one variant at one combination of parameter values.
 #[derive(Clone, Copy, Debug)]
+#[allow(missing_docs)] // the names document the fields
 pub struct Row<'a> {
     pub(super) results: &'a Results,
     pub index: usize,

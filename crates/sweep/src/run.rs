@@ -27,6 +27,7 @@ pub(crate) type Runner = Arc<dyn Fn(u64, Repeat, &AtomicBool) -> Option<Entry> +
 
 /// The results after which a seed must run a second time, to test that it is deterministic.
 #[derive(Clone, Copy)]
+#[allow(missing_docs)] // the names document the fields
 pub struct Repeat {
     pub after_pass: bool,
     pub after_failure: bool,
@@ -39,6 +40,7 @@ type Work<'a> = &'a (dyn Fn(usize, u64) -> Option<Entry> + Sync);
 type Observer<'a> = &'a mut (dyn FnMut(&[RunRecord<'_>]) -> ControlFlow<()> + Send);
 
 /// A sweep that has been validated and is ready to run. No file is modified until it runs.
+#[allow(missing_docs)] // the names document the fields
 pub struct Sweep {
     pub(super) results: Results,
     /// The criterion of the returned results. A resumed file keeps its own.

@@ -27,6 +27,7 @@ pub(super) const SAMPLES: usize = 16;
 pub(super) const CONFIRMATION_TIME: Duration = Duration::from_millis(500);
 
 /// The programs that a sweep tests.
+#[allow(missing_docs)] // the names document the fields
 pub struct Programs {
     /// The directory to which their paths are relative.
     pub directory: PathBuf,
@@ -37,6 +38,7 @@ pub struct Programs {
 
 /// Whether two runs of one seed must be the same.
 #[derive(Clone, Copy, PartialEq, Eq)]
+#[allow(missing_docs)] // the names document the variants
 pub enum Repeatability {
     Required,
     /// The programs may be nondeterministic.

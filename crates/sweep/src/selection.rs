@@ -143,6 +143,7 @@ impl Results {
         }
     }
 
+    /// Sets the replay commands, each with the index of its row.
     pub fn set_replay_commands(&mut self, commands: impl Iterator<Item = (usize, String)>) {
         (self.rows_of_commands, self.replay_commands) = commands.unzip();
     }

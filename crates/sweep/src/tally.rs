@@ -43,7 +43,9 @@ pub struct SavedCase {
     pub file: String,
 }
 
+/// The totals of one row's runs.
 #[derive(Clone, PartialEq, Default, Debug)]
+#[allow(missing_docs)] // the names document the fields
 pub struct Tally {
     pub severities: Severities,
     /// The first runs, for confirming a saved sweep.

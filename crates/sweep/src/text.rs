@@ -68,6 +68,7 @@ pub fn totals(results: &Results, account: &Account, layout: Layout, style: Style
     sections.join("\n")
 }
 
+/// Converts the first letter to upper case.
 pub fn capitalize(text: &str) -> String {
     let mut characters = text.chars();
     characters.next().into_iter().flat_map(char::to_uppercase).chain(characters).collect()

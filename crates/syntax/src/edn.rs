@@ -33,6 +33,7 @@ pub use pool::Pool;
 
 /// A cursor over EDN text.
 #[derive(Clone)]
+#[allow(missing_docs)] // the names document the fields
 pub struct Edn<'a> {
     pub text: &'a str,
     pub at: usize,
@@ -40,6 +41,7 @@ pub struct Edn<'a> {
 
 /// The kind of a collection, as determined by its brackets.
 #[derive(Clone, Copy)]
+#[allow(missing_docs)] // the names document the variants
 pub enum Bracket {
     List,
     Vector,
@@ -48,6 +50,8 @@ pub enum Bracket {
 }
 
 impl Bracket {
+    /// Returns the character that ends the collection.
+    #[inline]
     pub fn closing(self) -> char {
         match self {
             Self::List => ')',
@@ -67,10 +71,13 @@ impl Bracket {
 }
 
 impl<'a> Edn<'a> {
+    /// Starts to read at an offset of a text.
+    #[inline]
     pub fn new(text: &'a str, at: usize) -> Self {
         Self { text, at }
     }
 
+    /// Returns the next byte without consuming it.
     #[inline]
     pub fn peek(&self) -> Option<u8> {
         self.text.as_bytes().get(self.at).copied()
@@ -141,6 +148,7 @@ impl<'a> Edn<'a> {
     }
 
     /// Reads a value.
+    #[inline]
     pub fn value(&mut self) -> ParseResult<Value> {
         self.pooled_value(&mut Pool::default(), 0)
     }
@@ -462,6 +470,7 @@ impl<'a> Edn<'a> {
 }
 
 /// Parses the entries of a map from its canonical EDN or JSON text. Returns `None` if the value is not a map.
+#[inline]
 pub fn map_entries(map: &Value) -> Option<Vec<(Value, Value)>> {
     let Value::Literal(text) = map else { return None };
     text.starts_with('{').then_some(())?;
@@ -484,6 +493,7 @@ pub fn map_entries(map: &Value) -> Option<Vec<(Value, Value)>> {
 }
 
 /// Parses the canonical text of a set into a list of its elements. Returns `None` if the text is not a set.
+#[inline]
 pub fn set_elements(text: &str) -> Option<Value> {
     text.starts_with("#{")
         .then(|| Edn::new(text, 0).list(&mut Pool::default(), Bracket::Set, 1).ok())
@@ -491,6 +501,7 @@ pub fn set_elements(text: &str) -> Option<Value> {
 }
 
 /// Returns the error for an unclosed bracket.
+#[inline]
 pub fn unclosed(at: usize, opening: &str, closing: char, open: usize) -> RawError {
     RawError::expected(at, format!("`{closing}`")).note_line(format!("the unclosed `{opening}` is"), open)
 }

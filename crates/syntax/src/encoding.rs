@@ -25,6 +25,7 @@ const BLOCK_CHUNK_SIZE: usize = 512;
 const DETECTION_LEN: usize = 4;
 
 /// The decoded contents of a file.
+#[allow(missing_docs)] // the names document the fields
 pub struct Text<'a> {
     pub text: Cow<'a, str>,
     /// Whether the file is a truncated gzip stream.

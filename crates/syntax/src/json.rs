@@ -43,12 +43,14 @@ const ENDS_UNESCAPED_RUN: [bool; 256] = {
 
 /// A parser positioned at byte offset `at` of a text.
 #[derive(Clone)]
+#[allow(missing_docs)] // the names document the fields
 pub struct Json<'a> {
     text: &'a str,
     pub at: usize,
 }
 
 /// The source text of a number.
+#[allow(missing_docs)] // the names document the fields
 pub struct Number<'a> {
     pub text: &'a str,
     /// Whether the text has neither a fraction nor an exponent.
@@ -56,11 +58,14 @@ pub struct Number<'a> {
 }
 
 impl<'a> Json<'a> {
+    /// Starts to read at an offset of a text.
+    #[inline]
     pub fn new(text: &'a str, at: usize) -> Self {
         Self { text, at }
     }
 
     /// Returns the text from `start` to the current position.
+    #[inline]
     pub fn text_since(&self, start: usize) -> &'a str {
         &self.text[start..self.at]
     }
@@ -71,11 +76,13 @@ impl<'a> Json<'a> {
         &self.text.as_bytes()[self.at..]
     }
 
+    /// Returns the next byte without consuming it.
     #[inline]
     pub fn peek(&self) -> Option<u8> {
         self.text.as_bytes().get(self.at).copied()
     }
 
+    /// Consumes any white space within the line.
     #[inline]
     pub fn skip_space(&mut self) {
         while let Some(b' ' | b'\t' | b'\r') = self.peek() {
@@ -83,6 +90,7 @@ impl<'a> Json<'a> {
         }
     }
 
+    /// Consumes a byte, which the error describes as `expected` if it is missing.
     #[inline]
     pub fn expect_byte(&mut self, byte: u8, expected: &'static str) -> ParseResult<()> {
         if self.peek() == Some(byte) {
@@ -289,6 +297,7 @@ impl<'a> Json<'a> {
     }
 
     /// Reads a value.
+    #[inline]
     pub fn value(&mut self) -> ParseResult<Value> {
         self.nested_value(0)
     }

@@ -3,11 +3,13 @@
 use anachron_vocabulary::Value;
 
 /// Returns `true` or `false` as a value.
+#[inline]
 pub fn boolean(flag: bool) -> Value {
     Value::Literal(if flag { "true" } else { "false" }.into())
 }
 
 /// Returns whether Go would write this value for a field that was not set.
+#[inline]
 pub fn is_zero_value(value: &Value) -> bool {
     match value {
         Value::Null => true,
@@ -20,6 +22,7 @@ pub fn is_zero_value(value: &Value) -> bool {
 
 /// What a step of a transaction does.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[allow(missing_docs)] // the names document the variants
 pub enum StepKind {
     Read,
     Write,
@@ -28,6 +31,7 @@ pub enum StepKind {
 
 /// A transaction step as a file states it, such as `[:append 2 3]`. `V` is [`Value`] or a reference to one.
 #[derive(PartialEq, Eq, Debug)]
+#[allow(missing_docs)] // the names document the fields
 pub struct RawStep<V = Value> {
     pub kind: StepKind,
     pub register: V,
@@ -37,6 +41,7 @@ pub struct RawStep<V = Value> {
 
 impl<'a> RawStep<&'a Value> {
     /// Interprets a value as one step.
+    #[inline]
     pub fn parse(step: &'a Value) -> Option<Self> {
         let Value::List(parts) = step else { return None };
         let [Value::Literal(name) | Value::Text(name), register, rest @ ..] = &**parts else { return None };
@@ -52,6 +57,7 @@ impl<'a> RawStep<&'a Value> {
 }
 
 /// Parses a possibly empty list of steps.
+#[inline]
 pub fn parse_steps(value: &Value) -> Option<Vec<RawStep<&Value>>> {
     let Value::List(list) = value else { return None };
     list.iter().map(RawStep::parse).collect()

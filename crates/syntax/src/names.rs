@@ -102,6 +102,7 @@ impl Names {
     }
 
     /// Returns the number of `name`, if it has been interned.
+    #[inline]
     pub fn find(&self, name: &str) -> Option<u32> {
         self.look_up(name, hash(name.as_bytes()))
     }
@@ -118,11 +119,13 @@ impl Names {
     }
 
     /// Returns the number of names.
+    #[inline]
     pub fn len(&self) -> usize {
         self.ends.len()
     }
 
     /// Returns the approximate memory use in bytes.
+    #[inline]
     pub fn bytes(&self) -> usize {
         self.text.len()
             + size_of_val(&self.ends[..])
@@ -131,6 +134,7 @@ impl Names {
     }
 
     /// Returns whether the table is empty.
+    #[inline]
     pub fn is_empty(&self) -> bool {
         self.ends.is_empty()
     }

@@ -22,6 +22,7 @@ pub const OPEN_DEPTH: usize = 2;
 
 /// The content of a [`Node`].
 #[derive(Clone, Default, Debug)]
+#[allow(missing_docs)] // the names document the variants
 pub enum Data<'a> {
     #[default]
     Null,
@@ -43,6 +44,7 @@ pub enum Data<'a> {
 
 /// A value in a record.
 #[derive(Clone, Default, Debug)]
+#[allow(missing_docs)] // the names document the fields
 pub struct Node<'a> {
     /// The member's name, which is empty for an element of a list.
     pub name: Cow<'a, str>,
@@ -86,6 +88,7 @@ impl<'a> Data<'a> {
 }
 
 /// Consumes a JSON array or object.
+#[inline]
 pub fn read_children<'a>(json: &mut Json<'a>, depth: usize) -> ParseResult<Vec<Node<'a>>> {
     let mut children = Vec::new();
     let mut push = |name_at, name, json: &mut Json<'a>| {
@@ -103,19 +106,24 @@ pub fn read_children<'a>(json: &mut Json<'a>, depth: usize) -> ParseResult<Vec<N
 }
 
 impl<'a> Node<'a> {
+    /// Creates a node without a name or a source.
+    #[inline]
     pub fn new(at: usize, data: Data<'a>) -> Self {
         Self { name: "".into(), name_at: at, at, source: "", data }
     }
 
+    /// Creates a string without a name or a source.
     pub fn string(at: usize, text: impl Into<Cow<'a, str>>) -> Self {
         Self::new(at, Data::Text(text.into()))
     }
 
+    /// Gives the node a name.
     pub fn named(self, name: impl Into<Cow<'a, str>>) -> Self {
         Self { name: name.into(), ..self }
     }
 
     /// Parses a text at offset `at` if all of it is one JSON value.
+    #[inline]
     pub fn from_json(at: usize, source: &'a str) -> Option<Self> {
         let mut json = Json::new(source, 0);
         let mut node = Self { source, ..Self::new(0, Data::read(&mut json, OPEN_DEPTH).ok()?) };
@@ -149,12 +157,14 @@ impl<'a> Node<'a> {
     }
 
     /// Like [`Self::from_value`], but borrows an object's JSON text, and has no position.
+    #[inline]
     pub fn view(value: &'a Value) -> Self {
         let object = if let Value::Literal(text) = value { Self::from_json(0, text) } else { None };
         object.unwrap_or_else(|| Self::from_value(0, value))
     }
 
     /// Adds `distance` to all positions.
+    #[inline]
     pub fn shift(&mut self, distance: usize) {
         self.name_at += distance;
         self.at += distance;
@@ -166,6 +176,7 @@ impl<'a> Node<'a> {
     }
 
     /// Makes nodes of the contents of JSON collections, down to `depth` levels.
+    #[inline]
     pub fn open(&mut self, depth: usize) -> ParseResult<()> {
         let Some(depth) = depth.checked_sub(1) else { return Ok(()) };
         if matches!(self.data, Data::Json(_) | Data::Steps(_)) {
@@ -184,6 +195,7 @@ impl<'a> Node<'a> {
         parse(&mut Json::new(self.source, 0)).map_err(|error| error.map_offsets(|at| self.at + at))
     }
 
+    /// Parses the node as a value.
     #[inline]
     pub fn value(&self) -> ParseResult<Value> {
         match &self.data {
@@ -213,6 +225,7 @@ impl<'a> Node<'a> {
     }
 
     /// Returns the members or elements that are nodes. See [`OPEN_DEPTH`].
+    #[inline]
     pub fn children(&self) -> &[Self] {
         if let Data::Map(children) | Data::List(children) = &self.data { children } else { &[] }
     }
@@ -249,6 +262,7 @@ impl<'a> Node<'a> {
         }
     }
 
+    /// Returns the value if it is an integer.
     #[inline]
     pub fn integer(&self) -> Option<i64> {
         match self.data {
@@ -258,31 +272,44 @@ impl<'a> Node<'a> {
         }
     }
 
+    /// Returns the value if it is a boolean.
+    #[inline]
     pub fn flag(&self) -> Option<bool> {
         if let Data::Bool(flag) = self.data { Some(flag) } else { None }
     }
 
+    /// Returns whether the value is `null` or `nil`.
+    #[inline]
     pub fn is_null(&self) -> bool {
         matches!(self.data, Data::Null)
     }
 
+    /// Returns whether the value is a number of any kind.
+    #[inline]
     pub fn is_number(&self) -> bool {
         matches!(self.data, Data::Integer(_) | Data::Number(_))
     }
 
+    /// Returns whether the value is an object or a map.
+    #[inline]
     pub fn is_map(&self) -> bool {
         matches!(self.data, Data::Map(_)) || self.source.starts_with('{')
     }
 
+    /// Returns whether the value is an array or a vector.
+    #[inline]
     pub fn is_list(&self) -> bool {
         matches!(self.data, Data::List(_)) || self.source.starts_with('[')
     }
 
+    /// Returns whether the value is a map or a list.
+    #[inline]
     pub fn is_container(&self) -> bool {
         self.is_map() || self.is_list()
     }
 
     /// Returns whether `other` is this very node.
+    #[inline]
     pub fn is(&self, other: Option<&Self>) -> bool {
         other.is_some_and(|other| std::ptr::eq(self, other))
     }
@@ -290,6 +317,7 @@ impl<'a> Node<'a> {
 
 /// The notation of a record, which determines the words of error messages.
 #[derive(Clone, Copy, PartialEq, Eq, Default, Debug)]
+#[allow(missing_docs)] // the names document the variants
 pub enum Notation {
     #[default]
     Json,
@@ -299,6 +327,7 @@ pub enum Notation {
 
 /// An object, a map or a row that describes an operation or an event.
 #[derive(Default, Debug)]
+#[allow(missing_docs)] // the names document the fields
 pub struct Row<'a> {
     pub notation: Notation,
     pub at: usize,
@@ -323,11 +352,14 @@ pub struct Row<'a> {
 }
 
 impl<'a> Row<'a> {
+    /// Returns the last member that has this name.
+    #[inline]
     pub fn get(&self, name: &str) -> Option<&Node<'a>> {
         self.members.iter().rfind(|member| member.name == name && !name.is_empty())
     }
 
     /// Moves the members into one node.
+    #[inline]
     pub fn take(&mut self) -> Node<'a> {
         let members = self.members.drain(..).collect();
         Node::new(self.at, if self.is_list { Data::List(members) } else { Data::Map(members) })

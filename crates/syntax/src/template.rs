@@ -40,6 +40,7 @@ const MAX_RECORD_BYTES: usize = 4_096;
 
 /// What a hole holds. It is also an index into [`Captures`].
 #[derive(Clone, Copy, PartialEq, Eq)]
+#[allow(missing_docs)] // the names document the variants
 pub enum Slot {
     Client,
     Key,
@@ -79,6 +80,7 @@ pub struct Captures<'a> {
 }
 
 impl<'a> Captures<'a> {
+    /// Returns what the record has in a slot.
     #[inline]
     pub fn get(&self, slot: Slot) -> &Capture {
         &self.slots[slot as usize]
@@ -132,6 +134,7 @@ impl<'a> Captures<'a> {
         Node::new(self.base + usize::from(at), data)
     }
 
+    /// Returns an operand's value in the record.
     #[inline(always)]
     #[allow(clippy::inline_always)] // runs for each record, and the call costs as much as the work
     pub fn value(&self, operand: &Operand) -> Value {
@@ -164,6 +167,7 @@ impl<'a> Captures<'a> {
 
 /// A position in a template for error messages, as a distance from its start or from the hole with an index.
 #[derive(Clone, Copy)]
+#[allow(missing_docs)] // the names document the variants
 pub enum Anchor {
     Start(usize),
     Before(usize, usize),
@@ -171,6 +175,7 @@ pub enum Anchor {
 }
 
 /// An argument or a result in a template.
+#[allow(missing_docs)] // the names document the variants
 pub enum Operand {
     Constant(Value),
     /// The hole with this index.
@@ -226,6 +231,7 @@ impl Draft<'_> {
     }
 
     /// Makes holes of the digits between the previous record and offset `end`, which must have no meaning.
+    #[inline]
     pub fn ignore_digits_before(&mut self, end: usize) {
         let mut at = self.start;
         for run in self.text.as_bytes()[at..end - self.base]
@@ -244,11 +250,13 @@ impl Draft<'_> {
     }
 
     /// Makes holes of the scalars in an argument or a result.
+    #[inline]
     pub fn operand(&mut self, node: &Node<'_>) -> Option<Operand> {
         self.element(&node.value().ok()?, &mut (node.at - self.base), false)
     }
 
     /// Makes one hole of an EDN vector, which the plan must parse. The record may have no operands besides.
+    #[inline]
     pub fn vector(&mut self, node: &Node<'_>) -> Option<()> {
         self.add(node.at - self.base, node.source, Class::Vector, Slot::Values as usize).map(drop)
     }
@@ -297,6 +305,7 @@ impl Draft<'_> {
     }
 
     /// Describes an offset of the record. All holes must have been made.
+    #[inline]
     pub fn anchor(&self, at: usize) -> Option<Anchor> {
         let at = at - self.base;
         // Several holes may share the slot for metadata, so its capture may belong to another one.
@@ -342,17 +351,21 @@ pub struct Templates<'a, P> {
 }
 
 impl<'a, P> Templates<'a, P> {
+    /// Starts without any templates.
+    #[inline]
     pub fn new(lookahead: Option<&'a Lookahead<'a>>) -> Self {
         Self { trie: Arc::default(), plans: Vec::new(), lookahead, base: 0, end: 0, records: 0, attempts: 0 }
     }
 
     /// Forgets all templates, because the reader would now interpret their records differently.
+    #[inline]
     pub fn clear(&mut self) {
         self.trie = Arc::default();
         self.plans.clear();
     }
 
     /// Moves on to offset `end` of the only block, past a text that is not a record.
+    #[inline]
     pub fn skip_to(&mut self, end: usize) {
         self.end = end;
     }
@@ -438,6 +451,7 @@ impl<'a, P> Templates<'a, P> {
 }
 
 /// What a reader shares with the thread that scans its blocks.
+#[allow(missing_docs)] // the names document the fields
 pub struct Lookahead<'a> {
     pub trie: &'a SharedTrie,
     /// The result for the current block.

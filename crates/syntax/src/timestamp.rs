@@ -21,6 +21,7 @@ const NANOS_PER_SECOND: i64 = 1_000_000_000;
 
 /// The format of a file's timestamps.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+#[allow(missing_docs)] // the names document the variants
 pub enum TimeFormat {
     /// No timestamp has been read yet.
     #[default]
@@ -70,6 +71,7 @@ impl TimeFormat {
     }
 
     /// Returns the fixed-point scale factor, or 1 if timestamps are not decimals.
+    #[inline]
     pub fn scale(self) -> i64 {
         if let Self::Decimals(decimals) = self { 10_i64.pow(decimals) } else { 1 }
     }
@@ -109,11 +111,13 @@ impl TimeFormat {
 }
 
 /// Returns whether a value is a timestamp: a date, or a number that may be quoted.
+#[inline]
 pub fn is_time(node: &Node<'_>) -> bool {
     node.is_number() || node.text().is_some_and(|text| is_number(text) || parse_date(text).is_some())
 }
 
 /// Returns whether a value that is out of the range of timestamps stands for "never", as infinity and Go's zero time do.
+#[inline]
 pub fn is_never(node: &Node<'_>) -> bool {
     /// Just below JavaScript's greatest integer.
     const HUGE: f64 = 9e15;

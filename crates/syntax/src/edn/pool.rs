@@ -30,6 +30,8 @@ struct Slot<'a> {
 }
 
 impl<'a> Pool<'a> {
+    /// Creates a pool whose size suits a text.
+    #[inline]
     pub fn for_text(text: &str) -> Self {
         let slots = (text.len() / 64).next_power_of_two().min(1 << 10);
         Self { stack: Vec::new(), slots: vec![Slot::default(); slots] }

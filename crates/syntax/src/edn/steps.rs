@@ -9,6 +9,7 @@ impl<'a> Edn<'a> {
     /// Reads a vector of steps as Clojure prints them, such as `[[:r 1 nil] [:append 2 3]]`, and appends them to `steps`.
     ///
     /// Returns `None` for anything else, including invalid text, and then leaves the position and `steps` unspecified.
+    #[inline]
     pub fn steps(&mut self, pool: &mut Pool<'a>, steps: &mut Vec<RawStep>) -> Option<()> {
         self.take("[").then_some(())?;
         loop {

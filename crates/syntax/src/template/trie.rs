@@ -158,11 +158,14 @@ pub struct Matches {
 }
 
 impl Matches {
+    /// Forgets the matches.
+    #[inline]
     pub fn clear(&mut self) {
         self.found.clear();
     }
 
     /// Finds the records of a block, given that they end where its lines do. The reader never asks for a wrong guess.
+    #[inline]
     pub fn find(&mut self, text: &str, shared: &SharedTrie) {
         self.trie = Arc::clone(&shared.0.lock().unwrap_or_else(PoisonError::into_inner));
         let mut found = Match::default();
