@@ -610,7 +610,7 @@ impl Fault {
                 }
             }
             Self::AtRandom { fault, .. } | Self::Acknowledged { fault, .. } => {
-                fault.for_each_part_mut(change)
+                fault.for_each_part_mut(change);
             }
             _ => change(self),
         }

@@ -89,10 +89,12 @@ pub(super) fn simulate(
     let is_rescheduled = !test.is_live && test.scenario.is_none() && detail == Detail::Start && !stop_if_late;
     let mut strategy = strategy.clone();
     strategy.is_rescheduled = is_rescheduled;
-    let mut options = RunOptions::default();
-    options.journal_bytes = bytes;
-    options.stop_if_late = stop_if_late;
-    options.forbid_services = !test.allows_services;
+    let options = RunOptions {
+        journal_bytes: bytes,
+        stop_if_late,
+        forbid_services: !test.allows_services,
+        ..RunOptions::default()
+    };
     let (run, shared_state) = strategy.execute(environment, &mut observer, interrupt, options);
     let journal = shared_state.journal();
     let recording = Recording {

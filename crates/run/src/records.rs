@@ -17,15 +17,15 @@ pub const CALLED: &str = "called";
 pub const ANSWERED: &str = "answered";
 /// The number of faults.
 pub const FAULTS: &str = "faults";
-/// The runs whose consistency levels were checked.
+/// The runs in which the promised level was checked.
 pub const GRADED: &str = "graded";
-/// The runs in which a level holds.
+/// The runs in which that level holds.
 pub const HOLDS: &str = "holds";
-/// The runs in which a level is violated.
+/// The runs that have a safety failure.
 pub const BROKEN: &str = "broken";
 /// The runs whose replicas have diverged.
 pub const DIVERGED: &str = "diverged";
-/// The runs that have made no progress.
+/// The runs that have a liveness failure.
 pub const STUCK: &str = "stuck";
 
 /// Converts a run's failures to the objects of the JSON field `troubles`.

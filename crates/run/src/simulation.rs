@@ -180,7 +180,7 @@ pub fn sweep<M: Send>(
     let mut results = Vec::new();
     let never_interrupted = AtomicBool::new(false);
     experiment.assess_seeds(seeds, Limits::default(), &never_interrupted, &summarize, &mut |result| {
-        results.push(result)
+        results.push(result);
     });
     Ok(results)
 }

@@ -97,7 +97,8 @@ impl Evaluator<'_> {
             let modes = modes.iter().map(|(_, mode)| ModeResult::new(mode)).collect();
             return Ok(CampaignResults { modes, options: options.clone(), is_complete: true, totals: None });
         }
-        let search = sweeps::Options { seeds: Some(options.seeds.clone()), ..Default::default() };
+        let mut search = sweeps::Options::default();
+        search.seeds = Some(options.seeds.clone());
         let mut sweep = self.plan_campaign(modes, options, &search)?;
         sweep.notices().iter().for_each(|notice| self.notify(notice));
         self.run_campaign(&mut sweep, options)
@@ -116,7 +117,8 @@ impl Evaluator<'_> {
     ) -> Result<Sweep, Error> {
         let modes = self.modes_with_bug(modes, options)?;
         let settings = ModeSettings { generator: options.generator, bug: options.bug.as_deref() };
-        let search = sweeps::Options { limits: self.limits, ..search.clone() };
+        let mut search = search.clone();
+        search.limits = self.limits;
         Sweep::of_modes(&self.context(), &modes, settings, &search).map_err(sweep_error)
     }
 

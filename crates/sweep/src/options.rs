@@ -14,6 +14,7 @@ use super::{Criterion, Limits};
 /// The options of a sweep. When a sweep is resumed, every unset option except for the limits is taken from its file.
 /// The file's shard is used only if `seeds` is unset too.
 #[derive(Clone, Debug, Default)]
+#[non_exhaustive]
 pub struct Options {
     /// The seeds to run. The default is `0..1000`, or all seeds if `time` is set and `shard` is not.
     pub seeds: Option<Range<u64>>,

@@ -72,11 +72,13 @@ impl Sweep {
     }
 
     /// Sets the function that [`run_with`](Self::run_with) calls for each seed.
+    #[must_use]
     pub fn with_runner(self, runner: Runner) -> Self {
         Self { runner: Some(runner), ..self }
     }
 
     /// Declares that each run depends on all earlier ones but the last `lookahead(index)`.
+    #[must_use]
     pub fn with_lookahead(mut self, lookahead: fn(u64) -> u64) -> Self {
         if self.loaded.is_some() && !self.remaining_seeds().is_empty() {
             self.notify(Notice::note(

@@ -64,35 +64,41 @@ impl RawError {
     }
 
     /// Sets what was found, for cases where quoting the next token is not informative.
+    #[must_use]
     pub fn found(mut self, found: impl Into<String>) -> Self {
         self.0.found = Some(found.into());
         self
     }
 
     /// Sets what was found, unless it is already set.
+    #[must_use]
     pub fn or_found(mut self, found: String) -> Self {
         self.0.found.get_or_insert(found);
         self
     }
 
     /// Adds a note.
+    #[must_use]
     pub fn note(mut self, note: impl Into<String>) -> Self {
         self.0.note = Some((note.into(), None));
         self
     }
 
     /// Notes that the input can be read only as a whole.
+    #[must_use]
     pub fn needs_file(self) -> Self {
         self.note("this cannot be checked as a stream; save the history to a file and check the file")
     }
 
     /// Adds a note that ends with the line number of offset `at`: "… on line 7".
+    #[must_use]
     pub fn note_line(mut self, note: impl Into<String>, at: usize) -> Self {
         self.0.note = Some((note.into(), Some(at)));
         self
     }
 
     /// Translates the error's offsets from a part of the input to the whole.
+    #[must_use]
     pub fn map_offsets(mut self, translate: impl Fn(usize) -> usize) -> Self {
         self.0.at = translate(self.0.at);
         if let Some((_, Some(at))) = &mut self.0.note {

@@ -118,6 +118,7 @@ impl<'a> Node<'a> {
     }
 
     /// Gives the node a name.
+    #[must_use]
     pub fn named(self, name: impl Into<Cow<'a, str>>) -> Self {
         Self { name: name.into(), ..self }
     }

@@ -75,19 +75,14 @@ impl Drawing {
         interrupted: &AtomicBool,
     ) -> Result<Option<PathBuf>, Error> {
         let source = Source::load(self.scenario)?;
-        let options = Options {
-            seeds: Some(0..seeds.unwrap_or(self.seeds)),
-            parameters: self
-                .parameters
-                .iter()
-                .map(|(path, values)| {
-                    Parameter::new(path, values.iter().map(|value| Change::new(path, value).value))
-                })
-                .collect(),
-            metrics: self.metrics.iter().map(|&name| name.to_owned()).collect(),
-            limits,
-            ..Options::default()
+        let parameter = |(path, values): &(&str, &[&str])| {
+            Parameter::new(path, values.iter().map(|value| Change::new(path, value).value))
         };
+        let mut options = Options::default();
+        options.seeds = Some(0..seeds.unwrap_or(self.seeds));
+        options.parameters = self.parameters.iter().map(parameter).collect();
+        options.metrics = self.metrics.iter().map(|&name| name.to_owned()).collect();
+        options.limits = limits;
         let sweep = Sweep::new(&source, &options)?;
         let path = directory.join(self.scenario).with_extension("svg");
         let results = sweep.run_with(interrupted, |_| ControlFlow::Continue(()))?;

@@ -287,11 +287,10 @@ impl Chaos<'_> {
             {
                 false
             }
-            Theme::Faults | Theme::Classic => true,
             Theme::BareQuorum | Theme::Echoes | Theme::Succession if mode.cluster == Cluster::Locks => {
                 mode.is_linearizable()
             }
-            Theme::NoFaults | Theme::PatientClients => true,
+            Theme::Faults | Theme::Classic | Theme::NoFaults | Theme::PatientClients => true,
             _ if mode.cluster == Cluster::Locks => false,
             _ if self.given.is_some() => true,
             Theme::BareQuorum | Theme::FlakyFollower | Theme::SlowRecovery | Theme::Reconfiguration => {

@@ -196,11 +196,8 @@ impl Shrinker<'_> {
         let result = experiment.run(seed, settings.limits, interrupted);
         let anomaly = experiment.classify(&result);
         let assess = |requirements: Option<Requirements>| {
-            let run = AssessedRun {
-                anomaly,
-                ..AssessedRun::new(result.clone(), Observed::default(), requirements.as_ref())
-            };
-            experiment.assess(run, settings.limits, interrupted).result.assessment
+            let run = AssessedRun::new(result.clone(), Observed::default(), requirements.as_ref());
+            experiment.assess(AssessedRun { anomaly, ..run }, settings.limits, interrupted).result.assessment
         };
         let is_generated = requirements.is_some();
         // Some invariants, such as the durability of promises, apply only under a scenario's `checks`.

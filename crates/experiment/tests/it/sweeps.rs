@@ -27,7 +27,7 @@ fn run_sweep(experiment: &Experiment, seeds: Range<u64>, threads: usize) -> Vec<
     let limits = Limits { threads, ..Limits::default() };
     let mut results = Vec::new();
     experiment.assess_seeds(seeds, limits, &AtomicBool::new(false), &|run| run.result, &mut |result| {
-        results.push(result)
+        results.push(result);
     });
     results
 }

@@ -318,7 +318,9 @@ pub(crate) fn convert_whole_floats(node: &mut Node) {
         }
         Kind::Array(items) => items.iter_mut().for_each(convert_whole_floats),
         Kind::Object(members) => {
-            members.iter_mut().for_each(|member| convert_whole_floats(&mut member.value))
+            for member in members {
+                convert_whole_floats(&mut member.value);
+            }
         }
         Kind::Null | Kind::Boolean(_) | Kind::String(_) => {}
     }

@@ -226,7 +226,7 @@ fn resolve_expectation(
         retains: raw.retains.into_iter().map(|value| value.0).collect(),
         violates: raw.violates,
         available,
-        metrics: metrics,
+        metrics,
         seeds: raw.seeds,
     }
 }

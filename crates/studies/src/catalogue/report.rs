@@ -127,7 +127,7 @@ impl<'s> VariantResult<'s> {
             }
             first_problem.get_or_insert_with(|| run.clone());
             let cause =
-                field.map_or("not exercised".to_owned(), |field| format!("unmet expectation: {}", field));
+                field.map_or("not exercised".to_owned(), |field| format!("unmet expectation: {field}"));
             let command = Some(replay.clone());
             grid.findings.push(Finding { cause, status, label: self.name(), text, runs: vec![run], command });
         }

@@ -219,7 +219,7 @@ fn require_read(history: &History, objects: &[Checked], unread: &BTreeSet<String
     };
     for raw in history.records.iter().filter(is_relevant).filter_map(|record| record.operation.as_raw()) {
         for (name, value) in raw.named_fields().filter(|(name, _)| unread.contains(*name)) {
-            if let Some((meaning, rule)) = declaration_hint(&raw, name, value) {
+            if let Some((meaning, rule)) = declaration_hint(raw, name, value) {
                 return Err(Error::Model(format!(
                     "the model never read the field {name:?}\nhint: if it is the {meaning}, pass {rule}; otherwise use \
                      `op.fields[{name:?}]`, or pass {}",
