@@ -53,7 +53,9 @@ impl Test {
         interrupt: &'a AtomicBool,
         progress: &(dyn Fn() + Sync),
     ) -> Result<(TestRun<'a>, Results), Error> {
-        let options = Options { seeds: Some(seeds), stop_at: Some(StopAt::Failure), ..Options::default() };
+        let mut options = Options::default();
+        options.seeds = Some(seeds);
+        options.stop_at = Some(StopAt::Failure);
         let sweep = self.plan(&options, &[]).map_err(SearchError::Sweep);
         match sweep.and_then(|sweep| self.search(sweep, interrupt, &|_| progress())) {
             Ok((results, Some(run))) => Ok((run, results)),
@@ -69,7 +71,8 @@ impl Test {
     /// # Errors
     /// Fails if there are no seeds, or if the file is unusable or belongs to another program or test.
     pub fn plan(&self, options: &Options, inputs: &[&Path]) -> Result<Sweep, sweeps::Error> {
-        let mut options = Options { limits: self.limits, ..options.clone() };
+        let mut options = options.clone();
+        options.limits = self.limits;
         if self.is_live {
             // Live runs would disturb each other's timing.
             options.limits.threads = NonZeroUsize::MIN;
