@@ -1,5 +1,7 @@
 # Publishes the course site. In the repository's settings, select "GitHub Actions" as the source for Pages, and set the
 # variable PUBLISH_SITE to `true`. Until then, the workflow runs only by hand.
+#
+# The browser tests serve the site under a path prefix, as Pages does.
 name: Course site
 
 on:

@@ -1,4 +1,22 @@
 # Builds, tests and publishes a version when its tag is pushed. A manual run stops after building and testing.
+#
+# Before you publish the first version, set `repository` in `Cargo.toml`, and update the two passages that say that nothing is
+# published (README and `docs/install.md`). On GitHub, create an environment named `release` with the secret
+# `CARGO_REGISTRY_TOKEN`, and register `release.yml` with PyPI as a trusted publisher. Ask crates.io to raise its rate limit
+# on new crates, because the workspace publishes 37 at once.
+#
+# 1. Set the version in `CITATION.cff` and in `Cargo.toml`, including the pinned versions of the workspace's own crates. Set
+#    the date in `CHANGELOG.md`.
+# 2. Run `cargo check` in the root and in each separate workspace (`comparisons/*`, `examples/raft-rs`, `examples/omnipaxos`,
+#    `fuzz/` and `wasm/`) to update the lockfiles.
+# 3. Mark the engine as `closed` in the first line of its file in `crates/experiment/tests/engines/`, and add it to `CLOSED`
+#    in `crates/experiment/tests/it/engine.rs`.
+# 4. Run `cargo xtask renew`, and commit the result.
+# 5. Run `.ci/run` and `cargo xtask test --release`, and review the skipped checks. These commands test the packaged crates,
+#    and the archive and wheel that `cargo xtask dist` builds for your platform.
+# 6. Push the tag `vX.Y.Z`. This workflow then builds and tests every platform, and publishes to GitHub, PyPI and crates.io.
+#    If the last job stops partway, finish with `cargo publish --workspace` and an `--exclude` for each published crate.
+# 7. Set `LAST_RELEASE` in `xtask/src/releases.rs` to the tag, and add its previous value to `EARLIER_RELEASES`.
 name: Release
 
 on:

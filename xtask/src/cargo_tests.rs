@@ -31,7 +31,7 @@ pub(crate) fn run_quick(root: &Path, counts: &mut Counts) -> Result<(), String> 
 pub(crate) fn run_portable(root: &Path, counts: &mut Counts) -> Result<(), String> {
     let mut command = cargo(root);
     command.args(["test", "--locked", "--no-fail-fast", "--quiet", "--tests"]);
-    for name in ["checker", "history", "replication", "sim"] {
+    for name in ["checker", "formats", "history", "replication", "sim", "syntax"] {
         command.args(["--package", &format!("anachron-{name}")]);
     }
     run_tests(command.arg("--").args(skip(SLOW_TESTS)).args(skip(RELEASE_TESTS)), counts)

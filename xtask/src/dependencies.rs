@@ -3,6 +3,15 @@
 //! `cargo deny` checks licences, duplicate versions and sources against `deny.toml`. Security advisories need
 //! the network and change over time, so only the CI workflow checks them. In addition, every third-party
 //! workspace dependency must be used by some crate and listed in `ARCHITECTURE.md`.
+//!
+//! Some dependencies are left out on purpose:
+//!
+//! - The distributions of `rand` may change between versions, which would invalidate saved seeds.
+//! - PDF and PNG plots use the external `rsvg-convert`, because a Rust renderer would add 57 packages.
+//! - `winsafe` reads the free memory on Windows in one crate, where `sysinfo` needs 17.
+//! - The Python package has no required dependencies. Data frames need pandas, and database tests need psutil to find a
+//!   server's processes and connections. `Lab` has its own TCP proxy, because Toxiproxy can distinguish links only if a server
+//!   has a different address for each peer, and most databases advertise just one.
 
 use std::fs;
 use std::path::Path;

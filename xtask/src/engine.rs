@@ -1,4 +1,13 @@
 //! `cargo xtask engine`: builds the simulator and checker as the WebAssembly module that HTML reports embed.
+//!
+//! `crates/page/engine/engine.bin` is gzipped and committed. Building it in `build.rs` would make every `cargo install` need a
+//! second Rust target and compile the workspace twice. The module has no imports, so it cannot access the network, the
+//! surrounding web page or any file. With `--quick`, the build takes half as long and the compressed module is larger.
+//!
+//! Two tests detect a stale module. `cargo test -p anachron-browser manifest` recomputes the hashes of runs, verdicts and
+//! explanations that `engine.txt` recorded when the module was built. `cargo xtask test pages` replays the catalogue in the
+//! module itself, and compares the fingerprints with the native ones. To verify a module that someone else built, rebuild it
+//! and compare the two files. Only the same build of the compiler produces the same bytes.
 
 use std::path::Path;
 use std::process::Command;

@@ -181,7 +181,7 @@ fn check_sdist(sdist: &Path, scripts: &Path, dir: &Path) -> Result<(), String> {
         "--manifest-path",
         "crates/cli/Cargo.toml",
     ]))?;
-    let scenario = format!("crates/anachron/embedded/scenarios/{SCENARIO}.json");
+    let scenario = format!("crates/loader/embedded/scenarios/{SCENARIO}.json");
     if !sources.join(&scenario).is_file() {
         return Err(format!("the source distribution has no `{scenario}`"));
     }

@@ -1,4 +1,8 @@
 //! Compares the results of the current binary with those of the last release's.
+//!
+//! `cargo xtask test "last release's binary"` builds the last release, and runs 1,000 journeys and all its scenarios with both
+//! binaries. Exit codes and JSON values must be the same, apart from text for people. List a correction, with the wrong result
+//! that it corrects, in `crates/cli/tests/it/journeys/released.rs`.
 
 use std::env;
 use std::path::{Path, PathBuf};

@@ -3,6 +3,16 @@
 //! The order matters: HTML reports embed the script bundle and the WebAssembly module, and the golden files
 //! contain the binary's output. Machine-dependent measurements are not regenerated here; each such report
 //! starts with the command that regenerates it.
+//!
+//! Some files need a further step:
+//!
+//! - No test repeats the long reports, so run `cargo xtask renew long-running` after a fix that changes runs.
+//! - If a scenario in `scenarios/weakenings` no longer exposes its bug, delete it and run `anachron mutants BUG --cases
+//!   scenarios/weakenings`.
+//! - After changing `assignments/runtime.py`, update its three copies. After changing `assignments/generators/`, run
+//!   `assignments/generate_scenarios.py`.
+//! - The definitions in `docs/concepts.md` are generated from the glossary, so change them there.
+//! - If a page names a flag of another program, list that in `crates/cli/tests/it/course/names.rs`.
 
 use std::path::Path;
 use std::process::{Command, ExitCode};

@@ -1,4 +1,8 @@
 //! Collects the checks that were skipped, and rejects those that CI must not skip.
+//!
+//! A Rust test reports itself as skipped by calling `test_support::report_skip`. For example, the tests in
+//! `large_files::growth` need Valgrind, and those on third-party recordings need the files that
+//! `crates/formats/tests/it/corpus.rs` lists. In CI, a skip is a failure unless `xtask/permitted-skips.txt` lists its reason.
 
 use std::env;
 use std::sync::Mutex;

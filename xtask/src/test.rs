@@ -3,6 +3,14 @@
 //! The quick tier needs only Rust and Python. CI runs it and then the slow tier, which has its own build; together they
 //! must stay under 65 minutes on two cores from a cold start. The release tier has the checks that need further builds, and
 //! runs all cases of the tests that otherwise run a sample. To add a check, add a [`Step`] to one of the lists below.
+//!
+//! The quick tier uses the `quick` profile, which has no debug assertions or overflow checks. The other tiers have both. Each
+//! run prints the time of every step. That of every test is saved under `target/`: in a `junit.xml` by nextest and pytest, and
+//! in `tests.tap` for the browser. Randomized tests run a tenth of their cases, and the browser tests visit a twelfth of the
+//! pages and presets, unless `ANACHRON_ALL_CASES=1` is set, as it is in the release tier.
+//!
+//! If you repeat the quick tier while you edit, set `CARGO_INCREMENTAL=1`. A rebuild after a small edit can then take as little
+//! as a quarter of the CPU time.
 
 use std::path::Path;
 use std::process::ExitCode;

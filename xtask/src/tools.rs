@@ -1,4 +1,9 @@
 //! Finds and installs the external programs that steps need.
+//!
+//! The tests install nothing outside the repository unless you set `ANACHRON_INSTALL=1`. With that setting, they install a
+//! browser, database servers and emulators if you run them as root on Debian. If `micromamba` is available, they also install
+//! `cargo-deny`, `actionlint`, a cross-compilation toolchain and Python for Windows under `target/`. The steps for other
+//! platforms test the last commit, in a clone without symbolic links.
 
 use std::env;
 use std::fs::{self, File};

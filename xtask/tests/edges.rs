@@ -1,7 +1,8 @@
 //! Checks the crates' dependencies against the table in `ARCHITECTURE.md`.
 //!
 //! The table may omit transitive dependencies (sim → node → vocabulary). Development dependencies count too,
-//! so even the checker's tests cannot use the simulator. Inside the two largest crates, the top-level modules must form no cycle.
+//! so even the checker's tests cannot use the simulator. They may only add `formats`, to read their histories. Inside
+//! `experiment`, the top-level modules must form no cycle.
 
 #[path = "edges/modules.rs"]
 mod modules;
@@ -97,10 +98,37 @@ fn manifests() -> BTreeMap<String, String> {
         .collect()
 }
 
+/// Returns `manifest` without its development dependency on `name`. A dependency of any other kind stays.
+fn without_development_dependency(manifest: &str, name: &str) -> String {
+    let mut section = "";
+    let mut kept = Vec::new();
+    for line in manifest.lines() {
+        if line.starts_with('[') {
+            section = line;
+        }
+        if section != "[dev-dependencies]" || line.split(['.', '=', ' ']).next() != Some(name) {
+            kept.push(line);
+        }
+    }
+    kept.join("\n")
+}
+
+#[test]
+fn only_a_development_dependency_is_excused() {
+    for (section, is_kept) in [("[dev-dependencies]", false), ("[dependencies]", true)] {
+        let manifest = format!("{section}\nanachron-formats.workspace = true\n");
+        let remaining = dependencies(&without_development_dependency(&manifest, "anachron-formats"));
+        assert_eq!(remaining.contains("anachron-formats"), is_kept, "{section}");
+    }
+}
+
 #[test]
 fn dependencies_match_architecture_table() {
     let edges = parse_table(&read(&root().join("ARCHITECTURE.md")));
-    let manifests = manifests();
+    let mut manifests = manifests();
+    let checker = without_development_dependency(&manifests["checker"], "anachron-formats");
+    manifests.insert("checker".to_owned(), checker);
+
     assert_eq!(edges.keys().collect::<Vec<_>>(), manifests.keys().collect::<Vec<_>>(), "one row per crate");
     let violations = forbidden_edges(&edges, &manifests);
     assert!(violations.is_empty(), "dependencies missing from ARCHITECTURE.md: {}", violations.join(", "));
@@ -109,7 +137,8 @@ fn dependencies_match_architecture_table() {
 #[test]
 fn checker_and_strategies_are_isolated() {
     let edges = parse_table(&read(&root().join("ARCHITECTURE.md")));
-    let checker_deps: BTreeSet<String> = ["history", "sorted", "vocabulary"].map(str::to_owned).into();
+    let checker_deps: BTreeSet<String> =
+        ["history", "sorted", "syntax", "vocabulary"].map(str::to_owned).into();
     assert_eq!(reachable(&edges, "checker"), checker_deps);
     let replication_deps: BTreeSet<String> = ["node", "sorted", "vocabulary"].map(str::to_owned).into();
     assert_eq!(reachable(&edges, "replication"), replication_deps);
@@ -118,9 +147,9 @@ fn checker_and_strategies_are_isolated() {
 #[test]
 fn checking_crates_know_nothing_of_simulation() {
     let edges = parse_table(&read(&root().join("ARCHITECTURE.md")));
-    for name in ["check", "check-runner"] {
+    for name in ["history-check", "budget", "formats"] {
         let used = reachable(&edges, name);
-        for simulating in ["experiment", "sim", "scenario", "replication", "explore", "watch"] {
+        for simulating in ["experiment", "sim", "scenario", "replication", "explore", "monitor"] {
             assert!(!used.contains(simulating), "{name} depends on {simulating}");
         }
     }
@@ -181,19 +210,17 @@ fn edges_in_cycles(edges: &Edges) -> Vec<String> {
 
 #[test]
 fn modules_are_layered() {
-    for (name, known_edge) in [("anachron", ["studies", "sweeps"]), ("experiment", ["campaign", "prepare"])] {
-        let source = root().join("crates").join(name).join("src");
-        let relative = |file: &Path| file.strip_prefix(&source).unwrap().to_string_lossy().replace('\\', "/");
-        let sources = rust_files(&source).iter().map(|file| (relative(file), read(file))).collect();
-        let edges = modules::dependencies(&sources);
+    let source = root().join("crates/experiment/src");
+    let relative = |file: &Path| file.strip_prefix(&source).unwrap().to_string_lossy().replace('\\', "/");
+    let sources = rust_files(&source).iter().map(|file| (relative(file), read(file))).collect();
+    let edges = modules::dependencies(&sources);
 
-        assert!(edges[known_edge[0]].contains(known_edge[1]), "{edges:?}");
-        let cycles = edges_in_cycles(&edges);
-        assert!(
-            cycles.is_empty(),
-            "the modules of `{name}` form a cycle; move shared code down: {cycles:#?}"
-        );
-    }
+    assert!(edges["campaign"].contains("prepare"), "{edges:?}");
+    let cycles = edges_in_cycles(&edges);
+    assert!(
+        cycles.is_empty(),
+        "the modules of `experiment` form a cycle; move shared code down: {cycles:#?}"
+    );
 }
 
 #[test]

@@ -23,7 +23,7 @@
 //!   file's permissions and, where the system allows it, its owner. Other hard links keep the old content.
 //! - No two outputs may be the same file, and no output may be an input, however the paths are spelled. Files that are
 //!   redirected to or from the standard streams count too.
-//! - An output replaces only a file that Anachron has written: see `ownership.rs`.
+//! - An output replaces only a file that Anachron has written: see `crates/files/src/ownership.rs`.
 //! - Pipes and devices are written directly. `/dev/stdout` is appended to.
 
 pub use anachron_files::{

@@ -1,4 +1,6 @@
-//! Packs experiments so that others can reproduce them. The module `anachron::artefact` has its public names, and an example.
+//! Packs experiments so that others can reproduce them.
+//!
+//! The module `anachron::artefact` has its public names, and an example.
 //!
 //! This crate is internal to Anachron, and may change in any release. Programs should depend on `anachron`.
 

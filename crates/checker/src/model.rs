@@ -7,7 +7,27 @@
 //! ```
 //!
 //! This module lists each model's name, initial value and supported operations. [`Object`](crate::Object)
-//! defines their semantics. See CONTRIBUTING.md for how to add a model.
+//! defines their semantics.
+//!
+//! # Add a model
+//!
+//! First check whether the data type can be translated to an existing model. For example, `crates/formats/src/rewrite.rs`
+//! translates versioned keys and logs with offsets to registers.
+//!
+//! Otherwise, implement `Specification` and `Diagnose` in `crates/checker/src/stores/`, as `watched.rs` does. Such a model uses
+//! the generic search, and has no certificates.
+//!
+//! | File | Change |
+//! |-|-|
+//! | `crates/vocabulary/src/raw.rs` | A variant of `RawModel`, and its name |
+//! | `crates/vocabulary/src/bytes.rs` | Its tag in the byte encoding |
+//! | `crates/formats/src/watch.rs` | An example of a reader that recognizes a model's histories |
+//! | `crates/formats/src/raw/reader.rs` | Any rule for pairing its events |
+//! | `crates/history-check/src/check/raw.rs` | The call of its checker, and the options that it accepts |
+//! | `crates/cluster/src/history.rs` | Its treatment in a cluster's history |
+//! | `docs/models.md` | Its description |
+//!
+//! Test it with a history that it must reject and a twin that it must accept.
 
 use std::fmt;
 

@@ -1,6 +1,19 @@
-//! Tests unmodified servers and their clients on simulated hosts. The module `anachron::cluster` has its public names, and an example.
+//! Tests unmodified servers and their clients on simulated hosts.
+//!
+//! The module `anachron::cluster` has its public names, and an example.
 //!
 //! This crate is internal to Anachron, and may change in any release. Programs should depend on `anachron`.
+//!
+//! # Source files
+//!
+//! | Topic | Location |
+//! |---|---|
+//! | Servers and clients in the simulator | `hosts.rs` |
+//! | One run and its verdict | `run.rs` |
+//! | Checking the client's history | `history.rs` |
+//! | Searching and shrinking | `search.rs`, `shrink.rs` |
+//! | Reconstructing a trace | `trace.rs` |
+//! | Text, JSON and HTML | `output.rs`, `html.rs` |
 
 mod account;
 mod assertions;

@@ -2,6 +2,25 @@
 //!
 //! Each step has its own interval of virtual time, so its faults, commands and calls are those of an ordinary
 //! [`Environment`](crate::Environment). The script adds what an environment cannot say: which messages arrive, and which timers fire.
+//!
+//! # Add a verb to scripts
+//!
+//! A verb that only starts or ends a fault needs no new action: add it to `crates/scenario/src/steps/faults.rs`. Otherwise,
+//! follow `timeout`.
+//!
+//! | File | Change |
+//! |-|-|
+//! | `crates/environment/src/script.rs` | A variant of `StepAction` |
+//! | `crates/scenario/src/steps/compile.rs` | The verb and its arguments |
+//! | `crates/scenario/src/steps/clauses.rs`, `crates/scenario/src/steps/expectations.rs` | The clauses that it accepts, such as `reaching`, and the outcomes that a script may state for it |
+//! | `crates/scenario/src/steps/canonical.rs`, `crates/scenario/src/steps/names.rs` | Which spellings mean the same in a baseline, and whether the step may elect a leader |
+//! | `crates/sim/src/simulation/script.rs`, `crates/sim/src/simulation/script/outcomes.rs` | Its effect, and the comparison with a stated outcome |
+//! | `crates/report/src/script/` | The sentence that describes the step, and its drawing |
+//! | `crates/page/web/src/script/notation.ts`, `crates/page/web/src/script/suggestions.ts` | The editor's help, and the menu of a node |
+//! | `docs/scripts.md` | Its row in the grammar |
+//!
+//! Add the verb to the random scripts in `crates/cli/tests/it/steps/random.rs`. The page knows it only after you run `cargo
+//! xtask engine`.
 
 mod expectation;
 

@@ -6,6 +6,20 @@
 //! assert!(SimulationSettings::of_engine(4).final_reads);
 //! assert_eq!(SimulationSettings::of_engine(3), SimulationSettings::default());
 //! ```
+//!
+//! # Add a setting
+//!
+//! | File | Change |
+//! |-|-|
+//! | `crates/environment/src/settings.rs` | A field of `SimulationSettings` whose default changes no run, and its value in `of_engine` |
+//! | `crates/scenario/src/simulation.rs` | A field of `SimulationOverrides`, and a line in `simulation_settings` |
+//! | `scenarios/schema.json` | Its schema, under `simulation` |
+//! | `crates/sim/src/`, which reads `Environment::settings`, or a strategy's `configure` | Its effect |
+//! | `crates/experiment/src/explore/scope.rs` | Its name, only if `explore` ignores it |
+//! | `crates/strategies/src/built_in/` | A condition, only if it lets an option act |
+//!
+//! Shrinking, saved files, custom strategies and the browser then have it too. Add it to
+//! `crates/scenario/tests/data/everything.json`, and describe it in `docs/scenarios.md`.
 
 use std::ops::Range;
 

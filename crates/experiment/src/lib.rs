@@ -1,13 +1,14 @@
-//! Runs one scenario with a configured strategy, and decides whether the run passes. It describes the options and guarantees of each
-//! built-in strategy, generates the scenarios of campaigns and `--chaos`, computes a run's metrics, and shrinks failures.
+//! Runs one scenario with a configured strategy, and decides whether the run passes. It also generates the scenarios of campaigns
+//! and `--chaos`, computes a run's metrics, and shrinks failures.
 //!
 //! This crate is internal to Anachron, and may change in any release. Programs should depend on `anachron`.
+//!
+//! The top-level modules form no cycle, which `xtask/tests/edges.rs` checks. Any of them may call a `migrate.rs` to read stored data.
 //!
 //! # Source files
 //!
 //! | Topic | Location |
 //! |---|---|
-//! | The built-in strategies | `strategy/built_in/` |
 //! | Building an `Experiment`, and simulating it | `prepare.rs` and `run.rs` |
 //! | Running and assessing a seed | `assess/assessor.rs` |
 //! | What counts as a pass | `judge.rs` |
@@ -20,10 +21,10 @@
 //! | Turning a seed into a scenario | `campaign.rs` |
 //! | Generating a scenario by name, and the checks that the ID of an older file implies | `campaign/id.rs` and `campaign/migrate.rs` |
 //! | Drawing a chaos run, and overriding it with the user's values | `campaign/chaos.rs` and `campaign/chaos/given.rs` |
-//! | Ambushes, and the features of a strategy that they draw | `campaign/chaos/ambush.rs` and `strategy/feature.rs` |
+//! | Ambushes, and the features of a strategy that they draw | `campaign/chaos/ambush.rs` and `campaign/chaos/features.rs` |
 //! | What each kind of chaos run assumes about those values | `campaign/chaos/given/assumptions.rs` |
-//! | The weights of each version of chaos. Increase `CHAOS_VERSION` to change a seed's scenario. | `campaign/chaos/version.rs` |
-//! | Fitting runs to a strategy's declaration and to a trial run | `strategy/declared.rs` and `campaign/trial.rs` |
+//! | `CHAOS_VERSION`, which must increase if a seed's scenario changes | `campaign/chaos.rs` |
+//! | Fitting runs to a trial run | `campaign/trial.rs` |
 //! | Selecting the metrics that a run computes | `metrics/selection.rs` |
 //! | Simulating a run again to follow its unfinished requests | `metrics/continuation.rs` |
 //! | The replays that test a cause | `rerun.rs` |

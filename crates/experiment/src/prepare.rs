@@ -1,5 +1,9 @@
 //! Prepares a variant of a scenario as an [`Experiment`]: it configures the strategy, builds the environment, and attaches the
 //! requirements and the metrics.
+//!
+//! Every constructor ends in `Experiment::build`, which attaches the requirements that the scenario's `checks` state for its
+//! strategy's mode. A campaign also holds each case to the mode under test (`hold_to`), which is how a strategy outside any
+//! table gets them.
 
 use anachron_scenario::{Bounds, Recovery, Scenario, Variant};
 use anachron_sim::SimulationSettings;

@@ -1,6 +1,14 @@
-//! Writes files atomically, and replaces only Anachron's own. The module `anachron::output` has its public names, and an example.
+//! Writes files atomically, and replaces only Anachron's own.
+//!
+//! The module `anachron::output` has its public names, and an example.
 //!
 //! This crate is internal to Anachron, and may change in any release. Programs should depend on `anachron`.
+//!
+//! # Add a command that writes files
+//!
+//! Write through this crate. A new kind of file needs a `Kind` that recognizes it. Name the option in
+//! `crates/cli/src/args/files.rs`, so that a closed pipe does not cancel the file. Add the command to `JOBS` in
+//! `crates/cli/tests/it/crash_safety.rs`, which sends each command `KILL`, `TERM` and `INT` at random times.
 
 mod chosen;
 mod kind;

@@ -6,7 +6,7 @@
 //!
 //! | stage | modules |
 //! |---|---|
-//! | A syntax yields records with positions (`node`, `source`) | `json_objects`, `edn_history`, `table`, `textbook` |
+//! | A syntax yields records with positions (`source`) | `json_objects`, `edn_history`, `table`, `textbook` |
 //! | The mapping and inference find each record's fields | `naming`; `dialect` for operations, `events` for Jepsen's events |
 //! | Returns are paired with their calls | `pairer` |
 //! | Arguments and results get their meaning, which yields a [`Reading`] | `operands`, `interpreter` |
@@ -14,7 +14,7 @@
 //! If an inferred field's meaning depends on the entire file (`guesses`), the file may be read twice. If it remains in doubt, the
 //! reading lists both meanings (`ambiguity`). Errors and the fields that may mark timeouts are weighed last (`rereading`).
 //!
-//! A record that differs from an earlier one only in its values skips the first two stages (`template`).
+//! A record that differs from an earlier one only in its values skips the first two stages (`template` in `anachron-syntax`).
 //! Jepsen's logs (`jepsen_log`) have templates but no field names, and enter at the third stage. `raw` omits the last one, for custom models.
 //! The formats of `etcd`, `plume` and `dbcop` have fixed layouts and their own decoders.
 //!
@@ -39,9 +39,17 @@
 //! | Telling a missing key from a timeout | `error_texts.rs`, `zeros.rs`, `guesses/` and `rereading.rs` |
 //! | Pairing calls with returns | `pairer.rs` |
 //! | The `Reading`, with its assumptions and ignored fields | `interpreter.rs` |
-//! | Remembering the layouts of records, so that most skip the general parser | `template.rs` |
 //! | Reading a large file in blocks. After an error or a contradiction, it is read again as a whole. | `blocks.rs` and `pairing/batches.rs` |
 //! | Operations that are passed to the checker uninterpreted | `raw.rs` |
+//!
+//! # Add a history format
+//!
+//! 1. Write a module for it. Follow `table.rs` for a syntax with named fields, and `etcd.rs` for a fixed layout.
+//! 2. In this file, recognize it in `detect` or `read_records`.
+//! 3. Add a test in `crates/formats/tests/it/`, and a row to `docs/history-formats.md`.
+//!
+//! If a file does not state an operation's outcome, the outcome is unknown, not failed. Report any skipped operations in a
+//! note.
 
 mod aliases;
 mod ambiguity;

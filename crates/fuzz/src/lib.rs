@@ -7,6 +7,8 @@
 //!
 //! Targets do not read the clock or keep state, so failures are reproducible. Time limits are enforced by the
 //! drivers.
+//!
+//! When the fuzzer finds a failing input, add it to `fuzz/corpus/`, which the tests replay.
 
 mod brute_force;
 mod cursor;

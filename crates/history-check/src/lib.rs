@@ -1,6 +1,6 @@
 //! Checks recorded histories, from reading the input to the report: `anachron check`, `anachron verify`, streams, and the recorder
 //! for tests of concurrent code. It infers the model, applies the user's settings, looks for doubts about the verdict, and decides
-//! what passes. The parsers are in `history`, and the algorithms in `checker`.
+//! what passes. The parsers are in `formats`, and the algorithms in `checker`.
 //!
 //! This crate is internal to Anachron, and may change in any release. Programs should depend on `anachron`.
 //!

@@ -1,6 +1,25 @@
-//! Finds a scenario among the built-in ones or in a file, and applies the user's changes. The module `anachron::scenarios` has its public names, and an example.
+//! Finds a scenario among the built-in ones or in a file, and applies the user's changes.
+//!
+//! The module `anachron::scenarios` has its public names, and an example.
 //!
 //! This crate is internal to Anachron, and may change in any release. Programs should depend on `anachron`.
+//!
+//! # Source files
+//!
+//! | Topic | Location |
+//! |---|---|
+//! | Loading a scenario, and preparing its variants | `source.rs` |
+//! | The one set of built-in scenarios | `built_in.rs` |
+//! | Building a scenario from flags | `flags.rs`, `flag_lists.rs` |
+//! | Changing a field by its path | `overrides.rs` |
+//! | The fields that a seed may draw | `chaos.rs` |
+//!
+//! # Embedded files
+//!
+//! Each crate can be published alone, so except in tests none reads outside its directory. This crate embeds `scenarios/`
+//! through a symbolic link in `embedded/`, which `cargo package` replaces with a copy. A clone on Windows has no links, so
+//! always embed a file with the `embedded!` macro, which then reads the original. `site` embeds parts of `docs/` through such a
+//! link, and `cluster` and `history-check` embed Python files.
 
 /// Includes a text file, given its path from the top of the repository (see `build.rs`).
 macro_rules! embedded {

@@ -1,6 +1,20 @@
-//! Tests node programs that speak Maelstrom's protocol. The module `anachron::programs` has its public names, and an example.
+//! Tests node programs that speak Maelstrom's protocol.
+//!
+//! The module `anachron::programs` has its public names, and an example.
 //!
 //! This crate is internal to Anachron, and may change in any release. Programs should depend on `anachron`.
+//!
+//! # Source files
+//!
+//! | Topic | Location |
+//! |---|---|
+//! | Running programs as replicas, and the differences from Maelstrom | `runtime.rs` |
+//! | The settings of a test | `test.rs`, `validation.rs` |
+//! | Running and checking one seed | `run.rs`, `assessment.rs` |
+//! | Many seeds, and shrinking | `search.rs`, `shrink.rs` |
+//! | A program as a strategy of the other commands | `strategy.rs` |
+//! | Grading | `suite.rs` |
+//! | Saved runs, and their web server | `store.rs`, `server.rs` |
 
 mod account;
 mod arguments;

@@ -35,7 +35,7 @@
 //! | Partitions | `test/faults.rs` |
 //! | Clients and their requests | `test.rs`, `test/backlog.rs`, `generator.rs`, `consumer.rs` |
 //! | Checkers | `check.rs`, `check/liveness.rs`, `check/logs.rs`; `check/write_order.rs` for transactions |
-//! | Options and stored results | `programs/validation.rs` and `programs/store.rs` in the crate `anachron` |
+//! | Options and stored results | `validation.rs` and `store.rs` at the crate's root |
 
 mod awaited;
 mod causality;

@@ -14,8 +14,8 @@
 //! | Topic | Location |
 //! |---|---|
 //! | Raft, with one file per rule | `raft/`, such as `raft/commit.rs` and `raft/prevote.rs` |
-//! | The settings and the timer that a replica's released types cannot gain | `common/extended.rs` |
-//! | The ranges of a strategy's options, and the promises that follow from them | The strategy's `Description`, in `experiment/src/strategy/built_in/` |
+//! | Further settings and a timer that leave the fingerprints of other runs unchanged | `common/extended.rs` |
+//! | The ranges of a strategy's options, and the promises that follow from them | The strategy's `Description`, in `crates/strategies/src/built_in/` |
 
 pub mod abd;
 pub mod chain;

@@ -8,6 +8,9 @@
 //! - Untrusted text, such as keys, values and client names, is escaped; see [`text::escape`].
 //! - The cause of a violation is derived from the trace. The caller can supply replays that test it.
 //!
+//! `cause/`, `failure/` and `script/` each have a `statement.rs`, whose values hold the events that prove them. The summaries of a
+//! custom strategy may be incomplete, so their silence proves nothing.
+//!
 //! This crate does not check histories, open files or print.
 //!
 //! # Source files
@@ -19,7 +22,7 @@
 //! | Describing the cause of a violation, and choosing its replays | `cause/` |
 //! | The part of a cause that shrinking keeps | `cause/mechanism.rs` |
 //! | The same facts as captions for the playground | `cause/decisions.rs` |
-//! | Tracing other failures backwards, in a second run under the `Investigator` of `watch` | `failure/` |
+//! | Tracing other failures backwards, in a second run under the `Investigator` of `monitor` | `failure/` |
 //! | What each step of a script did | `script/` |
 //! | The wording that all explanations and captions share | `phrases/` |
 

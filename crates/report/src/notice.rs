@@ -15,6 +15,16 @@
 //! account.strict = Some(Failure::Empty);
 //! assert_eq!(account.failure(), Some(Failure::Empty));
 //! ```
+//!
+//! The headline, the exit code, the remarks on standard error, the JSON field `notices`, JUnit, GitHub's annotations and step
+//! summary, the HTML report and Python's results all derive from the account. A warning is exactly what `--strict` rejects.
+//!
+//! # Add a warning or a note
+//!
+//! Add a [`Notice`] where the account is built, in the `account.rs` of `history-check`, `run`, `sweep` or `studies`. Every
+//! output then shows it. A remark about the command line goes to `Output::notify` in `cli`. Choose a warning only if `--strict`
+//! must reject the result, because a new warning changes exit codes. Never print a remark directly; `xtask/tests/remarks.rs`
+//! rejects that. Add a command that provokes the notice to `crates/cli/tests/it/journeys/outputs.rs`.
 
 mod ci;
 pub mod markdown;

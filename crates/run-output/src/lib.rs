@@ -7,7 +7,7 @@
 //! Analysis (what replays have shown) ┴─▶ text: the verdict, the failures, the timeline, the counterexample and its cause
 //! ```
 //!
-//! Every function is pure, and the crate cannot reach the simulator. `anachron::runs` computes the [`Analysis`] beforehand.
+//! Every function is pure, and the crate cannot reach the simulator. `anachron-run` computes the [`Analysis`] beforehand.
 
 mod comparison;
 mod input;

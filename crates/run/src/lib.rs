@@ -1,6 +1,20 @@
-//! Runs one variant with one seed, and reports or shrinks it. The module `anachron::runs` has its public names, and an example.
+//! Runs one variant with one seed, and reports or shrinks it.
+//!
+//! The module `anachron::runs` has its public names, and an example.
 //!
 //! This crate is internal to Anachron, and may change in any release. Programs should depend on `anachron`.
+//!
+//! # Source files
+//!
+//! | Topic | Location |
+//! |---|---|
+//! | A finished run | `report.rs` |
+//! | The replays behind its explanation | `analysis.rs` |
+//! | The smallest edit that makes it fail | `nearby.rs` |
+//! | Notices | `account.rs` |
+//! | JSON and HTML | `json.rs`, `records.rs`, `html.rs` |
+//! | Shrinking | `shrink.rs` |
+//! | The functions at the root of `anachron` | `simulation.rs` |
 
 mod account;
 mod advice;

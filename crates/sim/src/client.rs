@@ -3,6 +3,9 @@
 //! A timeout has an *unknown* outcome, and a definite rejection is a *failure*. An attempt is *unresolved* if
 //! it may still take effect without the client's knowledge. An operation with an unresolved attempt is never
 //! reported as failed, even if later attempts are rejected.
+//!
+//! Histories use virtual nanoseconds, like timelines and explanations. The checker treats equal timestamps as concurrent, so a
+//! client waits at least 1 ns between operations, and its own operations never overlap.
 
 use anachron_node::{Answer, Random, Refusal, RequestId};
 use anachron_vocabulary::{

@@ -1,5 +1,8 @@
 //! The simulated network: latency, and fault injection for links (partitions, loss, duplication and
 //! reordering).
+//!
+//! The topology is a matrix. A network fault affects a set of directed links, so it can express asymmetric and partial
+//! partitions, and routing a message takes one lookup.
 
 use anachron_trace::Endpoint;
 use anachron_vocabulary::{ClientId, NodeId, Ratio, VirtualDuration, VirtualTime};

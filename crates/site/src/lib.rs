@@ -1,4 +1,6 @@
-//! Builds the course website. The module `anachron::site` has its public names, and an example.
+//! Builds the course website.
+//!
+//! The module `anachron::site` has its public names, and an example.
 //!
 //! This crate is internal to Anachron, and may change in any release. Programs should depend on `anachron`.
 

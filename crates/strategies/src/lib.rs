@@ -3,6 +3,27 @@
 //! This crate is internal to Anachron, and may change in any release. Programs should depend on `anachron`.
 //!
 //! The simulator is generic over the replica type. [`Strategy`] erases that type, at the cost of one dynamic call per run.
+//!
+//! Each built-in strategy has one `Description`, which travels with the configured strategy (`Strategy::declared`). It has one
+//! row for each option. It derives the guarantees, the tolerated faults, the data type and the roles from a run's final
+//! options, and lists the situations that a search should reach. A trial run, and not the description, chooses the operations
+//! of a strategy that is not built in. Clippy rejects `find`, so that general code does not look a strategy up by its name.
+//!
+//! The simulator takes the rules that it checks from the description (`Duties`), so a node that ignores an option cannot turn
+//! off its check. Each seed of `--chaos` also runs a drill or a general test as a separate simulation, which leaves the seed's
+//! own run unchanged.
+//!
+//! # Source files
+//!
+//! | Topic | Location |
+//! |---|---|
+//! | The built-in strategies, and how to add one | `built_in/mod.rs` |
+//! | Descriptions | `description.rs` |
+//! | An option, and how to add one | `option_row.rs` |
+//! | Modes, and what a configuration guarantees | `mode.rs`, `promises.rs` |
+//! | What the chaos generator may assume | `declared.rs` |
+//! | Short tests on a healthy cluster | `drill.rs`, `separate_tests.rs` |
+//! | Strategies without a description | `conventions.rs` |
 
 pub mod benchmark;
 mod built_in;

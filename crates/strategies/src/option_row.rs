@@ -1,4 +1,18 @@
 //! The declaration of a strategy's option, from which its help, its parsing and its draws follow.
+//!
+//! # Add an option to a strategy
+//!
+//! Add a field to the replica's `Config`, and an `OptionRow` to its description. A fingerprint covers the `Hash` of messages,
+//! timers and records, so only append variants to those types. If the option must change them in another way, follow
+//! `replication_delay` in `single-leader`:
+//!
+//! 1. Put the value in the replica's `Extensible::Extension` (`crates/replication/src/common/extended.rs`).
+//! 2. For a strategy's first such option, list `Extended<R>` in `crates/simulators/src/lib.rs`. Raft needs it for both `Raft`
+//!    and `PipelinedRaft`.
+//! 3. In its file in `crates/strategies/src/built_in/`, add an `OptionRow` and any prerequisites. Let `configure` use
+//!    `Extended<R>` only if the option is set, so that other runs keep their fingerprints.
+//! 4. To have it drawn, pass the *next* version of `--chaos` to `drawn_since`. An existing version would change its runs, and
+//!    so would a new feature.
 
 use super::OptionDoc;
 use super::draw::Range;

@@ -1,4 +1,8 @@
 //! Checks that scenarios produce their expected results.
+//!
+//! The command selects the scenarios, opens its outputs, verifies the selection, prints its account, and writes the reports. To
+//! verify, this module runs each variant against its expectations, tests the claims, and compares the results with the
+//! baseline.
 
 mod account;
 mod baseline;

@@ -1,6 +1,21 @@
-//! Verifies the catalogue, and runs campaigns, explorations, the matrix and the injected bugs. The module `anachron::studies` has its public names, and an example.
+//! Verifies the catalogue, and runs campaigns, explorations, the matrix and the injected bugs.
+//!
+//! The module `anachron::studies` has its public names, and an example.
 //!
 //! This crate is internal to Anachron, and may change in any release. Programs should depend on `anachron`.
+//!
+//! # Source files
+//!
+//! | Topic | Location |
+//! |---|---|
+//! | The settings that the studies share | `evaluator.rs` |
+//! | Verifying scenarios against their expectations | `catalogue.rs` |
+//! | Their claims and their baseline | `catalogue/claims.rs`, `catalogue/baseline.rs` |
+//! | Campaigns | `campaign.rs` |
+//! | Model checking | `explore.rs` |
+//! | Measuring guarantees, which passes or fails no run | `matrix.rs` |
+//! | Injected bugs | `mutants.rs` |
+//! | The output of `list` | `list.rs` |
 
 mod campaign;
 mod catalogue;

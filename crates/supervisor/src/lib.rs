@@ -44,7 +44,7 @@
 //!
 //! The supervisor requires Linux 5.9 or later on x86-64. [`check_support`] tells whether it works on a machine, and why not.
 //!
-//! # Code map
+//! # Source files
 //!
 //! | Topic | Location |
 //! |---|---|
@@ -60,16 +60,6 @@
 //! | Patches to machine code | `linux/patches.rs`, then `cycles.rs`, `random_device.rs`, `go.rs` and `mutex_loops.rs` |
 //! | Sanitizer reports and stack traces in a log | `diagnostics.rs` |
 //! | All `unsafe` code | `linux/kernel.rs` |
-//!
-//! # Source files
-//!
-//! | Topic | Location |
-//! |---|---|
-//! | The table that decides every system call | `linux/table.rs` |
-//! | What differs between node programs and hosts | `linux/policy.rs` |
-//! | A host's network stack, disk, process tree and private root | `linux/host.rs` |
-//! | All `unsafe` code | `linux/kernel.rs` |
-//! | Reading sanitizer reports and stack traces | `diagnostics.rs` |
 
 use std::ops::Range;
 use std::path::PathBuf;

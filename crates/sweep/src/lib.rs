@@ -1,6 +1,24 @@
-//! Runs many seeds, and saves, resumes, merges, summarizes and plots their results. The module `anachron::sweeps` has its public names, and an example.
+//! Runs many seeds, and saves, resumes, merges, summarizes and plots their results.
+//!
+//! The module `anachron::sweeps` has its public names, and an example.
 //!
 //! This crate is internal to Anachron, and may change in any release. Programs should depend on `anachron`.
+//!
+//! A sweep plans its rows and loads what its file already holds, opens its outputs, and runs the seeds in parallel. The command
+//! then prints its account, and saves the shrunk cases and the reports. The notices follow from the saved totals and the notes
+//! in the header, so a sweep's file and a merge of its shards have the same ones.
+//!
+//! # Source files
+//!
+//! | Topic | Location |
+//! |---|---|
+//! | Planning the rows, and running their seeds | `plan.rs`, `run.rs` |
+//! | A row with one scenario, or with one for each seed | `fixed.rs`, `drawn.rs` |
+//! | What one run contributes, and the totals of a row | `entry.rs`, `tally.rs` |
+//! | The table of the fields in JSON and CSV | `fields.rs` |
+//! | Sweep files, and merging those of shards | `file.rs`, `header.rs`, `merge.rs` |
+//! | Notices | `account.rs` |
+//! | Text, plots and the HTML report | `text.rs`, `plot.rs`, `report.rs` |
 
 mod account;
 mod build_id;

@@ -1,4 +1,17 @@
 //! Operations with a condition or an additional result, such as put-if-absent, get-and-set and size.
+//!
+//! # Add an operation
+//!
+//! A new operation is an `Operation::Command`: a plain operation with a `Guard` and a kind of result (`Returns`). A new variant
+//! of either also needs a tag in `crates/vocabulary/src/bytes.rs`.
+//!
+//! | File | Change |
+//! |-|-|
+//! | `crates/formats/src/updates/meaning.rs`, `crates/formats/src/updates/build.rs` | How it is read |
+//! | `crates/formats/src/json_write.rs` | How it is written |
+//! | `crates/checker/src/object/commands.rs` | Its sequential specification |
+//! | `crates/checker/src/proof/commands.rs`, `crates/checker/src/proof/replay/commands.rs` | A second specification for the verifier, written independently of the first |
+//! | `crates/checker/src/explain/commands.rs` | Its description in explanations |
 
 use std::sync::Arc;
 

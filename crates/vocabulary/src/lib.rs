@@ -12,7 +12,7 @@
 //! - Its [`Outcome`] is *ok* with a [`Reply`], *failed* (it certainly had no effect) or *unknown*.
 //! - [`VirtualTime`] is simulated time, in integer nanoseconds since the start of the run.
 //!
-//! Text formats are in the `history` crate.
+//! Text formats are in the `formats` crate.
 
 pub mod bytes;
 mod caption;

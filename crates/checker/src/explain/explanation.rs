@@ -57,7 +57,7 @@ impl Explanation {
         Self::split_headline(&self.headline).0.unwrap_or(self.kind.title())
     }
 
-    /// Returns the title and the summary of a headline, which released types hold in one string.
+    /// Splits a headline of the form `title: summary` into its title, if it has one, and its summary.
     #[doc(hidden)] // internal, but `anachron` re-exports the type
     pub fn split_headline(headline: &str) -> (Option<&str>, &str) {
         headline.split_once(": ").map_or((None, headline), |(title, summary)| (Some(title), summary))

@@ -6,7 +6,7 @@
 //!
 //! The numbered sentences are defined here and in the submodules, apart from one in `omitted`. Headlines are
 //! built by the detectors (`registers`, `elements` and others), the titles of anomalies are in `kind`, and
-//! names are formatted in `render`. CONTRIBUTING.md describes how to change the wording. This module formats
+//! names are formatted in `render`. `mod.rs` describes how to change the wording. This module formats
 //! facts without checking them.
 
 mod counting;

@@ -1,4 +1,4 @@
-//! Checks the steps of adding a model that the compiler cannot enforce. See CONTRIBUTING.md.
+//! Checks the steps of adding a model that the compiler cannot enforce. See `src/model.rs`.
 
 use anachron_checker::proof::verify;
 use anachron_checker::{CheckOptions, Model, VerdictKind, check};

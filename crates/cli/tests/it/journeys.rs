@@ -15,6 +15,9 @@
 //! 9. Every file that existed before a command is unchanged, or was that command's own earlier output.
 //!
 //! `ANACHRON_JOURNEYS=0..10000` selects the seeds.
+//!
+//! The options come from the argument parser, so a new flag of `sweep`, `campaign`, `run`, `shrink` or `merge` fails this test
+//! until it has sample values in `journeys/options.rs`.
 
 mod draw;
 mod examples;

@@ -1,6 +1,9 @@
 //! Migrates the scenarios that releases saved without a `checks` object, whose ID implied their checks.
 //!
 //! For an ID such as `swarm-raft-log-17-reduced`, the case is generated again, and the file gets the checks of that case.
+//!
+//! A scenario that is requested by name, such as `swarm-raft-log-17`, gets its checks in the same way, because its text must
+//! keep its hash.
 
 use std::borrow::Cow;
 

@@ -3,6 +3,8 @@
 //! Maelstrom delays, reorders and drops messages. It never duplicates one, resends a request, disturbs a clock or restarts a node.
 //! A trial can show that a program recovers from a restart. No short trial can show that it tolerates the others, so the user
 //! has to name them.
+//!
+//! `trial/program.rs` measures the program in that trial, and `shrink/budgeted.rs` orders the passes that shrink its failures.
 
 use anachron_scenario::{Scenario, Variant};
 use anachron_sim::plan::{FaultType, RandomEntry, Tolerated};

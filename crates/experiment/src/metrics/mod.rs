@@ -13,7 +13,7 @@
 //! named `tokyo`, and `regions:latency` expands to one metric per region. `reads:` and `writes:` select
 //! operations by their kind. `1s..2s:` selects a window of time, and `every-1s:` expands to consecutive windows.
 //!
-//! CONTRIBUTING.md explains how to add a metric.
+//! `table.rs` explains how to add a metric.
 
 pub(crate) mod bounds;
 mod caveats;

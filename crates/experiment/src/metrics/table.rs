@@ -7,6 +7,17 @@
 //! Commands, sweeps, plots, scenarios and the Python package all use this table. Data that is not in the
 //! history comes from the trace metrics in [`RunResult::seen`](crate::RunResult::seen), which `crates/monitor/src/metrics.rs` collects
 //! during the run.
+//!
+//! # Add a metric
+//!
+//! Append a row to `TABLE`. Use `run_metric` or `client_metric` for a proportion, and `distribution` for a distribution, which
+//! gets a mean and percentiles. Its name on a plot's axis is in `crates/sweep/src/plot/names.rs`.
+//!
+//! A row can use the history, the verdict and the `TraceMetrics`. Wrap it in `with_message_sizes` if it needs the number or
+//! size of messages, and in `only_if_named` if `Metrics::from_run` should leave it out. `with_outcomes` follows the requests
+//! that are in flight at the end. Add a naive version to `python/tests/metric_oracle.py`, and a known value to
+//! `python/tests/test_metric_truths.py`. If you change a definition, add to `REVISIONS` in `crates/sweep/src/header.rs`, so
+//! that old and new figures are not merged.
 
 use anachron_checker::VerdictKind;
 use anachron_monitor::metrics::{IDLE_PERIOD, Sent, Side};

@@ -1,4 +1,7 @@
-//! Gives a replica settings and a timer that its released `Config` and `Timer` types cannot gain.
+//! Gives a replica further settings and a timer, without changing the runs that do not use them.
+//!
+//! A run's fingerprint hashes its messages, timers and records, so a change to those types could change the fingerprint of every
+//! saved run. A strategy runs as an [`Extended`] only if one of the further settings is used.
 
 use anachron_node::{
     Applied, AuditedLog, Claim, ClientContext, Context, Disk, DiskError, DiskErrorAction, OperatorCommand,

@@ -55,7 +55,7 @@ pub struct Config {
     pub weakenings: InjectedBugs,
 }
 
-/// The settings that [`Config`] cannot gain.
+/// The further settings of a replica that runs as an `Extended`, which leaves the fingerprints of other runs unchanged.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub struct Extension {
     /// Whether, with [`Replaces::WhatTheClientRead`], a client carries the context of its last read to any node (Dynamo §4.4).

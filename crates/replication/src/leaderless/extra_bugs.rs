@@ -1,4 +1,4 @@
-//! The injectable bugs for which the released [`InjectedBug`](super::InjectedBug) has no variant.
+//! The injectable bugs for which [`InjectedBug`](super::InjectedBug) has no variant.
 
 use super::{Config, ReadRepair};
 use crate::common::injected_bugs;

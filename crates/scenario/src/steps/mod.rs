@@ -10,6 +10,18 @@
 //! A script is a scenario whose only field is `steps`. Its lines are expanded to the fields that a timed scenario would have, and
 //! those are validated like any others, with the positions of the lines. A field that is written out overrides its line,
 //! which is how `--strategy` and `--set` work.
+//!
+//! The grammar accounts for every word of a line. A script then passes through these files, under `crates/`:
+//!
+//! | Stage | Location |
+//! |---|---|
+//! | Running the usual handlers in the order of the steps, as an asynchronous network with late timers could | `sim/src/simulation/script.rs` |
+//! | Comparing each step with its stated outcome | `sim/src/simulation/script/outcomes.rs` |
+//! | Failing a false statement, and warning of an unstated problem | `experiment/src/coverage/steps.rs` |
+//! | Turning the steps into lanes, arrows and tables | `report/src/script/diagram.rs` |
+//! | Turning them into a walkthrough, so that scripts and timed runs share one player | `report/src/script/diagram/stage.rs` |
+//! | Drawing the figure and the slides | `page/src/figure/script/` |
+//! | The editor of the report and the site | `page/web/src/script/` |
 
 mod canonical;
 mod clauses;

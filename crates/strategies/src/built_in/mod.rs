@@ -2,6 +2,27 @@
 //!
 //! They are plug-ins like any other: general code learns about one from the entry or the configured strategy of a run, and never
 //! from its name. They use only the public API, which a test checks by compiling this module in another crate.
+//!
+//! # Add a strategy
+//!
+//! `docs/custom-strategies.md` explains how to write one in a separate crate. To make it built in:
+//!
+//! 1. Put its replica in `crates/replication/src/`, with scripted tests in `crates/replication/tests/it/`.
+//! 2. Write its entry and its `Description` in a new file in this directory, following `abd.rs`. The description has a row for
+//!    each option, lists prerequisites and situations, and derives the guarantees, the data type, the roles and the rules from
+//!    the options. The file may use only public items. If the nodes detect failures with a timeout, give that option and the
+//!    heartbeat their `Purpose`.
+//! 3. Append the entry to `ENTRIES` below.
+//!
+//! The tests in `crates/cli/tests/it/strategy_options/` then search every value of its options for false alarms. Three further
+//! steps are optional:
+//!
+//! - List the replica in `crates/simulators/src/lib.rs`. `configure` can then use `BuiltIn` instead of `Configured`, so that
+//!   the strategy's simulator compiles in parallel with the checker.
+//! - Give its message types a label and a noun in `crates/report/src/phrases/messages.rs`. Otherwise, they are described by
+//!   their names.
+//! - Add a preset to `crates/page/web/src/playground/presets.ts`, with entries in `guides.ts`, `options.ts` and the tests'
+//!   `experiments.mjs`. Saved playground links depend on the existing presets, so do not change those.
 
 /// Collects a [`BugDoc`](super::strategy::BugDoc) for each of a strategy's injectable bugs.
 macro_rules! bug_docs {
