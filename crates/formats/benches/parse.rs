@@ -1,7 +1,7 @@
-//! Benchmarks history parsing: `cargo bench -p anachron-history`.
+//! Benchmarks history parsing: `cargo bench -p anachron-formats`.
 //!
 //! Prints the throughput and the process's peak memory for each workload. A workload has one million
-//! operations by default. `cargo bench -p anachron-history -- N FILTER` uses N operations and runs only the
+//! operations by default. `cargo bench -p anachron-formats -- N FILTER` uses N operations and runs only the
 //! workloads whose names contain `FILTER`.
 
 #![allow(clippy::disallowed_types, clippy::disallowed_methods)] // benchmarks need the wall clock

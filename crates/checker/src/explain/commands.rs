@@ -1,4 +1,4 @@
-//! Explains violations of objects with [`Command`]s.
+//! Explains violations of objects with `Command`s.
 //!
 //! The detectors know only plain operations, so they run on the object's [`Relaxation`]. The facts of such an
 //! explanation are about the relaxation, and its text describes each operation as it was recorded.

@@ -17,7 +17,7 @@ use crate::CheckOptions;
 pub(crate) struct ObjectRecords<'h> {
     history: &'h History,
     pub(super) key: Key,
-    /// Whether any operation that did not fail is a [`Command`].
+    /// Whether any operation that did not fail is a `Command`.
     pub(super) has_commands: bool,
     /// The object's operations, including failed ones.
     ids: Vec<OperationId>,

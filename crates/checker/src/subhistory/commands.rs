@@ -1,4 +1,4 @@
-//! Checks an object that has [`Command`]s.
+//! Checks an object that has `Command`s.
 //!
 //! The object's [`Relaxation`] is checked first, with the specialized algorithms. If it has no linearization, neither
 //! does the object. If it has one, that order often satisfies the commands too. Only otherwise does the general

@@ -1,6 +1,6 @@
 //! Integration tests for parsing and writing history formats.
 //!
-//! To regenerate the golden files, run `UPDATE_EXPECT=1 cargo test -p anachron-history` and review the diff.
+//! To regenerate the golden files, run `UPDATE_EXPECT=1 cargo test -p anachron-formats` and review the diff.
 
 // The library must not use files or clocks, but these tests read files and measure time.
 #![allow(clippy::disallowed_methods, clippy::disallowed_types)]
