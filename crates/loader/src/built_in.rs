@@ -3,6 +3,7 @@
 //! A scenario that one of them shows and another skips would look verified without having run.
 //!
 //! ```
+//! # mod anachron { pub use anachron_loader as scenarios; }
 //! let sources = anachron::scenarios::built_in_sources()?;
 //! assert_eq!(sources.iter().filter(|source| source.is_described_by("lecture")).count(), 11);
 //! # Ok::<(), anachron::scenarios::Error>(())

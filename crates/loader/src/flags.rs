@@ -37,7 +37,7 @@ const LEASE: u64 = 500_000;
 /// The settings of an experiment that needs no file. Each text is the value of the command-line flag of the same name.
 ///
 /// ```
-/// # mod anachron { pub use anachron_loader as scenarios; }
+/// # mod anachron { pub use anachron_loader as scenarios; pub use anachron_strategies as strategy; }
 /// use anachron::scenarios::Flags;
 ///
 /// let mut flags = Flags::default();

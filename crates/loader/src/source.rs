@@ -312,7 +312,7 @@ impl Source {
     /// The result has only that variant, with that seed. It may differ between releases; see [`CHAOS_VERSION`].
     ///
     /// ```
-    /// # mod anachron { pub use anachron_loader as scenarios; }
+    /// # mod anachron { pub use anachron_loader as scenarios; pub use anachron_strategies as strategy; }
     /// use anachron::scenarios::Flags;
     ///
     /// let mut flags = Flags::default();
