@@ -5,14 +5,13 @@
 // Named paths remain valid when items are inserted into a scenario, and make it possible to detect that an
 // item has been removed.
 
-import FAULT_ALIASES from "./fault-aliases.json";
 import { isObject, type Edits, type Json } from "./editor/source";
 
 /**
  * A path of field and item names. An item that the user added is identified by its index among the added
  * items.
  */
-type NamedPath = (string | number)[];
+export type NamedPath = (string | number)[];
 
 /** An edit as it is stored in a link. */
 export type NamedEdit = [NamedPath, Json];
@@ -38,7 +37,7 @@ function itemName(item: Json): string {
 }
 
 /** Returns the names of a list's items, with ` #2`, ` #3` and so on appended to repeated names. */
-function uniqueNames(list: Json[]): string[] {
+export function uniqueNames(list: Json[]): string[] {
   const seen = new Map<string, number>();
   return list.map((item) => {
     const name = itemName(item);
@@ -47,24 +46,6 @@ function uniqueNames(list: Json[]): string[] {
     return count === 1 ? name : `${name} #${count}`;
   });
 }
-
-/**
- * Returns the index of a built-in scenario's fault by its former label, or -1. Links identify a fault by its label, so
- * `fault-aliases.json` lists the former labels that published links use, in the order of each scenario's faults.
- */
-function faultByAlias(scenario: Json, alias: string): number {
-  const id = isObject(scenario) ? scenario.id : undefined;
-  const aliases: Json[] = Object.entries(FAULT_ALIASES).find(([name]) => name === id)?.[1] ?? [];
-  return uniqueNames(aliases.map((label) => ({ label }))).indexOf(alias);
-}
-
-/** The fields that published links name differently from today's scenarios. */
-const RENAMED_FIELDS = new Map([
-  ["afterwards", "recovery"],
-  ["ask_again_for_lock", "lock_retry_interval"],
-  ["tell", "send_to"],
-  ["weakenings", "injected_bugs"],
-]);
 
 /** Converts index-based edits to named edits. */
 export function toNamedEdits(json: Json, edits: Edits): NamedEdit[] {
@@ -91,24 +72,18 @@ export function resolveNamedEdits(json: Json, namedEdits: NamedEdit[]): { edits:
     let current: Json | undefined = json;
     const path = namedPath.map((part, depth) => {
       if (!Array.isArray(current)) {
-        const field = RENAMED_FIELDS.get(String(part)) ?? part;
-        current = isObject(current) ? current[field] : undefined;
-        return field;
+        current = isObject(current) ? current[part] : undefined;
+        return part;
       }
       const list: Json[] = current;
       // A number refers to an added item, which exists only if the same link adds it.
       const isAdded =
         typeof part === "number" && editedPaths.has(JSON.stringify(namedPath.slice(0, depth + 1)));
-      let index = isAdded
+      const index = isAdded
         ? list.length + part
         : typeof part === "string"
           ? uniqueNames(list).indexOf(part)
           : -1;
-      if (index < 0 && typeof part === "string" && depth === 1 && namedPath[0] === "faults")
-        index = faultByAlias(json, part);
-      // An operator's command is named by its JSON, which includes the name of its recipient's field.
-      if (index < 0 && typeof part === "string")
-        index = uniqueNames(list).indexOf(part.replace('"tell":', '"send_to":'));
       if (!isAdded && list[index] === undefined)
         missing.push(typeof part === "string" ? part : namedPath.join("/"));
       current = list[index];

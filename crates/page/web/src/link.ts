@@ -2,7 +2,8 @@
 
 import type { Viewport } from "./timeline/types";
 import type { Report, Source } from "./data";
-import { isNamedEdit, toNamedEdits, resolveNamedEdits } from "./link-paths";
+import { toNamedEdits, resolveNamedEdits } from "./link-paths";
+import { encodedEdits, readEdits } from "./migrate";
 import { sourceToJson, type Edits } from "./editor/source";
 
 export interface ViewState {
@@ -74,21 +75,13 @@ export const linkedAttempt = (hash: string): string | undefined => /&play=([^&]*
 function parseEdits(report: Report, parts: string[]): { edits: Edits; warning: string } {
   const getParam = (name: string): string | undefined =>
     parts.find((part) => part.startsWith(`${name}=`))?.slice(name.length + 1);
-  const [current, legacy] = [getParam("changes"), getParam("edits")];
-  const encoded = current ?? legacy;
+  const encoded = encodedEdits(getParam);
   if (encoded === undefined) return { edits: {}, warning: "" };
   const fallbackNote = "Showing the original run.";
   if (report.source === null)
     return { edits: {}, warning: `This link contains edits, but the report is read-only. ${fallbackNote}` };
-  const [json, decoded] = [sourceToJson(report.source), decodeJson(encoded)];
-  // Links from version 0.1.0 use indices instead of names.
-  const namedEdits = Array.isArray(decoded)
-    ? decoded.every(isNamedEdit)
-      ? decoded
-      : undefined
-    : typeof decoded === "object" && decoded !== null
-      ? toNamedEdits(json, decoded as Edits)
-      : undefined;
+  const json = sourceToJson(report.source);
+  const namedEdits = readEdits(json, decodeJson(encoded));
   if (namedEdits === undefined) return { edits: {}, warning: `This link is malformed. ${fallbackNote}` };
   const { edits, missing } = resolveNamedEdits(json, namedEdits);
   if (missing.length > 0)
