@@ -74,7 +74,7 @@ export interface Fault {
   nodes: number[];
   /** The nodes on one side of a partition. Empty if the fault is not a partition. */
   side: number[];
-  /** The directed links that are down. Absent in data from older versions. */
+  /** The directed links that are down. Absent for operator commands. */
   cuts?: [number, number][];
 }
 
@@ -89,11 +89,8 @@ export interface Messages {
   /** The time at which the message was delivered or dropped, or `null` if the trace records neither. */
   arrived: (number | null)[];
   lost: boolean[];
-  /**
-   * The reason for the drop, as an index into `View.texts`, or -1. Absent in data from older versions, which
-   * list messages in `View.events` instead.
-   */
-  why?: number[];
+  /** The reason for the drop, as an index into `View.texts`, or -1. */
+  why: number[];
   label: number[];
   /** The value that the message carries, formatted as in state bars: an index into `View.texts`, or -1. */
   value: number[];
@@ -138,8 +135,7 @@ export type Category = "message" | "log" | "state" | "fault" | "operation" | "di
 
 export interface TraceEvent {
   at: number;
-  /** Absent in data from older versions. */
-  kind?: Category;
+  kind: Category;
   /** The endpoint (clients from 0 upwards, nodes from -1 downwards), or `null` for the environment. */
   where: number | null;
   text: string;
@@ -190,7 +186,7 @@ export interface WalkthroughStep {
  * 4. The key, value and timestamp of each object. The key is `null` for a lock.
  * 5. The index and text of each log entry.
  * 6. The commit index.
- * 7. Further details. Absent in data from older versions.
+ * 7. Further details.
  */
 export type NodeState = [
   number,
@@ -200,7 +196,7 @@ export type NodeState = [
   [number | null, string, string][],
   [number, string][],
   number,
-  NodeDetails?,
+  NodeDetails,
 ];
 
 export interface NodeDetails {
@@ -355,8 +351,8 @@ export interface View {
   points: number[];
   /** Pairs of counterexample operations in real-time order: the first returns before the second is called. */
   later: [number, number][];
-  /** The dependency cycle of a transactional counterexample. Absent in data from older versions. */
-  cycle?: Dependency[];
+  /** The dependency cycle of a transactional counterexample. Empty for any other. */
+  cycle: Dependency[];
   /** The sentences of the explanation. */
   proof: string[];
   footnote: string;
@@ -390,8 +386,8 @@ export interface View {
   overview?: Overview;
   /** The interval in which messages and node state are complete. Absent if that is the entire run. */
   traced?: [number, number];
-  /** The walkthrough. `null` if there is no trace, and absent in data from older versions. */
-  stage?: Walkthrough | null;
+  /** The walkthrough. `null` if there is no trace. */
+  stage: Walkthrough | null;
   /** Present if the run has followed a script. It replaces the timeline. */
   script?: ScriptRun;
 }

@@ -8,13 +8,13 @@ const MILLION = 1_000_000;
 
 /** Returns the rate of a node's clock relative to true time, if it is known and the node has a lease. */
 function clockRate(state: NodeState): number | undefined {
-  const drift = state[7]?.lease?.drift ?? null;
+  const drift = state[7].lease?.drift ?? null;
   return drift === null ? undefined : Math.max(MILLION + drift, 1) / MILLION;
 }
 
 /** Returns the time on the view's axis at which a node's clock reaches the expiry of its lease, if that is known. */
 export function leaseEnd(run: Run, state: NodeState): number | undefined {
-  const [expiry, rate] = [state[7]?.lease?.expiry, clockRate(state)];
+  const [expiry, rate] = [state[7].lease?.expiry, clockRate(state)];
   return expiry === undefined || rate === undefined ? undefined : expiry / rate - Number(run.view.origin);
 }
 
@@ -26,7 +26,7 @@ const formatReading = (run: Run, reading: number): string =>
   );
 
 function leaseAnnotations(run: Run, state: NodeState, time: number): string[] {
-  const [expiry, rate] = [state[7]?.lease?.expiry, clockRate(state)];
+  const [expiry, rate] = [state[7].lease?.expiry, clockRate(state)];
   if (expiry === undefined) return [];
   const until = `lease until ${formatReading(run, expiry)}`;
   if (rate === undefined) return [until];
@@ -36,7 +36,7 @@ function leaseAnnotations(run: Run, state: NodeState, time: number): string[] {
 
 /** Returns a node's annotations at `time`, most important first. */
 export function nodeAnnotations(run: Run, node: number, state: NodeState, time: number): string[] {
-  const unsynced = state[7]?.unsynced.length ?? 0;
+  const unsynced = state[7].unsynced.length;
   const { note } = at(run.view.nodes, node);
   return [
     ...(run.view.script?.proposals[run.scriptStepAt(time)]?.[node] ?? []),
@@ -45,6 +45,6 @@ export function nodeAnnotations(run: Run, node: number, state: NodeState, time: 
       ? [`${unsynced} ${unsynced === 1 ? "entry" : "entries"} not on disk`]
       : []),
     ...(note === "" ? [] : [`clock ${note}`]),
-    ...(state[7]?.facts ?? []),
+    ...state[7].facts,
   ];
 }

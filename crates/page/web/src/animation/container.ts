@@ -51,7 +51,7 @@ export async function embedWalkthrough(
   whatIf?: PlayerHost["whatIf"],
 ): Promise<void> {
   const view = report.views.find(({ name }) => name === target.dataset.variant) ?? report.views[report.open];
-  if (view?.stage === undefined || view.stage === null) return;
+  if (view === undefined || view.stage === null) return;
   const onStep = (step: number, stepCount: number): void =>
     void target.dispatchEvent(
       new CustomEvent("moment", { bubbles: true, detail: { moment: step + 1, of: stepCount } }),

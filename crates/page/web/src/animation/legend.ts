@@ -94,7 +94,7 @@ export function stepEntries(run: Run, stepIndex: number, messages: Message[]): E
     "pre-candidate = asking whether it could win an election",
   );
   const hasAnnotation = (prefix: string): boolean =>
-    states.some((state) => state[7]?.facts.some((text) => text.startsWith(prefix)) === true);
+    states.some((state) => state[7].facts.some((text) => text.startsWith(prefix)));
   add(hasAnnotation("seen ["), "seen = number of writes received from each node");
   add(hasAnnotation("promised "), "promised 2.n1 = rejects ballots below n1's ballot 2");
   return entries;

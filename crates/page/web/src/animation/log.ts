@@ -49,7 +49,7 @@ export function drawLog(
   { left, top, maxWidth }: { left: number; top: number; maxWidth: number },
   size: number,
 ): Group {
-  if (hasOnlyTerms(run)) return drawTerms(details?.terms ?? [], left, top, maxWidth, size * 1.2);
+  if (hasOnlyTerms(run)) return drawTerms(details.terms, left, top, maxWidth, size * 1.2);
   const group = svgEl("g", { class: "log" });
   const [termHeight, height] = [run.showsTerms ? size * 0.95 : 0, size * 1.4];
   const cells = entries.map(([index, text], position) => {
@@ -57,9 +57,9 @@ export function drawLog(
     return {
       label,
       width: Math.max(size * 1.75, measureText(label, size) + size * 0.6),
-      term: details?.terms[position] ?? 0,
+      term: details.terms[position] ?? 0,
       className: index <= commitIndex ? "done" : "",
-      isSynced: details?.unsynced.includes(index) !== true,
+      isSynced: !details.unsynced.includes(index),
     };
   });
   while (cells.length > 1 && cells.reduce((sum, { width }) => sum + width + GAP, -GAP) > maxWidth)
@@ -111,7 +111,7 @@ export function logLegend(run: Run): string[] {
   const term =
     run.walkthrough.servers
       .flat()
-      .flatMap((state) => state[7]?.terms ?? [])
+      .flatMap((state) => state[7].terms)
       .find((other) => other > 1) ?? 2;
   return [
     "log: solid = committed",

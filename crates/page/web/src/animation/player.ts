@@ -65,7 +65,7 @@ export class Player {
     stepIndex = 0,
     width = NARROW_BREAKPOINT,
   ) {
-    if (view.stage === undefined || view.stage === null) throw new Error("this view has no walkthrough");
+    if (view.stage === null) throw new Error("this view has no walkthrough");
     this.run = new Run(view, view.stage);
     const narrow = needsNarrowLayout(width);
     this.layout = computeLayout(this.run, narrow);

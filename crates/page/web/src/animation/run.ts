@@ -45,7 +45,7 @@ export interface Operation {
 
 /** Matches the operations whose label shows a result rather than an argument. */
 const RETURNS_VALUE = /^(read|multi-read|txn|acquire|dequeue|pop|peek|extract|drain)/;
-const EMPTY_STATE: NodeState = [0, "", 0, 0, [], [], 0];
+const EMPTY_STATE: NodeState = [0, "", 0, 0, [], [], 0, { terms: [], unsynced: [], facts: [], lease: null }];
 export const isDown = (state: NodeState): boolean => (state[3] & 2) !== 0;
 export const isPaused = (state: NodeState): boolean => (state[3] & 4) !== 0;
 export const isLeader = (state: NodeState): boolean => (state[3] & 1) !== 0;
@@ -103,8 +103,8 @@ export class Run {
     this.steps = walkthrough.moments;
     this.end = walkthrough.moments.at(-1)?.to ?? 0;
     const states = walkthrough.servers.flat();
-    this.showsTerms = states.some((state) => state[7]?.terms.some((term) => term > 1) === true);
-    this.showsDisks = states.some((state) => isDown(state) && (state[7]?.unsynced.length ?? 0) > 0);
+    this.showsTerms = states.some((state) => state[7].terms.some((term) => term > 1));
+    this.showsDisks = states.some((state) => isDown(state) && state[7].unsynced.length > 0);
     const { operations, messages, numbered, tones } = view;
     for (const [index, text] of walkthrough.messages) {
       const from = at(messages.from, index);

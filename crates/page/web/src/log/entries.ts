@@ -25,7 +25,7 @@ const ROLE_FIELDS = new Set(["role", "term", "view", "epoch", "ballot", "commit 
 export const logEntries = cachedByView((view): Entry[] => {
   const [arrivals, sends] = view.log === undefined ? tracedMessages(view) : loggedMessages(view.log);
   const traced = events(view);
-  const hasOperations = view.events.some(({ kind }) => kind === "operation" || kind === undefined);
+  const hasOperations = view.events.some(({ kind }) => kind === "operation");
   const all = hasOperations && view.hosts === undefined ? traced : [traced, callsAndReturns(view)].flat();
   const { call, client } = view.operations;
   const calls = new Set(call.map((time, index) => `${time} ${endpointName(view, at(client, index))}`));
@@ -51,14 +51,14 @@ function endpointName(view: View, endpoint: number | null): string {
 
 function events(view: View): Entry[] {
   // A node program's own reports replace the role events that are derived from them.
-  const isShown = (kind?: Category): boolean =>
+  const isShown = (kind: Category): boolean =>
     kind === "state" ? view.log === undefined : kind !== "operation" || view.hosts === undefined;
   return view.events
     .filter(({ kind }) => isShown(kind))
     .map(({ at, where, kind, text }) => ({
       at,
       source: endpointName(view, where),
-      category: kind ?? "log",
+      category: kind,
       text,
     }));
 }
@@ -104,8 +104,8 @@ function stateChanges(view: View): Entry[] {
 function tracedMessages(view: View): [Entry[], Entry[]] {
   const { messages, texts } = view;
   const [arrivals, sends]: [Entry[], Entry[]] = [[], []];
-  // Older data lists messages among the events, and a cluster's messages only repeat its operations.
-  if (messages.why === undefined || view.hosts !== undefined) return [arrivals, sends];
+  // A cluster's messages only repeat its operations.
+  if (view.hosts !== undefined) return [arrivals, sends];
   for (const [index, reason] of messages.why.entries()) {
     const [from, to] = [messages.from, messages.to].map((ends) => endpointName(view, at(ends, index)));
     const label = texts[at(messages.label, index)] ?? "";

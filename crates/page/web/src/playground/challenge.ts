@@ -76,10 +76,7 @@ function isReached(run: LiveRun, milestone: Exclude<Milestone, { returns: string
   const states = run.nodes.map((node) => run.stateAt(node, time)).filter((state) => !isDown(state));
   if ("vector" in milestone) {
     // The vectors of siblings are listed among a node's facts.
-    const vectors = states.flatMap((state) => [
-      ...state[4].map((stored) => stored[2]),
-      ...(state[7]?.facts ?? []),
-    ]);
+    const vectors = states.flatMap((state) => [...state[4].map((stored) => stored[2]), ...state[7].facts]);
     return vectors.some((text) => text.split(" | ").includes(milestone.vector));
   }
   if ("fix" in milestone) return false;

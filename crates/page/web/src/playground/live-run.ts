@@ -26,8 +26,8 @@ export function operationLabel(
     : `${requestText}: ${outcome === "f" ? "failed" : hasTimedOut === true ? "timed out" : "unknown"}`;
 }
 
-function toWalkthrough(stage: Walkthrough | null | undefined, moments: Moment[]): Walkthrough {
-  if (stage === undefined || stage === null) throw new Error("The run has no trace.");
+function toWalkthrough(stage: Walkthrough | null, moments: Moment[]): Walkthrough {
+  if (stage === null) throw new Error("The run has no trace.");
   const step = ({ at: time, text }: Moment): WalkthroughStep => ({
     ...at(stage.moments, 0),
     from: time,

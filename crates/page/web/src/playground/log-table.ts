@@ -13,7 +13,7 @@ function renderEntry(
   const position = entries.findIndex(([other]) => other === index);
   // A state has only the end of a long log.
   if (position < 0) return htmlEl("td", {}, index < (entries[0]?.[0] ?? 0) ? "…" : "");
-  const term = details?.terms[position] ?? 0;
+  const term = details.terms[position] ?? 0;
   return htmlEl(
     "td",
     { class: `entry t${term % 4}${index <= commitIndex ? " committed" : ""}` },

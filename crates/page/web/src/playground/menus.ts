@@ -170,7 +170,7 @@ export function nodeMenu(index: number, context: MenuContext): Menu {
     return button(`${capitalize(kind)} link to ${to}`, () => act({ do: kind, from: node, to }));
   });
   const status = isDown(state) ? "down" : isPaused(state) ? "paused" : state[1];
-  const facts = state[7]?.facts ?? [];
+  const facts = state[7].facts;
   return {
     title: [node, status].filter(Boolean).join(" · "),
     content: present(

@@ -54,7 +54,7 @@ export function renderPendingVariants(
 
 /** Renders the buttons that open the walkthrough and, if the run is `playable`, the playground. */
 export function renderPlayerButtons({ stage: walkthrough }: View, playable: boolean): HTMLElement[] {
-  if (walkthrough === undefined || walkthrough === null) return [];
+  if (walkthrough === null) return [];
   const button = (name: string, action: string): HTMLElement =>
     buttonEl({ class: `box ${action}`, "data-do": action }, name);
   return [

@@ -54,7 +54,7 @@ export class Players {
   openWalkthrough(step: number): void {
     const { host } = this;
     const view = host.view();
-    if (view.stage === undefined || view.stage === null) return;
+    if (view.stage === null) return;
     const close = (): void => {
       this.close();
       delete host.state().step;

@@ -122,7 +122,7 @@ export class TimelineCanvas {
   }
 
   get cycleEdges(): Dependency[] {
-    return this.view.cycle ?? [];
+    return this.view.cycle;
   }
 
   /** Scales the columns of a vertical timeline to the available width. */

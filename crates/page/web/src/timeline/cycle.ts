@@ -201,7 +201,7 @@ function updateTooltip(layer: SVGGElement, view: View, width: number): void {
     group.classList.toggle("lit", isSelected);
     group.setAttribute("aria-expanded", String(isSelected));
   }
-  const edges = view.cycle ?? [];
+  const edges = view.cycle;
   const edge = selected === undefined ? undefined : edges[selected];
   const [x, y] = (layer.querySelector(".link.lit")?.getAttribute("data-foot") ?? "").split(" ").map(Number);
   if (edge === undefined || x === undefined || y === undefined) return;
