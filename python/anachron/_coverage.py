@@ -7,7 +7,7 @@ from typing import Any
 
 
 def warnings(record: Mapping[str, Any]) -> list[str]:
-    """Returns the warnings of a `run` or `sweep` record. Those of earlier releases have none."""
+    """Returns the warnings of a `run` or `sweep` record. One that does not record coverage has none."""
     return [f"{item['text']}; {item['hint']}" for item in record.get("coverage", {}).get("warnings", [])]
 
 

@@ -34,7 +34,7 @@ class Notice:
 
 
 def read_notices(record: Mapping[str, Any]) -> list[Notice]:
-    """Returns the notices of a JSON record. Those of earlier releases have none."""
+    """Returns the notices of a JSON record, if it has any."""
     return [Notice.from_json(fields) for fields in record.get("notices", [])]
 
 

@@ -330,7 +330,7 @@ class Sweep(Renderable):
     @property
     def notices(self) -> list[Notice]:
         """The failures, warnings and notes of every row, including what the runs have not tested."""
-        # A merge derives them from the totals, which the files of earlier releases have too.
+        # A merge derives them from the totals, so the file need not record them.
         merged = self._merge(["--output", "jsonl"]).records()
         return list(dict.fromkeys(notice for record in merged for notice in read_notices(record)))
 

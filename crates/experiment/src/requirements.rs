@@ -32,8 +32,8 @@ pub struct Requirements {
     pub has_probes: bool,
     /// Whether every client that has had a response must get another after healing.
     pub serves_every_client: bool,
-    /// Whether `run` and `sweep` fail a history that meets the mode's guarantee but is not linearizable. Released exit codes
-    /// require this for the scenarios of the swarm and classic generators.
+    /// Whether `run` and `sweep` fail a history that meets the mode's guarantee but is not linearizable. That is the case
+    /// for the scenarios of the swarm and classic generators.
     pub rejects_weak_histories: bool,
     /// The further checks of a scenario that is checked against its options.
     pub promised: Option<Promised>,

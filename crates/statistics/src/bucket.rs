@@ -66,7 +66,7 @@ pub(crate) struct Bucket {
     pub(crate) square: u128,
     /// This bucket's increment to the sum of `c · n` over runs.
     pub(crate) product: u128,
-    /// The smallest and the largest value. Earlier releases did not store them.
+    /// The smallest and the largest value. `None` if the bucket is empty, or has values from a file that does not record them.
     pub(crate) extremes: Option<(u64, u64)>,
 }
 

@@ -25,7 +25,7 @@ pub struct Sample {
     pub mean: Ratio,
     /// The non-empty buckets by index, in increasing order of value.
     buckets: BTreeMap<u64, Bucket>,
-    /// Absent from the files of earlier releases, which always used the lowest precision.
+    /// The precision of the buckets. A file omits it if it is the lowest.
     #[serde(default, skip_serializing_if = "Precision::is_lowest")]
     precision: Precision,
 }

@@ -25,7 +25,7 @@ pub(crate) struct Replay {
     /// The scenario, or the flags that build it.
     scenario: Vec<String>,
     rows: Vec<RowArguments>,
-    /// The text of a scenario file, with its delays inlined. Earlier releases saved it with the arguments already applied.
+    /// The text of a scenario file, with its delays inlined. It may already have the arguments applied.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     text: Option<String>,
     /// The contents of the delay files that the arguments name.

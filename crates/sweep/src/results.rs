@@ -276,7 +276,7 @@ impl<'a> Row<'a> {
     /// Returns the number of runs that had a run failure, such as a violated invariant, or no successful operations.
     pub fn failed(self) -> u64 {
         let Summary { seeds, unsound, nothing_observed, .. } = *self.summary();
-        // Earlier releases did not save the overlap.
+        // If a file does not record the overlap, the sum may exceed the number of runs.
         unsound.saturating_add(nothing_observed).saturating_sub(self.tally().failed_and_vacuous).min(seeds)
     }
 
@@ -317,7 +317,7 @@ impl<'a> Row<'a> {
         !self.tally().has_too_many_empty_runs(self.header(), false) && self.first_empty_seed().is_some()
     }
 
-    /// Returns what the runs have exercised. It omits any runs that an earlier release has saved.
+    /// Returns what the runs have exercised. It omits the runs of a file that does not record that.
     pub fn coverage(self) -> &'a Coverage {
         &self.tally().coverage
     }
@@ -407,7 +407,7 @@ impl<'a> Row<'a> {
         self.metric_notes().into_iter().map(|note| note.text).collect()
     }
 
-    /// Returns the length from which a wait counts against `available`, unless that is not selected or an earlier release measured it.
+    /// Returns the length from which a wait counts against `available`, if that metric is selected and the runs recorded it.
     pub fn max_wait(self) -> Option<VirtualDuration> {
         let is_selected = self.header().statistics.iter().any(|name| name.ends_with("available"));
         if is_selected { self.tally().metrics.max_wait() } else { None }

@@ -32,7 +32,7 @@ impl Row<'_> {
         let mut warnings: Vec<Notice> =
             found.iter().map(|warning| of_warning(coverage, warning, policy)).collect();
 
-        // The totals of an earlier release have only the count.
+        // Totals that do not record coverage have only the count.
         let cut_off = self.summary().cut_off;
         if cut_off > 0 && found.iter().all(|warning| warning.name != CUT_SHORT) {
             let severity = judge(&Findings::of([Problem::CutShort]), policy);

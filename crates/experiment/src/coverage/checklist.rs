@@ -55,7 +55,7 @@ pub(super) struct Subject {
     pub(super) at_ns: Option<u64>,
     /// Whether the seed decides if and when it occurs.
     pub(super) is_random: bool,
-    /// The engine that runs the scenario. Earlier releases require this field and the next in a sweep file.
+    /// The engine that runs the scenario. The format of a sweep file requires this field and the next.
     pub(super) engine: u32,
     /// Whether the scenario has a recovery phase and a model that can be read.
     pub(super) can_read_keys: bool,

@@ -20,7 +20,7 @@ pub(crate) struct SearchNote {
     hint: String,
     /// Whether it makes a pass doubtful, so that `--strict` fails.
     is_warning: bool,
-    /// Whether it reports a failure that no guarantee forbids. The sweep files of earlier releases do not say.
+    /// Whether it reports a failure that no guarantee forbids. `None` if the sweep file does not record that.
     #[serde(default)]
     is_observation: Option<bool>,
     /// The runs that it is about, unless it is about the whole search.

@@ -183,11 +183,11 @@ impl Sums {
                      time; add clients, or set `measurement.max_wait`",
                     hits.saturating_mul(100).checked_div(total)?
                 ),
-                // In the files of earlier releases, this includes the requests that were cut off.
+                // If the totals do not count the requests that were cut off, those are among the misses.
                 (_, "completed") if misses > total / TOLERATED_ONE_IN => format!(
                     "{misses} of {total} arrivals did not succeed: the system is overloaded or unavailable, or the run is too short"
                 ),
-                // Only earlier releases collected this.
+                // No run collects this figure, but a sweep file may have it.
                 (_, "not-failed") if misses > total / TOLERATED_ONE_IN && wants("latency") => format!(
                     "{misses} of {total} arrivals did not succeed, so `latency.*.ok` omits them: the system is overloaded or \
                      unavailable"

@@ -186,8 +186,8 @@ pub fn verify(certificate: &Certificate, input: Input) -> Result<Verified, Verif
     }
 }
 
-/// Like [`verify`], but also accepts a pass of the [literal](super::ReadOptions::literal) reading, which earlier releases
-/// certified. That reading only adds constraints, so its pass is sound, whereas its violation may be a false alarm.
+/// Like [`verify`], but also accepts a pass of the [literal](super::ReadOptions::literal) reading, which a stored certificate
+/// may be about. That reading only adds constraints, so its pass is sound, whereas its violation may be a false alarm.
 fn verify_either_reading(certificate: &Certificate, input: Input) -> Result<Verified, VerifyError> {
     let source = input.1.clone();
     match verify(certificate, input) {

@@ -148,7 +148,7 @@ pub(crate) fn fields(fields: &[(&'static str, Field<'_>)]) -> Object {
 }
 
 /// Reconstructs a fault from its expansion for each possible leader. Uses `followers` or `rest` only if that reproduces more
-/// expansions, because earlier versions cannot read them.
+/// expansions than `leader` alone.
 fn best_template(per_leader: &[Fault], names: &Names<'_>) -> Option<Fault> {
     let mut templates = vec![leader_template(per_leader)];
     if !names.contains(FOLLOWERS) {

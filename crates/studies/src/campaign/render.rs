@@ -73,7 +73,7 @@ impl CampaignResults {
             let kinds =
                 summary.kinds.iter().map(|(&kind, &(runs, seed))| text::describe_anomaly(kind, runs, seed));
             let mut kinds: Vec<String> = kinds.collect();
-            // The file of an earlier release has only their number.
+            // A file may count anomalies without recording their kinds.
             let unnamed =
                 summary.kinds.values().fold(summary.violations, |rest, (runs, _)| rest.saturating_sub(*runs));
             kinds.extend((unnamed > 0).then(|| format!("{unnamed} of unknown kind")));

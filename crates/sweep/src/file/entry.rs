@@ -69,7 +69,7 @@ fn parse_failures(field: &Json) -> Vec<Finding> {
     rules.into_iter().map(failure).collect()
 }
 
-/// Returns the result of a run that a CSV file or an earlier release has recorded without one.
+/// Returns the result of a run whose record, such as a CSV row, does not state it.
 fn judge_again(entry: &Entry, expectation: Option<Expectation>) -> Severity {
     let cause = entry.cause.as_deref().map(parse_cause);
     let mut problems: Vec<Problem> = entry.failures.iter().map(Finding::problem).chain(cause).collect();

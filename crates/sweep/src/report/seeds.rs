@@ -182,7 +182,7 @@ impl SeedMap {
         let seeds = row.summary().seeds.min(row.header().end_seed - self.first_seed);
         let width = self.cell_width(seeds);
         let mut buckets = coarsen(&map.buckets, width / self.width);
-        // CSV files and those of earlier releases do not say which of the anomalies broke a guarantee.
+        // Records without a cause, such as CSV rows, do not say which of the anomalies broke a guarantee.
         let lacks_causes = Some(map.runs_with_cause) < row.broken_guarantees();
         let cells = (0..seeds.div_ceil(width)).map(|index| {
             let first = self.first_seed + index * width;

@@ -1,7 +1,7 @@
 //! Recovers the scenario of a sweep from its file, which has a copy of the scenario and of its delays.
 //!
 //! The file may be untrusted, so the paths that it names are not opened. The only exception is the regular file of a scenario
-//! of which an earlier release has saved no usable copy. Printed commands name the copy, as in `all.jsonl:scenario`.
+//! of which it has no usable copy. Printed commands name the copy, as in `all.jsonl:scenario`.
 
 use std::ffi::{OsStr, OsString};
 use std::fs;
@@ -33,7 +33,7 @@ fn arguments(results: &Results) -> Option<Arguments<'_>> {
         Recorded::Scenario { arguments, row_changes, text, delays, flag_lists } => {
             (arguments, row_changes, text, delays.clone(), flag_lists)
         }
-        // An early build recorded only the ID.
+        // Without recorded arguments, the ID may still name a built-in scenario.
         Recorded::Unknown => {
             (vec![built_in(results.scenario())?.id.to_owned()], 0, None, Delays::new(), &[][..])
         }
@@ -117,7 +117,7 @@ pub(crate) fn load(
             );
             output.notify(Notice::note("saved-scenario", text));
         }
-        // The copy of an earlier release already has the arguments applied, and some cannot be applied twice.
+        // A copy may already have the arguments applied, and some cannot be applied twice.
         Ok(None) | Err(_) if is_safe(path) => return load(Some(path.as_ref()), &|_| {}),
         _ => {}
     }

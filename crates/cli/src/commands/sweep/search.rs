@@ -139,7 +139,7 @@ impl Search<'_> {
         if let Target::Scenario(source) = &self.target { Some(source) } else { None }
     }
 
-    /// Runs the sweep and prints the JSON records of its runs, whose released form depends on the target.
+    /// Runs the sweep and prints the JSON records of its runs, whose form depends on the target.
     fn run_seeds(
         &self,
         sweep: &mut Sweep,

@@ -157,7 +157,7 @@ impl Current<'_> {
     }
 
     /// Returns an entry with its steps in the canonical spelling and its variants under their present names, and a sentence
-    /// for each name that has changed. Earlier releases recorded steps as they were written.
+    /// for each name that has changed. A baseline may have a step in any spelling that a script accepts.
     fn restate(&self, recorded: &Entry) -> (Entry, Vec<String>) {
         let scenario = &self.source.scenario;
         let mut restated = recorded.clone();
