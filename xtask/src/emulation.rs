@@ -1,6 +1,6 @@
 //! Builds the binary for Windows and for Arm Linux, and tests it under Wine and QEMU.
 //!
-//! Each is the unoptimized build of the README's first command, from a clone without symbolic links.
+//! Each is an unoptimized build with the profile `quick`, from a clone without symbolic links.
 
 mod comparison;
 mod windows;

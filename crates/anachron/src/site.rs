@@ -27,5 +27,5 @@
 //! [`Topic`] and [`ScenarioPage`] provide the glossary and the scenario descriptions outside the site.
 
 pub use anachron_site::{
-    CHAPTER_COUNT, DIRECTORIES, Error, ScenarioPage, Site, Topic, TopicIndex, catalogue_markdown,
+    CHAPTER_COUNT, DIRECTORIES, Error, PageError, ScenarioPage, Site, Topic, TopicIndex, catalogue_markdown,
 };

@@ -36,8 +36,10 @@ mod search;
 mod serve;
 mod short_help;
 mod shrink;
+#[cfg(feature = "site")]
 mod site;
 mod sweep;
+#[cfg(feature = "programs")]
 mod test;
 mod typed_values;
 mod values;
@@ -60,9 +62,16 @@ pub(crate) use serve::ServeArgs;
 pub(crate) use shrink::{ArtefactArgs, MutantsArgs, ReproduceArgs, ShrinkArgs};
 pub(crate) use site::SiteArgs;
 pub(crate) use sweep::{CompareArgs, MergeArgs, PlotArgs, SweepArgs};
-pub(crate) use test::{Concurrency, TestArgs};
+#[cfg(feature = "programs")]
+pub(crate) use test::Concurrency;
+pub(crate) use test::TestArgs;
 pub(crate) use values::{Expected, Initial, VariedParameter, parse_expected};
 use values::{parse_size, parse_threads, parse_time};
+
+#[cfg(not(feature = "site"))]
+use crate::features::placeholder as site;
+#[cfg(not(feature = "programs"))]
+use crate::features::placeholder as test;
 
 /// Deterministic simulator and linearizability checker for distributed systems
 #[derive(Parser, Debug)]
@@ -87,16 +96,18 @@ Examples:
 pub(crate) fn parse(arguments: impl IntoIterator<Item = OsString>) -> Result<Cli, clap::Error> {
     let arguments = program::name_arguments(arguments.into_iter().collect());
     let arguments = typed_values::protect(arguments);
+    crate::features::refuse_missing_command(&arguments)?;
     let matches = match check_matches(&arguments) {
         Some(matches) => matches,
         None if arguments.iter().any(|word| word == "-h") => {
             overview::with_short_help().try_get_matches_from(arguments)?
         }
-        None => command().try_get_matches_from(arguments).map_err(test::explain_maelstrom_command)?,
+        None => command().try_get_matches_from(arguments).map_err(program::explain_maelstrom_command)?,
     };
     let mut cli = Cli::from_arg_matches(&matches)?;
     cli.command.iter_mut().for_each(program::collect_arguments);
     cli.command.iter().try_for_each(Command::refuse_lists)?;
+    #[cfg(feature = "programs")]
     if let Some(Command::Test(args)) = &mut cli.command {
         args.expand_node_count()?;
     }

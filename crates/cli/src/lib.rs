@@ -19,6 +19,12 @@
 //! | Commands | `commands/` |
 //! | Exit codes | `exit.rs` |
 
+// Some helpers serve only optional commands. The build with all features finds the code that is really unused.
+#![cfg_attr(
+    not(all(feature = "clusters", feature = "programs", feature = "site")),
+    allow(dead_code, unused_imports)
+)]
+
 #[cfg(unix)]
 mod allocator;
 mod args;
@@ -26,6 +32,7 @@ mod ci;
 mod commands;
 mod diagnostic;
 mod exit;
+mod features;
 mod interrupt;
 mod output;
 mod output_target;
@@ -224,16 +231,21 @@ fn dispatch(cli: &Cli, output: &mut Output) -> Result<Exit, CliError> {
     match &cli.command {
         None => commands::welcome(output),
         Some(Command::Run(args)) => commands::run::run(args, output),
+        #[cfg(feature = "programs")]
         Some(Command::Test(args)) => commands::test::test(args, output),
+        #[cfg(feature = "programs")]
         Some(Command::Serve(args)) => commands::serve::serve(args, output),
         Some(Command::Check(args)) => commands::check::check(args, output),
+        #[cfg(feature = "clusters")]
         Some(Command::Cluster(args)) => commands::cluster::cluster(args, output),
+        #[cfg(feature = "programs")]
         Some(Command::Grade(args)) => commands::grade::grade(args, output),
         Some(Command::Verify(args)) => commands::verify::verify(args, output),
         Some(Command::List(args)) => commands::list::list(args, output),
         Some(Command::Explain(args)) => commands::explain::explain(args, output),
         Some(Command::Catalogue(args)) => commands::catalogue::catalogue(args, output),
         Some(Command::New(args)) => commands::new::new(args, output),
+        #[cfg(feature = "site")]
         Some(Command::Site(args)) => commands::site::site(args, output),
         Some(Command::Explore(args)) => commands::explore::explore(args, output),
         Some(Command::Sweep(args)) => commands::sweep::sweep(args, output),
@@ -247,5 +259,7 @@ fn dispatch(cli: &Cli, output: &mut Output) -> Result<Exit, CliError> {
         Some(Command::Matrix(args)) => commands::matrix::matrix(args, output),
         Some(Command::Completions(args)) => commands::shell::completions(args, output),
         Some(Command::Man(args)) => commands::shell::man(args, output),
+        #[cfg(not(all(feature = "clusters", feature = "programs", feature = "site")))]
+        Some(_) => unreachable!("the parser refuses the commands that this build lacks"),
     }
 }

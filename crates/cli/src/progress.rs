@@ -102,15 +102,14 @@ impl State {
             NOTED.call_once(|| status(SLOW_BUILD_NOTE));
         }
         let bar = io::stderr().is_terminal().then(|| self.bar(style));
-        let program = crate::program::PROGRESS.get();
         // A loop of messages is worth a line at once.
-        let has_loop = || program.is_some_and(|program| program.loop_warning().is_some());
+        let has_loop = || crate::program::observations().is_some();
         let mut last_line: Option<(Instant, bool)> = None;
         loop {
             let (done, violations) =
                 (self.done.load(Ordering::Relaxed), self.violations.load(Ordering::Relaxed));
             let mut messages = vec![self.message.lock().unwrap_or_else(PoisonError::into_inner).clone()];
-            messages.extend(program.map(ToString::to_string));
+            messages.extend(crate::program::progress());
             messages.retain(|message| !message.is_empty());
             let message = messages.join(", ");
             if let Some(bar) = &bar {

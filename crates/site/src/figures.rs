@@ -85,6 +85,7 @@ pub(super) fn scenario_figure(
         let html = report.html()?;
         Ok(capture(|out| html.write_figure(out)))
     })
+    .map_err(Error::from)
 }
 
 /// Renders a scenario with one setting changed. The first variant's own title and result do not describe that run.

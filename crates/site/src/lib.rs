@@ -14,31 +14,27 @@ mod check_page;
 mod diagrams;
 mod exercises;
 mod figures;
-mod glossary;
 mod home;
 mod layout;
 mod markdown;
 mod names;
-mod scenario_page;
 mod script_page;
 mod thumbnail;
-mod topics;
 
 use std::collections::BTreeMap;
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::AtomicBool;
 
+pub use anachron_explain::{Error as PageError, ScenarioPage, Topic, TopicIndex, catalogue_markdown};
+use anachron_explain::{title, with_run};
 use anachron_loader as scenarios;
 use anachron_loader::{CATALOGUE, SCHEMA, Source, built_in};
 use anachron_page::{ASSETS, engine_script};
-use anachron_run as runs;
 use anachron_scenario::strip_comments;
 use catalogue::Catalogue;
 use diagrams::DIAGRAMS;
 use exercises::Exercises;
 use figures::Figures;
 use layout::{Content, Kind};
-pub use scenario_page::{ScenarioPage, catalogue_markdown};
-pub use topics::{Topic, TopicIndex};
 
 /// A file's path below `docs/`, and its text.
 type Document = (&'static str, &'static str);
@@ -73,7 +69,7 @@ pub const DIRECTORIES: [&str; 6] = ["", "course", "course/figures", "stories", "
 /// The scenario IDs that would overwrite `stories/index.html` or `scenarios/schema.json`.
 const RESERVED_IDS: [&str; 2] = ["index", "schema"];
 
-/// An error from building the site or a scenario's page.
+/// An error from building the site.
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 #[allow(missing_docs)] // the messages document the fields
@@ -92,6 +88,15 @@ pub enum Error {
     /// The interrupt flag was set.
     #[error("interrupted")]
     Interrupted,
+}
+
+impl From<PageError> for Error {
+    fn from(error: PageError) -> Self {
+        match error {
+            PageError::Scenario(error) => Self::Scenario(error),
+            PageError::Interrupted => Self::Interrupted,
+        }
+    }
 }
 
 /// The chapters and scenarios of a site.
@@ -202,35 +207,11 @@ impl Site {
     }
 }
 
-/// Runs a variant with its default seed, and passes the report to `render`.
-fn with_run<T>(
-    source: &Source,
-    variant: Option<&str>,
-    interrupted: &AtomicBool,
-    render: impl FnOnce(&runs::Report<'_>) -> Result<T, runs::Error>,
-) -> Result<T, Error> {
-    match runs::Runner::new(source, source.variant(variant)?)?
-        .run(interrupted)
-        .and_then(|report| render(&report))
-    {
-        // An interrupt during the check leaves an undecided verdict, which must not be published.
-        Ok(rendered) if !interrupted.load(Ordering::Relaxed) => Ok(rendered),
-        Err(runs::Error::Scenario(error)) => Err(error.into()),
-        _ => Err(Error::Interrupted),
-    }
-}
-
 /// Returns the name under which a scenario can be downloaded.
 fn file_name(source: &Source) -> String {
     let extension =
         if strip_comments(source.text()).trim_start().starts_with('{') { "json" } else { "steps" };
     format!("{}.{extension}", source.scenario.id)
-}
-
-/// Returns a scenario's title, or its ID if it has none.
-fn title(source: &Source) -> &str {
-    let scenario = &source.scenario;
-    if scenario.title.is_empty() { &scenario.id } else { &scenario.title }
 }
 
 /// Converts a path below `docs/` to a path on the site.

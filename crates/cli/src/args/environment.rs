@@ -1,10 +1,10 @@
 //! The options that set the environment of a node program.
 
-use anachron::programs::Program;
 use anachron_report::notice::Notice;
 use clap::Args;
 
 use super::program::HEADING;
+use crate::program::Program;
 
 #[derive(Args, Debug)]
 pub(crate) struct EnvironmentArgs {
@@ -40,6 +40,7 @@ fn parse_variable(text: &str) -> Result<Variable, String> {
     Ok(Variable { name: name.to_owned(), value: value.map(str::to_owned) })
 }
 
+#[cfg(feature = "programs")]
 impl EnvironmentArgs {
     pub(crate) fn apply(&self, mut program: Program) -> Program {
         for Variable { name, value } in &self.env {

@@ -22,10 +22,14 @@ impl Command {
             Self::Compare(args) => args.plot.is_some(),
             Self::Merge(args) => any([&args.out, &args.report, &args.junit, &args.plot]),
             Self::Catalogue(args) => args.update_baseline || any([&args.report, &args.junit]),
+            #[cfg(feature = "programs")]
             Self::Test(args) => {
                 args.search.file().is_some()
                     || any([&args.report, &args.history, &args.shrink, &args.log, &args.logs])
             }
+            #[cfg(not(feature = "programs"))]
+            #[allow(clippy::match_same_arms)] // the arm depends on a feature
+            Self::Test(_) => false,
             Self::Cluster(args) => {
                 args.search.file().is_some()
                     || args.guided

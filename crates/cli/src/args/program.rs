@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 
 use anachron::scenarios::{Source, built_in};
 use clap::Args;
+use clap::error::{ContextKind, ContextValue, ErrorKind};
 
 use super::Command;
 
@@ -59,6 +60,7 @@ pub(super) fn collect_arguments(command: &mut Command) {
     let (program, positional, scenario) = match command {
         Command::Run(args) => (&mut args.program, &mut args.arguments, Some(&mut args.scenario)),
         Command::Shrink(args) => (&mut args.program, &mut args.arguments, Some(&mut args.scenario)),
+        #[cfg(feature = "programs")]
         Command::Test(args) => (&mut args.program, &mut args.arguments, None),
         _ => return,
     };
@@ -72,4 +74,25 @@ pub(super) fn collect_arguments(command: &mut Command) {
     {
         *scenario = Some(program.arguments.remove(0));
     }
+}
+
+/// Replaces the error for an unknown command with a hint, if Maelstrom has that command.
+pub(super) fn explain_maelstrom_command(error: clap::Error) -> clap::Error {
+    let message = match error.get(ContextKind::InvalidSubcommand) {
+        Some(ContextValue::String(name)) if name == "analyze" => {
+            "Maelstrom's `analyze` command is not supported\n\
+             hint: for `lin-kv` and transactions, run the test with `--history FILE`, then run `anachron check FILE`\n"
+        }
+        Some(ContextValue::String(name)) if name == "demo" => {
+            "Maelstrom's `demo` command is not supported\n\
+             hint: to create and test a working node, run `anachron new my-node --node python`\n\
+             hint: in a copy of Maelstrom, run `anachron test -w echo --bin demo/ruby/echo.rb`\n"
+        }
+        Some(ContextValue::String(name)) if name == "doc" => {
+            "Maelstrom's `doc` command is not supported\n\
+             hint: run `anachron help test`, or see docs/node-programs.md\n"
+        }
+        _ => return error,
+    };
+    clap::Error::raw(ErrorKind::InvalidSubcommand, crate::with_program_name(message))
 }

@@ -5,7 +5,7 @@ use std::path::PathBuf;
 
 use anachron::check::{Guarantee, Model};
 use anachron::programs::{ConsistencyModel, Generator, Latency, Nemesis, Ratio, Topology, Workload};
-use clap::error::{ContextKind, ContextValue, ErrorKind};
+use clap::error::ErrorKind;
 use clap::{ArgAction, Args};
 
 use super::Budget;
@@ -238,27 +238,6 @@ pub(crate) struct IgnoredArgs {
     password: Option<OsString>,
     #[arg(long, hide = true)]
     ssh_private_key: Option<OsString>,
-}
-
-/// Replaces the error for an unknown command with a hint, if Maelstrom has that command.
-pub(super) fn explain_maelstrom_command(error: clap::Error) -> clap::Error {
-    let message = match error.get(ContextKind::InvalidSubcommand) {
-        Some(ContextValue::String(name)) if name == "analyze" => {
-            "Maelstrom's `analyze` command is not supported\n\
-             hint: for `lin-kv` and transactions, run the test with `--history FILE`, then run `anachron check FILE`\n"
-        }
-        Some(ContextValue::String(name)) if name == "demo" => {
-            "Maelstrom's `demo` command is not supported\n\
-             hint: to create and test a working node, run `anachron new my-node --node python`\n\
-             hint: in a copy of Maelstrom, run `anachron test -w echo --bin demo/ruby/echo.rb`\n"
-        }
-        Some(ContextValue::String(name)) if name == "doc" => {
-            "Maelstrom's `doc` command is not supported\n\
-             hint: run `anachron help test`, or see docs/node-programs.md\n"
-        }
-        _ => return error,
-    };
-    clap::Error::raw(ErrorKind::InvalidSubcommand, crate::with_program_name(message))
 }
 
 impl TestArgs {

@@ -5,9 +5,8 @@
 
 use std::ffi::OsString;
 
-use anachron::programs::Program;
-
 use super::values::split_values;
+use crate::program::Program;
 
 /// The options whose value is `PATH=VALUE` or `PATH=VALUES`.
 const OPTIONS: [&str; 3] = ["--set", "--vary", "--against"];

@@ -176,9 +176,7 @@ fn select_modes(
     }
     if let Some(program) = program {
         output.notify_all(program.lockstep_notice());
-        let program =
-            program::run_trial(program, anachron::programs::Workload::LinKv, None, true, output.style)?;
-        evaluator = program.evaluator(&evaluator, output.style)?;
+        evaluator = program::campaign_evaluator(program, &evaluator, output.style)?;
         modes.extend(evaluator.modes_named(&[program::NAME])?);
     }
     Ok(Target::Modes { evaluator: Box::new(evaluator), modes, settings })

@@ -3,7 +3,6 @@
 use std::ffi::OsString;
 use std::path::{Path, PathBuf};
 
-use anachron::programs::{self, Program};
 use anachron::scenarios::{
     Error, Source, built_in_ids, catalogue_ids, check_extension, did_you_mean, is_path, quote, scenario_files,
 };
@@ -17,6 +16,7 @@ use crate::args::CatalogueArgs;
 use crate::exit::{CliError, Exit};
 use crate::output::{Ci, Output, status};
 use crate::output_target::{Kind, OutputTarget, Outputs, display_path};
+use crate::program::{self, Program};
 use crate::{source, study};
 
 /// Selects the scenarios, opens the outputs, verifies the selection, prints its account, and writes the reports.
@@ -211,7 +211,7 @@ fn with_program(
     built_in: &Selection,
     program: &Program,
     output: &Output,
-) -> Result<Selection, programs::Error> {
+) -> Result<Selection, program::Error> {
     let mut selection = Selection::default();
     // A script, and the scenario of an injected bug, depend on the messages of their strategy.
     for source in built_in.sources().filter(|source| catalogue_ids().contains(&&*source.scenario.id)) {

@@ -12,7 +12,7 @@ use crate::exit::{CliError, Exit};
 use crate::interrupt::exit_on_signal;
 use crate::output::Output;
 use crate::output_target::Kind;
-use crate::program::{self, Loaded, Placement, Request};
+use crate::program::{self, Loaded, Placement, Program, Request};
 
 pub(crate) fn compare(args: &CompareArgs, output: &mut Output) -> Result<Exit, CliError> {
     sweep::set_detail(args.verbose, output);
@@ -72,6 +72,6 @@ fn load(args: &CompareArgs, output: &Output) -> Result<(Source, Vec<String>), Cl
         modes.push(program::NAME.to_owned());
     }
     let source = source.with_flags(&flags, &args.set)?;
-    output.notify_all(anachron::programs::Program::clock_notes(&source));
+    output.notify_all(Program::clock_notes(&source));
     Ok((source, modes))
 }

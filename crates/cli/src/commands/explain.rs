@@ -3,8 +3,8 @@
 use std::ffi::OsStr;
 
 use anachron::scenarios::{self, built_in_ids, built_in_sources, did_you_mean};
-use anachron::site::{self, ScenarioPage, Topic, TopicIndex};
 use anachron::strategy::StrategyEntry;
+use anachron_explain::{Error, ScenarioPage, Topic, TopicIndex, catalogue_markdown};
 
 use crate::args::{ExplainArgs, Format};
 use crate::exit::{CliError, Exit};
@@ -20,7 +20,7 @@ pub(crate) fn explain(args: &ExplainArgs, output: &mut Output) -> Result<Exit, C
         let pages = sources.iter().map(|source| ScenarioPage::for_markdown(source, &INTERRUPTED));
         let pages = pages.collect::<Result<Vec<_>, _>>()?;
         match output.format {
-            Format::Human => output.verbatim(&site::catalogue_markdown(&pages))?,
+            Format::Human => output.verbatim(&catalogue_markdown(&pages))?,
             Format::Jsonl => pages.iter().try_for_each(|page| output.print(page))?,
         }
     } else if args.topic.is_empty() {
@@ -60,4 +60,15 @@ fn unknown_topic(name: &OsStr) -> CliError {
     };
     CliError::usage(format!("unknown topic {}{hint}", backticked(name)))
         .with_hint("run `anachron explain` to list terms, or `anachron list` for scenarios")
+}
+
+impl From<Error> for CliError {
+    fn from(error: Error) -> Self {
+        match error {
+            Error::Scenario(error) => error.into(),
+            Error::Interrupted => {
+                Self::Message(Exit::Interrupted, "interrupted: no files were written".to_owned())
+            }
+        }
+    }
 }

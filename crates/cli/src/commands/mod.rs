@@ -4,10 +4,12 @@ pub(crate) mod artefact;
 pub(crate) mod campaign;
 pub(crate) mod catalogue;
 pub(crate) mod check;
+#[cfg(feature = "clusters")]
 pub(crate) mod cluster;
 pub(crate) mod compare;
 pub(crate) mod explain;
 pub(crate) mod explore;
+#[cfg(feature = "programs")]
 pub(crate) mod grade;
 pub(crate) mod list;
 pub(crate) mod matrix;
@@ -17,12 +19,15 @@ pub(crate) mod mutants;
 pub(crate) mod new;
 pub(crate) mod reproduce;
 pub(crate) mod run;
+#[cfg(feature = "programs")]
 pub(crate) mod serve;
 pub(crate) mod shell;
 pub(crate) mod shrink;
+#[cfg(feature = "site")]
 pub(crate) mod site;
 mod stream;
 pub(crate) mod sweep;
+#[cfg(feature = "programs")]
 pub(crate) mod test;
 pub(crate) mod verify;
 

@@ -7,7 +7,6 @@ mod text;
 use std::io;
 use std::time::{Duration, Instant};
 
-use anachron::programs::Program;
 use anachron::runs::{Error, Fingerprint, Layout, Report, Runner};
 use anachron::scenarios::Source;
 use anachron::studies::Expectation;
@@ -23,7 +22,7 @@ use crate::args::{Format, RunArgs};
 use crate::exit::{CliError, Exit};
 use crate::interrupt::{INTERRUPTED, interrupted};
 use crate::output::Output;
-use crate::program::Loaded;
+use crate::program::{Loaded, Program};
 use crate::progress::Progress;
 use crate::single_run::SingleRun;
 use crate::source;

@@ -153,7 +153,8 @@ edition = "2024"
 
 [dependencies]
 anachron = {{ path = {library} }}
-anachron-cli = {{ path = {cli}, optional = true }}
+# To get `--bin`, `test`, `grade` and `serve`, add `features = ["programs"]`. The features "clusters" and "site" add `cluster` and `site`.
+anachron-cli = {{ path = {cli}, default-features = false, optional = true }}
 
 # The test does not need the command line, so `cargo test --no-default-features` builds less.
 [features]

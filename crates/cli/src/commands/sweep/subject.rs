@@ -13,7 +13,7 @@ use anachron_report::notice::Notice;
 use crate::args::{ChaosArg, ProgramArgs, SweepArgs, VariedParameter};
 use crate::exit::CliError;
 use crate::output::Output;
-use crate::program::{Loaded, Placement, Request};
+use crate::program::{Loaded, Placement, Program, Request};
 use crate::source;
 
 /// The field of a scenario that accepts warnings.
@@ -128,7 +128,7 @@ impl Subject<'_> {
             let changes: Vec<_> = set.iter().chain(first_values).cloned().collect();
             source.with_flags(&flags, &changes).or(Err(error))
         })?;
-        output.notify_all(anachron::programs::Program::clock_notes(&source));
+        output.notify_all(Program::clock_notes(&source));
         Ok(source)
     }
 

@@ -121,7 +121,8 @@ impl<'s> ScenarioPage<'s> {
     }
 
     /// Formats the page as a document of its own, for the site.
-    pub(super) fn site_markdown(&self) -> String {
+    #[doc(hidden)] // only for `anachron-site`
+    pub fn site_markdown(&self) -> String {
         let answer = self.sections().find(|(_, section)| matches!(section, Section::Answer(_)));
         let mut answer = answer.map(|(_, answer)| self.section_markdown(&answer));
         let mut blocks = vec![format!("# {}", escape(title(self.source)))];

@@ -19,7 +19,7 @@ const PAGE_WIDTH: usize = 80;
 /// An anomaly, glossary term, invariant or metric.
 ///
 /// ```
-/// # mod anachron { pub use anachron_history_check::check; pub use anachron_site as site; pub use anachron_studies as studies; }
+/// # mod anachron { pub use anachron_history_check::check; pub use anachron_explain as site; pub use anachron_studies as studies; }
 /// use anachron::{check::Style, site::Topic, studies::Render};
 ///
 /// let topic = Topic::find("Quorums").unwrap();

@@ -4,13 +4,10 @@
 //! | quorum | A set of nodes … | [3](3-multi-leader-and-leaderless.md#quorums), `lamport-1-5-1` |
 //! ```
 //!
-//! The cells are the term and its synonyms, the definition, and an optional chapter and example scenario.
+//! The cells are the term and its synonyms, the definition, and an optional chapter and example scenario. A definition may
+//! have emphasis and code spans, but no other markup.
 
-use pulldown_cmark::Parser;
-
-use super::markdown::plain_text;
-
-const GLOSSARY: &str = embedded!("docs/course/glossary.md");
+const GLOSSARY: &str = include_str!(concat!(env!("ANACHRON_EMBEDDED"), "/docs/course/glossary.md"));
 
 /// Deprecated terms, which can be looked up but are not listed, and their replacements.
 const ALIASES: &[(&str, &str)] = &[
@@ -78,9 +75,14 @@ pub(super) fn find(word: &str) -> Option<Entry> {
     entries().find(|entry| entry.terms.iter().any(|&term| is_match(term) || replacement == Some(term)))
 }
 
-/// Converts inline Markdown to plain text.
+/// Removes the marks of emphasis and of code spans.
 fn strip_markup(markdown: &str) -> String {
-    plain_text(&Parser::new(markdown).collect::<Vec<_>>())
+    let mut text = String::new();
+    for (index, part) in markdown.split('`').enumerate() {
+        let is_code = index % 2 == 1;
+        text.extend(part.chars().filter(|&c| is_code || c != '*'));
+    }
+    text
 }
 
 #[cfg(test)]
@@ -88,7 +90,6 @@ mod tests {
     use anachron_loader::{CATALOGUE, built_in};
 
     use super::*;
-    use crate::markdown::anchor;
 
     #[test]
     fn lookup_ignores_case_separators_and_plurals() {
@@ -150,6 +151,14 @@ mod tests {
         }
     }
 
+    /// Returns a heading's anchor as GitHub computes it.
+    fn anchor(heading: &str) -> String {
+        heading
+            .replace(|c: char| !c.is_alphanumeric() && !" -_".contains(c), "")
+            .to_lowercase()
+            .replace(' ', "-")
+    }
+
     /// Returns the section that a link points to, or the entire page if the link has no anchor.
     fn linked_section(link: &str) -> String {
         let (file, heading) = link.split_once('#').unwrap_or((link, ""));
@@ -187,6 +196,14 @@ mod tests {
 
     #[test]
     fn strip_markup_keeps_only_text() {
-        assert_eq!(strip_markup("see [the *list*](a.md#b), `x[1]`"), "see the list, x[1]");
+        assert_eq!(strip_markup("see the *list*, `x[1]` and `*.json`"), "see the list, x[1] and *.json");
+    }
+
+    #[test]
+    fn definitions_have_only_the_markup_that_is_stripped() {
+        for meaning in GLOSSARY.lines().filter_map(|line| line.strip_prefix("| ")?.split(" | ").nth(1)) {
+            let prose: String = meaning.split('`').step_by(2).collect();
+            assert!(!prose.contains(['[', '<', '&', '_', '\\']) && !prose.contains(" * "), "{meaning}");
+        }
     }
 }
