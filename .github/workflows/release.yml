@@ -3,7 +3,7 @@
 # Before you publish the first version, set `repository` in `Cargo.toml`, and update the two passages that say that nothing is
 # published (README and `docs/install.md`). On GitHub, create an environment named `release` with the secret
 # `CARGO_REGISTRY_TOKEN`, and register `release.yml` with PyPI as a trusted publisher. Ask crates.io to raise its rate limit
-# on new crates, because the workspace publishes 37 at once.
+# on new crates, because the workspace publishes 38 at once.
 #
 # 1. Set the version in `CITATION.cff` and in `Cargo.toml`, including the pinned versions of the workspace's own crates. Set
 #    the date in `CHANGELOG.md`.
