@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use anachron_scenario::Scenario;
+use anachron_scenario::{Scenario, migrate};
 use serde_json::Value as Json;
 
 use super::marks;
@@ -184,7 +184,8 @@ fn svg_kind(line: &str) -> Option<Kind> {
 fn is_saved_scenario(path: &Path) -> bool {
     let Ok(text) = crate::text_file::read(path) else { return false };
     let Ok(scenario) = Scenario::parse(&text) else { return false };
-    scenario.to_json().is_ok_and(|saved| saved.lines().eq(text.lines()))
+    let saved = [scenario.to_json().ok(), migrate::earlier_text(&scenario)];
+    saved.into_iter().flatten().any(|saved| saved.lines().eq(text.lines()))
 }
 
 /// Recognizes `n1  120.000 ms  text` from a node program, and `  1.250 s  n1  text` from a cluster.
@@ -205,4 +206,24 @@ fn is_sweep_start(line: &str) -> bool {
 /// Recognizes the header in any line, because an update repairs a file that starts with a merge conflict.
 fn is_baseline(text: &str) -> bool {
     text.trim().is_empty() || text.lines().any(|line| line.trim_start().starts_with("anachron baseline "))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_scenario_that_the_last_release_saved_is_recognized_until_it_is_edited() {
+        let stored =
+            Path::new(env!("CARGO_MANIFEST_DIR")).join("../cli/tests/data/release-2eaee26b/stored/scenarios");
+        let edited = tempfile::NamedTempFile::new().unwrap();
+        for name in ["shrunk.json", "chaos-shrunk.json", "test-shrunk.json", "explored.json"] {
+            let path = stored.join(name);
+            assert!(is_saved_scenario(&path), "{name}");
+
+            std::fs::write(&edited, format!("// My notes\n{}", std::fs::read_to_string(path).unwrap()))
+                .unwrap();
+            assert!(!is_saved_scenario(edited.path()), "{name}");
+        }
+    }
 }

@@ -77,6 +77,13 @@ pub fn restore_earlier_names(file: &mut serde_json::Value) {
     }
 }
 
+/// Returns the text in which earlier releases saved a scenario, so that an output can recognize it as Anachron's own.
+pub fn earlier_text(scenario: &crate::Scenario) -> Option<String> {
+    let mut file = crate::serialize::write(scenario).ok()?;
+    restore_earlier_names(&mut file);
+    Some(crate::format_file(&file))
+}
+
 fn restore_name(value: &mut serde_json::Value, path: &[&str], field: &Renamed) {
     use serde_json::Value::{Array, Object};
 
