@@ -13,6 +13,7 @@ use super::episode::Episode;
 use super::fault_settings::{Background, FaultSettings, FaultType};
 use super::generator::{self, MAX_CRASHES_PER_MINUTE, MAX_FAULTS_PER_MINUTE, sample_faults};
 use super::plan::{Plan, PlannedFault};
+use super::schedule::default_label;
 use crate::hosts::{Effect, Outcome};
 
 /// The mean number of episodes and single faults in the rest of a run, or in [`MAX_SPREAD`] timeouts if that is shorter. Each branch
@@ -151,8 +152,7 @@ impl Brancher {
         let mut plan = generator::plan(&self.scheduled, trunk.seed);
         for fault in &mut faults {
             fault.set_action_length(PlannedFault::ACTION_LENGTH);
-            fault.scheduled.label =
-                fault.scheduled.fault.label(&|endpoint| plan.scenario.endpoint_name(endpoint).to_owned());
+            fault.scheduled.label = default_label(&fault.scheduled.fault, &plan.scenario);
         }
         plan.faults.extend(faults);
         anachron_sorted::by_key(&mut plan.faults, |fault| fault.scheduled.at);

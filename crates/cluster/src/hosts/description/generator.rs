@@ -9,6 +9,7 @@ use anachron_vocabulary::{Endpoint, NodeId, VirtualDuration, VirtualTime};
 use super::aim::{self, for_each_alternative};
 use super::fault_settings::{Background, FaultSettings, FaultType};
 use super::plan::{Plan, PlannedFault, first_alternative};
+use super::schedule::default_label;
 use super::schedule::parse_scenario;
 use super::{corruption, schedule};
 use crate::hosts::{Effect, ServerState};
@@ -65,7 +66,7 @@ pub(super) fn plan(settings: &FaultSettings, seed: u64) -> Plan {
         sampled.extend((seed & 2 != 0 && has(Background::ShortSends)).then(|| aim::short_sends(settings)));
     }
     for PlannedFault { scheduled, .. } in &mut sampled {
-        scheduled.label = scheduled.fault.label(&|endpoint| scenario.endpoint_name(endpoint).to_owned());
+        scheduled.label = default_label(&scheduled.fault, &scenario);
     }
     faults.extend(sampled);
     anachron_sorted::by_key(&mut faults, |fault| fault.scheduled.at);

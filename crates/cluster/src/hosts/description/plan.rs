@@ -5,6 +5,7 @@ use anachron_scenario::{Scenario, ScheduledFault};
 use anachron_sorted::SortedSet;
 use anachron_vocabulary::{NodeId, VirtualDuration, VirtualTime};
 
+use super::schedule::default_label;
 use crate::hosts::{CrashPoint, Damage, Effect, Outcome, ServerState};
 
 /// The names of the points at which a crash can be aimed, and their descriptions in labels.
@@ -211,7 +212,7 @@ impl Plan {
         let mut resolved = self.clone();
         for (PlannedFault { scheduled, .. }, fault) in resolved.faults.iter_mut().zip(&outcome.faults) {
             if scheduled.fault != *fault {
-                scheduled.label = fault.label(&|endpoint| self.scenario.endpoint_name(endpoint).to_owned());
+                scheduled.label = default_label(fault, &self.scenario);
                 scheduled.fault = fault.clone();
             }
         }

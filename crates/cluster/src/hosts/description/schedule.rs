@@ -90,6 +90,13 @@ fn write_kills(fault: &mut Fault) {
     });
 }
 
+/// Returns the label of a fault whose entry in a `schedule` gives none.
+pub(super) fn default_label(fault: &Fault, scenario: &Scenario) -> String {
+    let mut written = fault.clone();
+    write_kills(&mut written);
+    written.label(&|endpoint| scenario.endpoint_name(endpoint).to_owned())
+}
+
 /// Removes the fields that describe an effect from an entry, and returns the effect.
 fn take_effect(entry: &mut Table, actions: &BTreeMap<String, Effect>) -> Result<Option<Effect>, String> {
     let take_text = |entry: &mut Table, name: &str| match entry.remove(name) {
