@@ -206,7 +206,7 @@ impl fmt::Display for LostChange {
 pub const CPU_LIMIT_SECS: u64 = 10;
 /// The maximum number of intercepted system calls in one call to [`Supervisor::run`]. A program on a host may make ten times
 /// as many.
-pub(crate) const MAX_SYSCALLS: u64 = 200_000;
+pub const MAX_SYSCALLS: u64 = 200_000;
 /// The maximum number of bytes that a program may write in one call to [`Supervisor::run`].
 pub const MAX_OUTPUT_BYTES: usize = 64 << 20;
 
@@ -219,7 +219,7 @@ pub fn share_heaps() {
     linux::kernel::share_heaps();
 }
 /// The time for which a program may stall outside the supervisor's control, in seconds of real time.
-pub(crate) const STALL_LIMIT_SECS: u64 = 60;
+pub const STALL_LIMIT_SECS: u64 = 60;
 /// The maximum number of threads across all of a program's processes.
 pub const MAX_THREADS: usize = 1_000;
 
