@@ -23,7 +23,7 @@ const BACK_IN_TIME: &str = include_str!("../../../../scenarios/back-in-time-two-
 fn broken_scenario() -> String {
     let mut text = BACK_IN_TIME.to_owned();
     for (old, new) in [
-        (r#""kind": "stale-read""#, r#""kind": "phantom""#),
+        (r#""anomaly": "stale-read""#, r#""anomaly": "phantom""#),
         (r#""holds": ["read_your_writes", "#, r#""holds": ["sequential", "#),
         (
             r#"{ "verdict": "linearizable", "converges": true"#,

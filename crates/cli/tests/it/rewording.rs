@@ -15,8 +15,9 @@ use crate::harness::{report_skip, runs_all_cases};
 const COPIED: [&str; 6] = ["Cargo.toml", "Cargo.lock", "README.md", "crates", "examples", "xtask"];
 
 /// The starts of the paths under `crates/` whose sentences are reworded.
-const REWORDED: [&str; 12] = [
-    "anachron/src/runs/",
+const REWORDED: [&str; 13] = [
+    "run/src/",
+    "run-output/src/",
     "checker/src/explain/",
     "experiment/src/assess/",
     "experiment/src/coverage/",
@@ -35,7 +36,7 @@ const REWORDED_BESIDE_NAMES: [&str; 4] = [
     "sim/src/simulation/ambush",
     "sim/src/simulation/obligations",
     "sim/src/simulation/script/",
-    "watch/src/",
+    "monitor/src/",
 ];
 
 /// The code before a literal that is searched for.

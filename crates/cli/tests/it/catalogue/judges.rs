@@ -40,7 +40,7 @@ fn scenarios_with_bugs() -> Vec<(&'static str, Json)> {
 
             let id = format!("swarm-{}-{}", random.choose(entry.campaign_modes()).name, random.below(1000));
             let mut case = first_variant_of(Source::load(id).expect("a generated case").text());
-            case["variants"][0]["strategy"]["weakenings"] = json!([bug.name]);
+            case["variants"][0]["strategy"]["injected_bugs"] = json!([bug.name]);
             // The case of a weak mode expects an anomaly, which is an expectation that only `catalogue` reads.
             if case["variants"][0]["expect"]["verdict"] == "not-linearizable" {
                 case["variants"][0]["expect"] = json!({"verdict": "linearizable"});

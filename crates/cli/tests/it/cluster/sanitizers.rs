@@ -9,7 +9,7 @@ use crate::harness::{TestDir, report_skip};
 
 /// Returns a shell command that prints one of the samples of real tools' output.
 fn print_sample(name: &str) -> String {
-    format!("cat \"{}/../cell/tests/logs/{name}.txt\" >&2", env!("CARGO_MANIFEST_DIR"))
+    format!("cat \"{}/../supervisor/tests/logs/{name}.txt\" >&2", env!("CARGO_MANIFEST_DIR"))
 }
 
 #[test]

@@ -11,7 +11,7 @@ use super::{markdown_files, root};
 type Settings = BTreeMap<String, String>;
 
 /// The fields of a variant that do not affect its run.
-const DESCRIPTIONS: [&str; 5] = ["name", "title", "notice", "expect", "walkthrough"];
+const DESCRIPTIONS: [&str; 5] = ["name", "title", "result", "expect", "walkthrough"];
 
 /// Options that form one choice together with another option.
 const PARTS: [(&str, &str); 2] = [("followers", "replication"), ("w", "r")];

@@ -13,7 +13,7 @@ use crate::harness::anachron;
 /// The flags that the docs name on their own, but that belong to Docker, pytest, a database, an example or a benchmark.
 const FOREIGN_FLAGS: &str = "--cap-add --privileged --tmpfs --pdb --lab-simulate --advertise-client-urls --listen-client-urls \
     --initial-advertise-peer-urls --listen-peer-urls --experimental-snapshot-catchup-entries --local-reads --classic --silent \
-    --undeclared --weak --workarounds";
+    --features --no-default-features --undeclared --weak --workarounds";
 
 /// The commands whose first argument is a scenario.
 const TAKE_A_SCENARIO: [&str; 5] = ["run", "sweep", "compare", "shrink", "explore"];

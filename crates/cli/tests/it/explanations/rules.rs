@@ -37,9 +37,9 @@ fn every_reported_rule_has_an_explanation() {
     for path in [
         "replication/src",
         "trace/src",
-        "program/src/node",
-        "program/src/node.rs",
-        "cluster/src/linux",
+        "program/src/runtime/node",
+        "program/src/runtime/node.rs",
+        "cluster/src/hosts/linux",
         "experiment/src/assess",
     ] {
         add_reported_names(&crates.join(path), &mut names);

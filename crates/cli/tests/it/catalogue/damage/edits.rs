@@ -23,14 +23,14 @@ pub(super) const DAMAGE: &[(&str, Edit)] = &[
     ("drop a variant", |file, random| remove(file, random, "/variants/*")),
     ("drop a fault", |file, random| remove(file, random, "/faults/*")),
     ("drop a random fault", |file, random| remove(file, random, "/fault_plan/kinds/*")),
-    ("drop an injected bug", |file, random| remove(file, random, "/variants/*/strategy/weakenings/*")),
+    ("drop an injected bug", |file, random| remove(file, random, "/variants/*/strategy/injected_bugs/*")),
     ("drop an option", |file, random| remove(file, random, "/variants/*/strategy/options/*")),
     ("drop a client", |file, random| remove(file, random, "/clients/*")),
     ("drop an operation", |file, random| remove(file, random, "/clients/*/operations/*")),
     ("drop a command", |file, random| remove(file, random, "/operator/*")),
     ("drop a claim", |file, random| remove(file, random, "/claims/*/*")),
     ("drop an expectation", |file, random| {
-        let field = random.choose(&["kind", "holds", "converges", "progresses", "breaks", "seeds"]);
+        let field = random.choose(&["anomaly", "holds", "converges", "progresses", "violates", "seeds"]);
         remove(file.clone(), random, &format!("/variants/*/expect/{field}"))
             .or_else(|| remove(file, random, "/variants/*/expect/seeds"))
     }),
@@ -57,7 +57,7 @@ pub(super) const DAMAGE: &[(&str, Edit)] = &[
     }),
     ("turn off healing", |file, _| {
         edit_json(file, |json| {
-            let recovery = json.get("afterwards").or(json.get("recovery"));
+            let recovery = json.get("recovery");
             recovery.is_none().then(|| json["recovery"] = json!({ "heal": false }))
         })
     }),
@@ -122,7 +122,7 @@ pub(super) const HARMLESS: &[(&str, Edit)] = &[
     }),
     ("rewrite the prose", |file, _| {
         edit_json(file, |json| {
-            for field in ["id", "title", "lesson", "story", "notice", "why", "source", "question", "answer"] {
+            for field in ["id", "title", "lesson", "setup", "result", "why", "source", "question", "answer"] {
                 if let Some(text) = json.get_mut(field) {
                     *text = "other-words".into();
                 }
@@ -142,9 +142,9 @@ pub(super) const HARMLESS: &[(&str, Edit)] = &[
     ("rewrite a reason", |file, random| {
         change(file, random, "/allow_idle/*", |reason| *reason = "Other words".into())
     }),
-    ("use documented names", |file, _| {
+    ("use earlier names", |file, _| {
         let text =
-            file.text.replace("\"weakenings\":", "\"injected_bugs\":").replace("\"story\":", "\"setup\":");
+            file.text.replace("\"injected_bugs\":", "\"weakenings\":").replace("\"setup\":", "\"story\":");
         (text != file.text).then_some(File { text, ..file })
     }),
     ("respell the times", |file, _| {
