@@ -56,7 +56,7 @@ fn sweep_shrink_and_explore_find_the_violation() {
     for file in ["small.json", "found.json"] {
         dir.anachron(&format!("run {file}")).run().assert_code(1);
         let written: serde_json::Value = serde_json::from_str(&dir.read(file)).expect("standard JSON");
-        assert_eq!(written["variants"][0]["expect"]["kind"], "stale-read");
+        assert_eq!(written["variants"][0]["expect"]["anomaly"], "stale-read");
     }
 }
 

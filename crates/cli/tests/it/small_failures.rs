@@ -78,7 +78,7 @@ fn the_commands_after_a_sweep_save_its_example() {
     assert_eq!(sweep.stdout.matches("Example:").count(), 1);
     dir.anachron(&sweep.find_line("Save: ").replace("Save: anachron", "")).run().assert_code(0);
     let file: Json = serde_json::from_str(&dir.read("small-lamport-0.json")).unwrap();
-    assert!(example.contains(file["story"].as_str().unwrap()));
+    assert!(example.contains(file["setup"].as_str().unwrap()));
     assert!(!dir.anachron("run small-lamport-0.json").run().assert_code(1).stdout.contains("Example:"));
 
     let replay = sweep.find_line("Replay: ").replace("Replay: anachron run", "");

@@ -195,7 +195,7 @@ fn reports_unmet_expectations() {
         (format!("0 {{{stale}}}"), vec!["verdict @0: not-linearizable; linearizable".to_owned()]),
         (
             r#"4 {"verdict": "not-linearizable", "kind": "flip-flop"}"#.to_owned(),
-            vec!["kind @4: flip-flop; stale-read".to_owned()],
+            vec!["anomaly @4: flip-flop; stale-read".to_owned()],
         ),
         (
             format!(r#"4 {{{stale}, "holds": ["sequential", "safe"], "k_atomicity": 3}}"#),

@@ -147,7 +147,7 @@ fn invalid_configuration_is_rejected_with_hints() {
     );
     assert_eq!(
         validate(r#"{"name": "single-leader", "weakenings": ["sl-promote"]}"#),
-        "weakenings: strategy `single-leader` has no injectable bug named `sl-promote`\n\
+        "injected_bugs: strategy `single-leader` has no injectable bug named `sl-promote`\n\
          hint: did you mean `sl-promote-any`?\n\
          hint: run `anachron list --strategies single-leader` to see them all"
     );

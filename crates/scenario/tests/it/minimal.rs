@@ -87,13 +87,19 @@ fn documented_and_stored_field_names_are_equivalent() {
     assert_eq!([&scenario.variants[0].name, &scenario.variants[1].name], ["raft", "raft-2"]);
     let canonical = canonical_json(DOCUMENTED);
     let written = scenario.to_json().expect("the scenario is serializable");
-    for text in [&canonical, &written] {
+    let earlier = anachron_scenario::migrate::earlier_text(&scenario).expect("the scenario is serializable");
+    let documented_names = "setup result fix recovery lock_retry_interval send_to injected_bugs anomaly stalls retains violates metrics min max";
+    let earlier_names = "story notice cure afterwards ask_again_for_lock tell weakenings kind falls_silent keeps breaks measures least most";
+    for (text, names) in
+        [(&canonical, documented_names), (&written, documented_names), (&earlier, earlier_names)]
+    {
         assert_eq!(parse(text), scenario);
-        for stored in "story notice cure afterwards ask_again_for_lock tell weakenings kind falls_silent keeps breaks measures least most".split(' ') {
-            assert!(text.contains(&format!("\"{stored}\":")), "`{stored}` is missing from {text}");
+        for name in names.split(' ') {
+            assert!(text.contains(&format!("\"{name}\":")), "`{name}` is missing from {text}");
         }
-        assert_eq!(canonical_json(text), *text);
     }
+    assert_eq!(canonical_json(&canonical), canonical);
+    assert_eq!(canonical_json(&written), written);
 }
 
 #[test]
