@@ -51,7 +51,7 @@ def test_list_of_one_value_has_the_columns_of_a_longer_one() -> None:
     assert one["clock-skew_ms"].tolist() == [5]
 
 
-@pytest.mark.parametrize("value", [True, False, 1])
+@pytest.mark.parametrize("value", [True, False, 3])
 def test_numpy_scalars_mean_what_plain_ones_do(value) -> None:
     scalar = np.array([value])[0]
     plain, converted = (an.run(strategy="abd", operations=2, chaos=chaos) for chaos in (value, scalar))
