@@ -39,7 +39,8 @@ const CASES = Array.from({ length: 50 }, (_, seed) => {
   if (seed < 30)
     return {
       seed,
-      command: `run --strategy ${STRATEGIES[seed % 5]} --seed ${seed}${seed < 15 ? "" : " --chaos"}`,
+      // About half of these seeds of `--chaos` have a violation.
+      command: `run --strategy ${STRATEGIES[seed % 5]} --seed ${seed < 15 ? seed : `${seed + 200} --chaos`}`,
     };
   const shape = {
     seed,
