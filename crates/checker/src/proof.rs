@@ -182,7 +182,7 @@ pub fn verify_linearization(
 /// linearization.
 ///
 /// Except for transactions, this considers only the initial value in `options`. To rule out every initial
-/// value, use [`Verifier::verify_counterexamples`].
+/// value, use `Verifier::verify_counterexamples`.
 ///
 /// # Errors
 /// Returns the first flaw found.

@@ -177,7 +177,7 @@ impl Experiment {
         self.weighs_messages |= metric_names.into_iter().any(needs_sizes);
     }
 
-    /// Like [`prepare_for`](Self::prepare_for), for runs of which no other metric is computed.
+    /// Like `prepare_for`, for runs of which no other metric is computed.
     pub fn prepare_only_for(&mut self, metric_names: &[String]) {
         self.measurement.keeps_events = false;
         self.measurement.collector.skips_sizes = !metric_names.iter().any(|name| name.ends_with("bytes"));

@@ -27,7 +27,7 @@ pub struct TraceMetrics {
     pub messages: u64,
     /// The total size of those messages in bytes.
     pub bytes: u64,
-    /// For each operation, the node that its last request was sent to, or [`NO_NODE`] if there was none. If the response to an
+    /// For each operation, the node that its last request was sent to, or `NO_NODE` if there was none. If the response to an
     /// earlier request has ended the operation, it is the node of that request.
     pub asked: Vec<NodeId>,
     /// For each operation with a request during a partition, the side that the first such request was sent to.

@@ -39,7 +39,7 @@ pub struct Run {
 /// The reason a run ended. The history is valid in every case: pending operations have an unknown outcome.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub enum Ending {
-    /// The run reached its end, including the probes of [`Environment::afterwards`], or a replica panicked.
+    /// The run reached its end, including the probes of [`Environment::recovery`], or a replica panicked.
     #[default]
     TimeUp,
     /// The run reached [`Environment::step_limit`].

@@ -89,7 +89,7 @@ impl Rng {
     }
 
     /// Chooses a number of milliseconds like [`choose`](Self::choose), multiplies it by a random factor between
-    /// 2/3 and 3/2, and [scales](Self::scale) the result.
+    /// 2/3 and 3/2, and scales the result.
     pub fn choose_millis(&mut self, choices: &[(u64, u64)]) -> VirtualDuration {
         let micros = self.choose(choices) * 1_000;
         let micros = micros * 2 / 3 + self.random.below(micros * 5 / 6 + 1);

@@ -58,7 +58,7 @@ pub struct Tally {
     /// The number of runs that had both a run failure and no successful operations.
     pub failed_and_vacuous: u64,
     /// The seed and fingerprint of the first run with each kind of problem, most severe first. See
-    /// [`Tally::add`].
+    /// `Tally::add`.
     pub examples: [Option<(u64, Fingerprint)>; 6],
     pub metrics: Sums,
     pub coverage: Coverage,

@@ -11,7 +11,7 @@
 //!   the value.
 //!
 //! White space, commas, comments (`;`) and discarded forms (`#_`) are skipped. Collections and tags may be
-//! nested up to [`NESTING_LIMIT`] levels.
+//! nested up to `NESTING_LIMIT` levels.
 //!
 //! The reader also accepts forms that Clojure prints but EDN does not define: regular expressions (`#"a+"`),
 //! vars (`#'a/b`), unreadable objects (`#<Object …>`) and hexadecimal numbers. It does not support quoting,

@@ -252,7 +252,7 @@ fn is_word_char(c: char) -> bool {
     c.is_alphanumeric() || "_-+.:/?!*<>=$%&#\\".contains(c)
 }
 
-/// Puts a name or token in backticks for an error message, truncating it to [`TOKEN_WIDTH`] characters.
+/// Puts a name or token in backticks for an error message, truncating it to `TOKEN_WIDTH` characters.
 pub fn quoted(text: &str) -> String {
     let mut line = text.chars().take_while(|c| !matches!(c, '\n' | '\r'));
     let shown: String = line.by_ref().take(TOKEN_WIDTH).map(printable).collect();

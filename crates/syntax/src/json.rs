@@ -4,7 +4,7 @@
 //! must state what was expected at which character, and duplicate fields must be rejected. The tests compare
 //! it with `serde_json`.
 //!
-//! A newline ends a record, so it is never whitespace. Nesting is limited to [`NESTING_LIMIT`] levels.
+//! A newline ends a record, so it is never whitespace. Nesting is limited to `NESTING_LIMIT` levels.
 //!
 //! JSON values are converted as follows:
 //! - `null`, 64-bit integers, strings and arrays become the corresponding [`Value`]. Numbers are compared by

@@ -2,7 +2,7 @@
 //!
 //! A history may have millions of keys, so this is a custom hash table with open addressing and linear
 //! probing, and all names are stored in one buffer. The hash is unseeded for determinism. To resist
-//! deliberate collisions, a name that finds no free slot within [`PROBE_LIMIT`] probes goes to an ordered
+//! deliberate collisions, a name that finds no free slot within `PROBE_LIMIT` probes goes to an ordered
 //! map. A lookup therefore costs at most that many probes plus O(log n).
 
 use std::collections::BTreeMap;

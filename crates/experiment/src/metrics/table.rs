@@ -5,7 +5,7 @@
 //! ```
 //!
 //! Commands, sweeps, plots, scenarios and the Python package all use this table. Data that is not in the
-//! history comes from the trace metrics in [`RunResult::seen`](crate::RunResult::seen), which `crates/monitor/src/metrics.rs` collects
+//! history comes from the trace metrics in [`RunResult::trace_metrics`](crate::RunResult::trace_metrics), which `crates/monitor/src/metrics.rs` collects
 //! during the run.
 //!
 //! # Add a metric

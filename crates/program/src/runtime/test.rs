@@ -137,7 +137,7 @@ impl Test {
         }
     }
 
-    /// Returns the time at which the final reads start in the result of [`scenario`](Self::scenario).
+    /// Returns the time at which the final reads start in the result of [`Self::scenario_with_operations`].
     pub(crate) fn final_reads_start(&self) -> VirtualTime {
         CLIENT_START + self.time + QUIET_PERIOD
     }

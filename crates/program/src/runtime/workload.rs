@@ -169,7 +169,7 @@ impl Workload {
         }
     }
 
-    /// Returns whether [`check_history`](crate::runtime::check_history) checks this workload. The others use the
+    /// Returns whether `check_history` checks this workload. The others use the
     /// linearizability or isolation checker.
     pub fn has_dedicated_checker(self) -> bool {
         !matches!(self, Self::LinKv | Self::TxnListAppend | Self::TxnRwRegister)

@@ -6,14 +6,14 @@
 //!
 //! If values are unique, linearizability depends only on the intervals of each value's insert and remove.
 //! Each data type has its own algorithm, with a proof in its module: [`queue`](self::queue()),
-//! [`stack`](self::stack()) and [`priority_queue`](self::priority_queue()). They follow Henzinger, Sezgin and
+//! [`stack`](self::stack()) and `priority_queue`). They follow Henzinger, Sezgin and
 //! Vafeiadis (CONCUR 2013), Lee and Mathur (OOPSLA 2025, arXiv 2410.04581) and Abdulla, Grahn, Jonsson,
 //! Krishna and Mishra (PLDI 2025, arXiv 2509.17795), extended to handle unknown outcomes and to construct a
 //! linearization. All take O(n log n) time and O(n) memory.
 //!
 //! A *pending remove* has an unknown outcome: it may have removed any value, or none.
 //! [`queue`](self::queue()) handles these exactly. [`stack`](self::stack()) and
-//! [`priority_queue`](self::priority_queue()) decide most such histories and return `None` for the rest.
+//! `priority_queue`) decide most such histories and return `None` for the rest.
 //!
 //! Duplicate values are handled by matching each remove to an insert (`duplicates`). Histories with many
 //! overlapping copies of a value fall back to the general search, as do queues with a `drain` that
