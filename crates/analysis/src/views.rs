@@ -86,14 +86,12 @@ pub fn fits_in_browser(run: &ScenarioRun<'_>) -> bool {
 }
 
 /// Returns a scenario as the source of a report, which is editable if the built-in strategies can run every variant.
-/// `text` is strict JSON, and `name` is the scenario's name on the command line.
-pub fn scenario_source<'a>(text: &'a str, name: &'a str) -> Source<'a> {
-    let is_runnable = Scenario::parse(text).is_ok_and(|scenario| {
-        scenario.variants.iter().all(|variant| {
-            // A custom strategy may have the same name as an alias of a built-in one.
-            is_built_in(&variant.strategy.name)
-                && Experiment::with_strategies(built_in_strategies(), &scenario, variant).is_ok()
-        })
+/// `text` is its strict JSON, and `name` is its name on the command line.
+pub fn scenario_source<'a>(scenario: &Scenario, text: &'a str, name: &'a str) -> Source<'a> {
+    let is_runnable = scenario.variants.iter().all(|variant| {
+        // A custom strategy may have the same name as an alias of a built-in one.
+        is_built_in(&variant.strategy.name)
+            && Experiment::with_strategies(built_in_strategies(), scenario, variant).is_ok()
     });
     Source::Story { text, name, choices: is_runnable.then(option_choices) }
 }
@@ -138,12 +136,13 @@ mod tests {
 
     #[test]
     fn custom_strategy_is_not_editable() {
-        let is_editable =
-            |text: &str| matches!(scenario_source(text, ""), Source::Story { choices: Some(_), .. });
+        let is_editable = |text: &str| {
+            let scenario = Scenario::parse(text).unwrap();
+            matches!(scenario_source(&scenario, text, ""), Source::Story { choices: Some(_), .. })
+        };
         let text = include_str!("../../../scenarios/lost-acked-write-on-failover.json");
         assert!(is_editable(text));
         let text = &text.replacen(r#""single-leader""#, r#""primary-backup""#, 1);
-        assert!(Scenario::parse(text).is_ok());
         assert!(!is_editable(text));
     }
 }

@@ -98,7 +98,7 @@ fn has_same_fields(recorded: &Json, reproduced: &Json) -> bool {
 /// Rewrites a scenario with this release's field names. Returns `None` for any other value.
 fn normalize_scenario(value: &Json) -> Option<Json> {
     value.get("cluster")?;
-    serde_json::from_str(&Scenario::parse(&value.to_string()).ok()?.to_json().ok()?).ok()
+    serde_json::from_str(&Scenario::from_json(value)?.to_json().ok()?).ok()
 }
 
 #[cfg(test)]

@@ -43,7 +43,7 @@ pub(crate) fn report(scenario: &Scenario) -> Result<Json, String> {
         title: scenario.title.clone(),
         views: tabs.collect(),
         open: 0,
-        source: Some(views::scenario_source(&text, &scenario.id)),
+        source: Some(views::scenario_source(scenario, &text, &scenario.id)),
     };
     Ok(data::report(&page, &[]))
 }

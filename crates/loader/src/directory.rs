@@ -160,7 +160,7 @@ fn contains_scenario(value: &Json) -> bool {
         Json::Array(items) => items.iter().any(contains_scenario),
         Json::Object(fields) => {
             let has_strategy = fields.contains_key("strategy") || fields.contains_key("variants");
-            let is_script = value["steps"].is_array() && Scenario::parse(&value.to_string()).is_ok();
+            let is_script = value["steps"].is_array() && Scenario::from_json(value).is_some();
             has_strategy && value["clients"].is_array() || is_script || fields.values().any(contains_scenario)
         }
         _ => false,

@@ -263,7 +263,7 @@ fn trial(workload: Workload, operations: &[&str], nodes: &[String]) -> Scenario 
         "model": workload.model().to_string(), "strategy": "program", "duration": duration, "clients": clients,
         "cluster": {"nodes": nodes, "network": {"latency": "500us"}}, "recovery": {"heal": false},
     });
-    Scenario::parse(&file.to_string()).expect("the trial is a valid scenario")
+    Scenario::resolve(&file).expect("the trial is a valid scenario")
 }
 
 /// The first success of each kind of operation.

@@ -109,7 +109,8 @@ impl Html<'_> {
             title: scenario.title.clone(),
             views: tabs,
             open: selected_index,
-            source: self.is_editable.then(|| views::scenario_source(&text, &source.name)),
+            source: (self.is_editable && !text.is_empty())
+                .then(|| views::scenario_source(&scenario, &text, &source.name)),
         };
         write(&page, &coverage)
     }

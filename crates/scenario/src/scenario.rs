@@ -230,8 +230,15 @@ impl Scenario {
         crate::resolve::parse(text, name, None)
     }
 
-    /// Validates the fields of a scenario file. Returns `None` if they are invalid; [`Document::resolve`](crate::Document::resolve)
-    /// also says why.
+    /// Validates the fields of a scenario file, which the caller has built.
+    ///
+    /// # Errors
+    /// Returns the errors, with their positions in the compact JSON text of the fields.
+    pub fn resolve(file: &serde_json::Value) -> Result<Self, ScenarioErrors> {
+        Self::from_json(file).map_or_else(|| Self::parse(&file.to_string()), Ok)
+    }
+
+    /// Like [`resolve`](Self::resolve), but takes no time to say why the fields are invalid.
     pub fn from_json(file: &serde_json::Value) -> Option<Self> {
         crate::resolve::from_json(file, crate::resolve::DEFAULT_ID)
     }

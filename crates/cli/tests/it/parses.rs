@@ -2,7 +2,7 @@
 
 use anachron::scenarios::built_in;
 
-use crate::harness::TestDir;
+use crate::harness::{TestDir, TestOutput};
 
 const FAILOVER: &str = "lost-acked-write-on-failover";
 const SCRIPT: &str = "lecture-7-failover";
@@ -14,13 +14,19 @@ struct Counted {
     resolved: u32,
 }
 
+impl Counted {
+    fn of(TestOutput { stdout, stderr, .. }: TestOutput) -> Self {
+        let counts = stderr
+            .lines()
+            .find_map(|line| line.strip_prefix("scenarios parsed and resolved: ")?.split_once(' '));
+        let [parsed, resolved] =
+            <[&str; 2]>::from(counts.expect(&stderr)).map(|count| count.parse().unwrap());
+        Self { stdout, parsed, resolved }
+    }
+}
+
 fn count(dir: &TestDir, command: &str, code: i32) -> Counted {
-    let output = dir.anachron(command).env("ANACHRON_TEST_COUNT_PARSES", "1").run().assert_code(code);
-    let mut lines = output.stderr.lines();
-    let counts = lines.find_map(|line| line.strip_prefix("scenarios parsed and resolved: ")?.split_once(' '));
-    let [parsed, resolved] =
-        <[&str; 2]>::from(counts.expect(command)).map(|count| count.parse().expect(command));
-    Counted { stdout: output.stdout, parsed, resolved }
+    Counted::of(dir.anachron(command).env("ANACHRON_TEST_COUNT_PARSES", "1").run().assert_code(code))
 }
 
 #[test]
@@ -36,6 +42,10 @@ fn a_command_parses_its_scenario_once() {
         ("run own.json --set duration=300ms".to_owned(), 1),
         (format!("run {SCRIPT}"), 1),
         (format!("run {SCRIPT} --output jsonl"), 1),
+        (format!("run {FAILOVER} --report report.html"), 1),
+        (format!("run {SCRIPT} --report script.html"), 1),
+        (format!("sweep {FAILOVER} --variant raft --chaos --seed-count 3 --report sweep.html"), 0),
+        (format!("compare {FAILOVER} --strategy raft --seed-count 2"), 0),
         (format!("sweep {FAILOVER} --seed-count 3"), 1),
         (format!("sweep {FAILOVER} --seed-count 3 --vary latency=1ms,2ms,3ms --out sweep.jsonl"), 1),
         (format!("shrink {FAILOVER}"), 0),
@@ -47,11 +57,17 @@ fn a_command_parses_its_scenario_once() {
 }
 
 #[test]
-fn a_report_parses_at_most_the_copy_that_it_embeds_as_well() {
-    for scenario in [FAILOVER, SCRIPT] {
-        let Counted { parsed, .. } =
-            count(&TestDir::new(), &format!("run {scenario} --report report.html"), 1);
-        assert!((1..=2).contains(&parsed), "{scenario}: {parsed}");
+fn flags_and_generators_build_their_scenarios_without_any_text() {
+    let dir = TestDir::new();
+    for command in [
+        "run --strategy abd --chaos --seed 3 --report report.html",
+        "sweep --strategy abd,raft --chaos --seed-count 4",
+        "campaign abd --seed-count 3",
+        "compare --strategy abd --faults none --seed-count 2",
+        "list strategies",
+    ] {
+        let output = dir.anachron(command).env("ANACHRON_TEST_COUNT_PARSES", "1").run();
+        assert_eq!(Counted::of(output).parsed, 0, "{command}");
     }
 }
 

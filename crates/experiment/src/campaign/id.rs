@@ -6,7 +6,7 @@
 use anachron_scenario::Scenario;
 use anachron_strategies::{StrategyEntry, built_in_strategies};
 
-use super::scenario::{CLUSTERS, FALLBACK_CLUSTERS, PREFIX, mode_scenario_text};
+use super::scenario::{CLUSTERS, FALLBACK_CLUSTERS, PREFIX, mode_scenario_fields};
 use super::{Generator, Runner, cluster_configs, find_mode};
 use crate::shrink::{REDUCED_SUFFIX, SMALLEST_SUFFIX};
 
@@ -77,6 +77,6 @@ pub fn scenario_text(table: &[StrategyEntry], id: &str) -> Option<String> {
         let (entry, mode) = find_mode(table, name.strip_suffix(cluster.suffix)?)?;
         cluster_configs(entry)
             .contains(cluster)
-            .then(|| mode_scenario_text(entry, mode, *cluster, injected_bug))
+            .then(|| mode_scenario_fields(entry, mode, *cluster, injected_bug).to_string())
     })
 }

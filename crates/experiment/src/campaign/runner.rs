@@ -351,14 +351,14 @@ fn templates(
         None => cluster_configs(entry),
     };
 
-    let texts = clusters.iter().map(|&cluster| {
+    let files = clusters.iter().map(|&cluster| {
         if generator.is_chaos() {
-            scenario::template_text(entry, mode, cluster, bug, has_learners)
+            scenario::template_fields(entry, mode, cluster, bug, has_learners)
         } else {
-            scenario::mode_scenario_text(entry, mode, cluster, bug)
+            scenario::mode_scenario_fields(entry, mode, cluster, bug)
         }
     });
-    texts.map(|text| scenario::parse_template(&text, mode)).collect()
+    files.map(|file| scenario::resolve_template(&file, mode)).collect()
 }
 
 fn declared_by(table: &[StrategyEntry], scenario: &Scenario, variant: &Variant) -> Declared {

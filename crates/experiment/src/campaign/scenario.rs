@@ -99,7 +99,7 @@ pub(super) fn accepted_clusters(entry: &StrategyEntry, with_learners: bool) -> &
     let usual = &CLUSTERS[..3];
     let mode = &entry.campaign_modes()[0];
     let accepts = |cluster: &&ClusterConfig| {
-        parse(&mode_scenario_text(entry, mode, **cluster, None)).is_ok_and(|scenario| {
+        resolve(&mode_scenario_fields(entry, mode, **cluster, None)).is_ok_and(|scenario| {
             configure(std::slice::from_ref(entry), &scenario, &scenario.variants[0].strategy).is_ok()
         })
     };
@@ -155,7 +155,7 @@ pub fn scenarios(mode: &Mode, model: Model, nodes: Option<u16>) -> Result<Vec<Sc
     };
     clusters
         .into_iter()
-        .map(|cluster| parse_template(&generate_json(strategy, mode, cluster), mode))
+        .map(|cluster| resolve_template(&generate_json(strategy, mode, cluster), mode))
         .collect()
 }
 
@@ -165,38 +165,38 @@ pub(super) fn cluster_of(nodes: u16) -> ClusterConfig {
     standard.unwrap_or(ClusterConfig { nodes, ..FIVE_NODES })
 }
 
-pub(super) fn parse(text: &str) -> Result<Scenario, ExperimentError> {
-    Scenario::parse(text)
+fn resolve(file: &Json) -> Result<Scenario, ExperimentError> {
+    Scenario::resolve(file)
         .map_err(|errors| ExperimentError::World(format!("invalid campaign scenario: {errors}")))
 }
 
-/// Parses a classic scenario of a mode, and states its checks.
-pub(super) fn parse_template(text: &str, mode: &Mode) -> Result<Scenario, ExperimentError> {
-    let mut scenario = parse(text)?;
+/// Resolves a classic scenario of a mode, and states its checks.
+pub(super) fn resolve_template(file: &Json, mode: &Mode) -> Result<Scenario, ExperimentError> {
+    let mut scenario = resolve(file)?;
     let require = vec![Check::Linearizable, Check::Probes, Check::Promises];
     scenario.checks = Some(Checks::of_mode(mode.name, None, require));
     Ok(scenario)
 }
 
 /// Returns a mode's classic scenario for one cluster, as JSON.
-pub(super) fn mode_scenario_text(
+pub(super) fn mode_scenario_fields(
     entry: &StrategyEntry,
     mode: &Mode,
     cluster: ClusterConfig,
     injected_bug: Option<&str>,
-) -> String {
+) -> Json {
     // The scenarios of a custom strategy have no membership changes, and saved seeds depend on that.
-    template_text(entry, mode, cluster, injected_bug, is_built_in(entry.name) && has_learners_option(entry))
+    template_fields(entry, mode, cluster, injected_bug, is_built_in(entry.name) && has_learners_option(entry))
 }
 
-/// Like [`mode_scenario_text`], for a strategy whose operator also changes the members if `changes_members` is set.
-pub(super) fn template_text(
+/// Like [`mode_scenario_fields`], for a strategy whose operator also changes the members if `changes_members` is set.
+pub(super) fn template_fields(
     entry: &StrategyEntry,
     mode: &Mode,
     cluster: ClusterConfig,
     injected_bug: Option<&str>,
     changes_members: bool,
-) -> String {
+) -> Json {
     let model = match mode.object {
         Object::Register => Model::Register,
         Object::Lock => Model::Mutex,
@@ -223,7 +223,7 @@ struct Subject<'a> {
     learners_option: Option<&'a str>,
 }
 
-fn generate_json(strategy: Subject<'_>, mode: &Mode, cluster: ClusterConfig) -> String {
+fn generate_json(strategy: Subject<'_>, mode: &Mode, cluster: ClusterConfig) -> Json {
     let nodes = cluster.nodes;
     let names = mode.cluster.names(nodes);
     let (mut expect, seed) = match mode.promise {
@@ -317,7 +317,6 @@ fn generate_json(strategy: Subject<'_>, mode: &Mode, cluster: ClusterConfig) -> 
             "strategy": {"name": strategy.name, "options": options, "injected_bugs": strategy.injected_bug.as_slice()},
         }],
     })
-    .to_string()
 }
 
 /// The schedule of the probes after healing, in milliseconds.

@@ -119,10 +119,10 @@ impl MatrixScenario {
                 && !entry.has_manual_failover(mode)
                 && (is_built_in(entry.name) || check_support(entry, mode).is_ok())
         });
-        self.generate(&modes.map(|(entry, mode)| variant(entry, mode)).collect::<Vec<_>>())
+        self.generate(&modes.map(|(entry, mode)| variant(entry, mode)).collect::<Vec<_>>()).to_string()
     }
 
-    fn generate(self, variants: &[Json]) -> String {
+    fn generate(self, variants: &[Json]) -> Json {
         let mut scenario = json!({
             "id": self.id(),
             "source": "The guarantee matrix in reports/catalogue.md",
@@ -142,7 +142,7 @@ impl MatrixScenario {
         for (field, value) in pattern_fields.as_object().expect("an object") {
             scenario[field] = value.clone();
         }
-        scenario.to_string()
+        scenario
     }
 
     /// Prepares the scenario's variant for one mode.
@@ -151,7 +151,7 @@ impl MatrixScenario {
         entry: &StrategyEntry,
         mode: &Mode,
     ) -> Result<Experiment, ExperimentError> {
-        let scenario = Scenario::parse(&self.generate(&[variant(entry, mode)])).map_err(|errors| {
+        let scenario = Scenario::resolve(&self.generate(&[variant(entry, mode)])).map_err(|errors| {
             ExperimentError::World(format!("invalid scenario `{}`: {errors}", self.id()))
         })?;
         Experiment::with_strategies(std::slice::from_ref(entry), &scenario, &scenario.variants[0])

@@ -35,8 +35,7 @@ pub(super) fn parse_scenario(
         "duration": format!("{}ns", duration.0),
         "faults": faults,
     });
-    Scenario::parse(&scenario.to_string())
-        .map_err(|errors| errors.iter().map(|error| error.message.clone()).collect())
+    Scenario::resolve(&scenario).map_err(|errors| errors.iter().map(|error| error.message.clone()).collect())
 }
 
 /// Parses the entries of a `schedule`, adding any problems to `errors`. A lasting fault with no end heals after `duration`.
