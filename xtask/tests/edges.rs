@@ -169,7 +169,7 @@ fn simulating_renderers(manifests: &BTreeMap<String, String>) -> Vec<String> {
         manifests.iter().map(|(name, manifest)| (name.clone(), own_dependencies(manifest))).collect();
 
     let mut found = Vec::new();
-    for renderer in ["report", "page", "run-output"] {
+    for renderer in ["report", "page", "run-output", "sweep-output"] {
         let used = reachable(&edges, renderer);
         let simulating = ["sim", "experiment"].into_iter().filter(|&name| used.contains(name));
         found.extend(simulating.map(|name| format!("{renderer} → {name}")));
@@ -180,7 +180,10 @@ fn simulating_renderers(manifests: &BTreeMap<String, String>) -> Vec<String> {
 #[test]
 fn renderers_cannot_reach_the_simulator() {
     let found = simulating_renderers(&manifests());
-    assert!(found.is_empty(), "compute this in `analysis`, and pass the result to the renderer: {found:?}");
+    assert!(
+        found.is_empty(),
+        "compute this in `analysis` or `sweep`, and pass the result to the renderer: {found:?}"
+    );
 }
 
 #[test]
@@ -193,9 +196,14 @@ fn detects_renderer_that_reaches_the_simulator() {
 
     let optional =
         with_dependency("run-output", "anachron-experiment = { workspace = true, optional = true }");
-    assert_eq!(optional, ["run-output → sim", "run-output → experiment"]);
+    assert_eq!(
+        optional,
+        ["run-output → sim", "run-output → experiment", "sweep-output → sim", "sweep-output → experiment"]
+    );
+    let through_data = with_dependency("findings", "anachron-strategies.workspace = true");
+    assert_eq!(through_data, ["run-output → sim", "sweep-output → sim"]);
     let indirect = with_dependency("statistics", "anachron-explore.workspace = true");
-    assert_eq!(indirect, ["report → sim", "page → sim", "run-output → sim"]);
+    assert_eq!(indirect, ["report → sim", "page → sim", "run-output → sim", "sweep-output → sim"]);
 }
 
 /// Returns the dependencies that are part of a cycle.

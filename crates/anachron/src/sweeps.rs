@@ -29,7 +29,18 @@
 //! second of work. Memory use does not grow with the number of seeds.
 
 pub use anachron_sweep::{
-    Axis, Comparison, Context, Criterion, Error, ImageFile, Limits, Merge, MergeProblem, Mismatch, Options,
-    Parameter, PlotFiles, PlotSize, PlotStyle, Recorded, RecordedModes, Results, Row, RunIdentity, RunRecord,
-    Shard, SmallCase, StopAt, Storage, Summary, Sweep, field_meanings, grid, metrics, text,
+    Axis, ComparedMode, Comparison, Context, Criterion, Error, ImageFile, Limits, Merge, MergeProblem,
+    Mismatch, Options, Parameter, PlotFiles, PlotSize, PlotStyle, Recorded, RecordedModes, Results,
+    ResultsError, Row, RunIdentity, RunRecord, Shard, SmallCase, StopAt, Storage, Summary, Sweep, case_name,
+    ensure_generator, first_example, grid, is_sweep_of, open_scenario_copy, report_grid, row_source,
+    small_examples, text,
 };
+#[doc(hidden)] // the manual's list of fields is generated from it
+pub use anachron_sweep_output::field_meanings;
+
+/// Selects metrics, computes them for a single run, and formats their values.
+pub mod metrics {
+    pub use anachron_experiment::metrics::{CustomMetric, built_in_metrics};
+    pub use anachron_sweep::measure::{select, sums_of_run};
+    pub use anachron_sweep_output::metrics::{Estimate, Statistic, Unit, describe_max_wait, format, to_json};
+}

@@ -27,9 +27,9 @@ pub mod run {
     pub use anachron_experiment::metrics::MetricValue;
     pub use anachron_experiment::reproduce::Bound;
     pub use anachron_experiment::shrink::Failure;
-    pub use anachron_experiment::sweep::SameRun;
     pub use anachron_experiment::watch::InvariantViolation;
     pub use anachron_experiment::watch::metrics::{Side, TraceMetrics};
+    pub use anachron_findings::SameRun;
     pub use anachron_sim::{Ending, FinalState, ProbeResults, Run, Statistics};
 }
 

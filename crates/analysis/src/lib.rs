@@ -3,7 +3,7 @@
 //! This crate is internal to Anachron, and may change in any release. Programs should depend on `anachron`.
 //!
 //! ```text
-//! ScenarioRun ─▶ replays ─▶ cause, failure, notices ─▶ `run-output` (text, JSON Lines) and `page` (HTML, SVG)
+//! ScenarioRun ─▶ replays ─▶ cause, failure ─▶ `run-output` (text, JSON Lines) and `page` (HTML, SVG)
 //! ```
 //!
 //! The functions here may repeat a run, and the renderers cannot. The commands and the WebAssembly module both use this crate,
@@ -11,7 +11,6 @@
 
 pub mod fix;
 pub mod investigation;
-pub mod notices;
 mod replays;
 mod scenario_run;
 pub mod views;

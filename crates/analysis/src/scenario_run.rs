@@ -7,7 +7,7 @@
 
 use anachron_checker::explain::Explanation;
 use anachron_checker::{CheckOptions, VerdictKind};
-use anachron_experiment::assess::{DRILL, Evidence, Finding, Kind, Unanswered};
+use anachron_experiment::assess::{DRILL, Evidence, Finding, Kind, Unanswered, find_unanswered};
 use anachron_experiment::campaign::incomplete_after_healing;
 use anachron_experiment::watch::InvariantViolation;
 use anachron_experiment::{Experiment, RunResult};
@@ -77,7 +77,7 @@ impl<'a> ScenarioRun<'a> {
         if self.trial.verdict_kind() != VerdictKind::Linearizable || history.is_vacuous() {
             return Unanswered::default();
         }
-        Unanswered::find(&Experiment::new, self.scenario, self.variant, history)
+        find_unanswered(&Experiment::new, self.scenario, self.variant, history)
     }
 
     /// Returns a panic, or else the first invariant violation.

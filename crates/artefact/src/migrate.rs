@@ -113,7 +113,7 @@ pub(super) fn missing_generator_of_input(command: &Command, root: &Path) -> Resu
     }
     let inputs = command.inputs(root)?;
     let mut files = inputs.iter().filter_map(|name| Results::open_header(&root.join(name)).ok().flatten());
-    Ok(files.find_map(|file| match file.ensure_generator() {
+    Ok(files.find_map(|file| match sweeps::ensure_generator(&file) {
         Err(sweeps::Error::Scenario(scenarios::Error::Generator(missing))) => {
             Some(missing.description().to_owned())
         }

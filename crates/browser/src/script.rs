@@ -6,7 +6,7 @@
 
 use anachron_analysis::fix::{Fix, SUGGESTED_STRATEGIES, is_fixed_by};
 use anachron_analysis::views::{self, MAX_NODES, MAX_STEPS};
-use anachron_analysis::{ScenarioRun, node_names, notices, tested_cause};
+use anachron_analysis::{ScenarioRun, node_names, tested_cause};
 use anachron_checker::VerdictKind;
 use anachron_experiment::{Coverage, Experiment};
 use anachron_page::data::violation_headline;
@@ -15,7 +15,7 @@ use anachron_report::Style;
 use anachron_report::notice::{Account, Level};
 use anachron_report::script::{add_findings, qualification, steps_text};
 use anachron_report::text::paragraph;
-use anachron_run_output::{Comparison, script_cause_text};
+use anachron_run_output::{Comparison, notices, script_cause_text};
 use anachron_scenario::{Scenario, ScenarioError, Script, Strategy, Variant};
 use anachron_strategies::{Declared, built_in_strategies};
 use anachron_trace::StepProblem;

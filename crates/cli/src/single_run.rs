@@ -6,7 +6,7 @@ use std::io::Read as _;
 use std::path::Path;
 
 use anachron::scenarios::{Flags, Source};
-use anachron::sweeps::{Recorded, Results, Row};
+use anachron::sweeps::{self, Recorded, Results, Row};
 use anachron_report::Style;
 use anachron_report::notice::Notice;
 
@@ -87,7 +87,7 @@ impl SingleRun<'_> {
     /// Loads a run of a sweep file. A flag that the sweep has varied selects a row.
     fn load_saved(&self, path: &Path, output: &Output) -> Result<(Loaded, Option<u64>), CliError> {
         let all = Results::open(path)?;
-        all.ensure_generator()?;
+        sweeps::ensure_generator(&all)?;
         let first = all.rows().next().expect("a sweep has a row");
         let (mut flags, mut selectors) = self.flags.split(&|name| first.parameters().contains_key(name));
         let lists_strategies = !flags.strategies.is_empty();
@@ -131,7 +131,7 @@ impl SingleRun<'_> {
             let load =
                 |placement| saved::require(path, &all, "open a run of", (self.program, placement), output);
             let swept = load(Placement::BesideVariants).or_else(|_| load(Placement::Alone))?;
-            Loaded::of_row(row.source(&swept)?, row.variant(), self.program.to_program()?)
+            Loaded::of_row(sweeps::row_source(row, &swept)?, row.variant(), self.program.to_program()?)
         };
         let chaos = ChaosArg::new(row.chaos_version().is_some());
         Ok((loaded.select(self.overrides, &chaos, unswept, Some(seed), output)?, Some(seed)))
@@ -143,7 +143,7 @@ impl SingleRun<'_> {
         if let Some(program) = self.program.to_program()? {
             evaluator = program.evaluator(&evaluator, style)?;
         }
-        row.case_name(seed, &evaluator.context()).map(OsString::from).ok_or_else(|| {
+        sweeps::case_name(row, seed, &evaluator.context()).map(OsString::from).ok_or_else(|| {
             CliError::usage(format!("this executable cannot run the mode `{}`", row.label()))
                 .with_hint("use the one that ran the campaign, and repeat its `--bin` if it had one")
         })

@@ -7,7 +7,7 @@ use anachron::Variant;
 use anachron::scenarios::{self, Error, Flags, Source, Suggestion, replaced_options};
 pub(crate) use anachron::scenarios::{quote, quote_path};
 use anachron::strategy::StrategyEntry;
-use anachron::sweeps::Results;
+use anachron::sweeps::{self};
 use anachron_report::notice::Notice;
 use anachron_report::{Style, text};
 
@@ -32,7 +32,7 @@ fn open_with(name: &OsStr, table: &'static [StrategyEntry], output: &Output) -> 
     let style = output.style;
     if let Some(file) = sweep_file_of_copy(name.as_ref()) {
         let mut source =
-            Results::open_scenario_copy(file, table).map_err(|error| Error::Flag(error.to_string()))?;
+            sweeps::open_scenario_copy(file, table).map_err(|error| Error::Flag(error.to_string()))?;
         source.executable = executable(style);
         source.name = quote(name, style);
         return Ok(source);

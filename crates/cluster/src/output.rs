@@ -3,7 +3,6 @@
 use std::fmt::Write as _;
 use std::io::{self, Write};
 
-use anachron_analysis::notices;
 use anachron_checker::HistoryVerdict;
 use anachron_files::display_path;
 use anachron_history_check::check::{Model, Verdict};
@@ -15,6 +14,7 @@ use anachron_report::text::{paragraph, sanitize, truncate};
 use anachron_report::verdict::footer;
 use anachron_report::{CauseLine, NodeName, ReportInput, Style, jsonl};
 use anachron_run::{Status, warning_notices};
+use anachron_run_output::notices;
 use anachron_scenario::Scenario;
 use anachron_trace::EventKind;
 use anachron_vocabulary::{NodeId, VirtualTime};
@@ -387,7 +387,7 @@ impl ClusterRun {
         let fields = json!({
             "cluster": self.cluster.name(),
             "seed": self.seed,
-            "status": self.status().severity(),
+            "status": self.status(),
             "failure": self.finding_headline().or_else(|| self.nondeterminism()),
             "fingerprint": self.fingerprint().to_string(),
             "deterministic": is_deterministic,

@@ -224,7 +224,7 @@ impl ClusterRun {
     /// An otherwise passing run that attempted writes but had none acknowledged is [`Status::Empty`], as is a test that ends
     /// before its first fault.
     pub fn status(&self) -> Status {
-        Status::new(self.assess().severity())
+        self.assess().severity()
     }
 
     /// Returns the error that ended the test early, such as a client that exited with an error. The history up to that point

@@ -25,6 +25,13 @@ use std::ops::Range;
 
 use anachron_vocabulary::{Initial, NodeId, VirtualDuration, VirtualTime};
 
+/// The engine version, which covers the simulator, the strategies and the translation of a scenario into an
+/// environment. The same engine version, scenario, variant and seed always produce the same run.
+///
+/// This is the version of a scenario that names none. Later versions, up to [`LATEST_ENGINE`], change only the defaults of
+/// [`SimulationSettings`]. `crates/experiment/tests/engines/` holds the fingerprints.
+pub const ENGINE: u32 = 3;
+
 /// The newest engine version. Like a Rust edition, it selects only the defaults of [`SimulationSettings`].
 pub const LATEST_ENGINE: u32 = 4;
 

@@ -20,15 +20,14 @@ mod recovery;
 mod simulation;
 mod states;
 
-pub use crate::judge::{Expectation, Findings, Policy, Problem, Severity, judge};
 pub use crate::requirements::{Promised, Requirements};
-pub use crate::result::{
-    Assessment, DETERMINISM, Evidence, Excused, Finding, Kind, LINEARIZABILITY, TEST_ERROR, UNANSWERED,
-    Unanswered,
+pub use anachron_findings::{
+    Assessment, DETERMINISM, Evidence, Excused, Expectation, Finding, Findings, Kind, LINEARIZABILITY,
+    Policy, Problem, Severity, TEST_ERROR, UNANSWERED, Unanswered, judge,
 };
 pub use assessor::{AssessedRun, Assessor, Explain, Observed, Recording, Variants};
 pub use driver::{Retry, SeedSearch, Subject, assess_with_retry};
-pub use failures::unexpected_failures;
+pub use failures::{find_unanswered, unexpected_failures};
 pub(crate) use members::{removed_nodes, removes};
 pub use promised::DRILL;
 pub(crate) use promised::{Backlog, failed_drill};

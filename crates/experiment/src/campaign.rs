@@ -11,7 +11,6 @@
 
 mod behavior;
 mod chaos;
-mod check;
 mod digest;
 mod focus;
 mod generator;
@@ -25,11 +24,12 @@ mod support;
 mod trial;
 mod workload;
 
+pub use anachron_findings::Cause;
+pub use anachron_findings::coverage::NamedSubjects;
 use anachron_scenario::{Scenario, Variant};
 use anachron_strategies::mode::options;
 use anachron_strategies::{Mode, StrategyEntry};
 pub use chaos::CHAOS_VERSION;
-pub use check::Cause;
 pub use digest::Digest;
 pub use generator::Generator;
 pub(crate) use id::CaseId;
@@ -41,7 +41,6 @@ pub use trial::ProgramTrial;
 
 pub use crate::Coverage;
 use crate::Experiment;
-pub use crate::coverage::NamedSubjects;
 pub use crate::requirements::incomplete_after_healing;
 
 /// Returns a mode's strategy options for a cluster of `nodes` nodes, as they appear in a scenario.

@@ -1,4 +1,4 @@
-//! Runs one scenario with a configured strategy, and decides whether the run passes. It also generates the scenarios of campaigns
+//! Runs one scenario with a configured strategy, and collects its findings. It also generates the scenarios of campaigns
 //! and `--chaos`, computes a run's metrics, and shrinks failures.
 //!
 //! This crate is internal to Anachron, and may change in any release. Programs should depend on `anachron`.
@@ -11,12 +11,11 @@
 //! |---|---|
 //! | Building an `Experiment`, and simulating it | `prepare.rs` and `run.rs` |
 //! | Running and assessing a seed | `assess/assessor.rs` |
-//! | What counts as a pass | `judge.rs` |
 //! | The findings of a strategy's run | `assess/simulation.rs` |
 //! | The requirements of a scenario's `checks` object | `requirements.rs`, and `assess/promised.rs`, which applies them |
-//! | The result of a run, and its assessment | `result.rs` |
+//! | The result of a simulated run | `result.rs` |
 //! | Retries, the order of seeds and the time budget | `assess/driver.rs` |
-//! | What runs have exercised | `coverage.rs` |
+//! | What a run is asked to exercise | `checklist.rs` and `requirements/agenda.rs` |
 //! | Random fault schedules | `swarm.rs` |
 //! | Turning a seed into a scenario | `campaign.rs` |
 //! | Generating a scenario by name, and the checks that the ID of an older file implies | `campaign/id.rs` and `campaign/migrate.rs` |
@@ -33,12 +32,11 @@
 pub mod assess;
 pub mod campaign;
 pub mod catalogue;
+mod checklist;
 pub mod cost;
-mod coverage;
 pub mod determinism;
 mod events;
 pub mod explore;
-mod judge;
 pub mod matrix;
 mod measurement;
 pub mod metrics;
@@ -56,9 +54,9 @@ pub mod sweep;
 mod workload;
 
 pub use anachron_budget::{check, clock, large_file, memory};
+pub use anachron_findings::coverage::{CUT_SHORT, Coverage, CoverageWarning, Miss, Request, intern};
 pub use anachron_monitor as watch;
 pub use anachron_replication::leaderless::footprint;
 pub use anachron_sim::{ENGINE, Ending, LATEST_ENGINE, PANIC_INVARIANT};
-pub use coverage::{CUT_SHORT, Coverage, CoverageWarning, Miss, Request, intern};
 pub use result::RunResult;
 pub use run::{Experiment, ExperimentError, find_anomaly};

@@ -13,7 +13,7 @@ use anachron_strategies::{
 };
 
 use crate::campaign::migrate::with_stated_checks;
-use crate::coverage::Checklist;
+use crate::checklist::checklist;
 use crate::measurement::Setup;
 use crate::requirements::{Requirements, Review, convergence};
 use crate::run::{check_options, find_anomaly, storm_limit};
@@ -127,7 +127,7 @@ impl Experiment {
             expect: variant.expect.clone(),
             known_failures: scenario.known_failures.get(&variant.name).cloned().unwrap_or_default(),
             is_case: scenario.checks.clone().is_some(),
-            checklist: Checklist::new(declared, scenario, variant),
+            checklist: checklist(declared, scenario, variant),
             review: Review::new(declared, scenario, variant),
             measurement: Setup::new(declared, scenario, variant),
             skipped_probes: needs_probes

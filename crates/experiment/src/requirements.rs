@@ -1,10 +1,12 @@
 //! Turns the `checks` that a scenario states into the requirements for its runs.
 
+pub(crate) mod agenda;
 pub(crate) mod convergence;
 mod probes;
 mod promised;
 mod review;
 
+use anachron_findings::Policy;
 use anachron_scenario::{Against, Check, Scenario, Variant};
 use anachron_strategies::{Declared, Mode, StrategyEntry};
 use anachron_vocabulary::VirtualTime;
@@ -15,8 +17,6 @@ pub(crate) use probes::{
 pub use promised::Promised;
 pub(crate) use promised::home;
 pub(crate) use review::{FAULT_MODEL, Review};
-
-use crate::judge::Policy;
 
 /// What a scenario that is checked against a mode requires of a run. Any other is held to linearizability and its `expect`.
 #[derive(Clone, Copy, Debug)]

@@ -1,20 +1,13 @@
 //! The result of a simulated run: its history, the verdict on that, and the findings of every check.
 
-mod assessment;
-mod evidence;
-
 use anachron_checker::explain::AnomalyKind;
 use anachron_checker::{HistoryVerdict, VerdictKind};
+use anachron_findings::{Assessment, Evidence, Finding, Findings, Problem};
 use anachron_history::ResponseStats;
 use anachron_monitor::metrics::TraceMetrics;
 use anachron_sim::{PANIC_INVARIANT, Run};
 use anachron_trace::Event;
-pub use assessment::{
-    Assessment, DETERMINISM, Excused, Finding, Kind, LINEARIZABILITY, TEST_ERROR, UNANSWERED,
-};
-pub use evidence::{Evidence, Unanswered};
 
-use crate::judge::{Findings, Problem};
 use crate::watch::InvariantViolation;
 use crate::workload::to_virtual_time;
 

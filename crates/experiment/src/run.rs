@@ -5,6 +5,7 @@ use std::sync::atomic::AtomicBool;
 
 use anachron_checker::explain::AnomalyKind;
 use anachron_checker::{CheckOptions, Model};
+use anachron_findings::coverage::{Checklist, Coverage, NamedSubjects};
 use anachron_monitor::RunObserver;
 use anachron_monitor::metrics::{MetricsCollector, TraceMetrics};
 use anachron_scenario::{Endpoint, Expectation, Scenario, Variant};
@@ -14,7 +15,6 @@ use anachron_strategies::{Mode, OptionError, Strategy, StrategyEntry, did_you_me
 use anachron_trace::{BoundedRecorder, NoopObserver};
 use anachron_vocabulary::{VirtualDuration, VirtualTime};
 
-use crate::coverage::{Checklist, Coverage, NamedSubjects};
 use crate::measurement::{CustomMetric, Setup};
 use crate::requirements::{Requirements, Review};
 use crate::watch::{InvariantMonitor, InvariantViolation};
@@ -251,9 +251,7 @@ impl Experiment {
 
     /// Declares that this is not the strategy whose outcomes a script states, so that a difference is no failure.
     pub fn waive_stated_outcomes(&mut self) {
-        if let Some(steps) = &mut self.checklist.steps {
-            steps.has_own_strategy = false;
-        }
+        self.checklist.waive_stated_outcomes();
     }
 
     /// Returns the user's faults, commands and injected bugs. A bug has no effect only if it `can_act` in no drawn scenario.

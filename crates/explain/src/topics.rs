@@ -1,7 +1,8 @@
 //! Explanations of anomalies, glossary terms, invariants and metrics.
 
 use anachron_checker::explain::AnomalyKind;
-use anachron_experiment::metrics::{MetricDoc, built_in_metrics, distribution_name};
+use anachron_experiment::metrics::{MetricDoc, built_in_metrics};
+use anachron_findings::metrics::distribution_name;
 use anachron_monitor::invariant_title;
 use anachron_report::text::{self, paragraph};
 use anachron_report::{Style, jsonl};

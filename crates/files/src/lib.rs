@@ -17,6 +17,7 @@ pub mod marks;
 mod ownership;
 mod resolve;
 pub mod sha256;
+pub mod shell;
 mod temp_file;
 pub mod text_file;
 

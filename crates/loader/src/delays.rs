@@ -8,18 +8,14 @@
 //! comments are ignored. The inlined list spans as many lines as the reference that it replaces, so that line numbers
 //! in errors stay correct.
 
-use std::collections::BTreeMap;
 use std::path::Path;
 use std::sync::{Mutex, PoisonError};
 
 use anachron_scenario::{Change, parse_duration, strip_comments};
 use serde_json::{Value as Json, json};
 
-use super::Error;
 use super::overrides::dotted;
-
-/// The contents of some delay files, by the name with which an override refers to each.
-pub type Delays = BTreeMap<String, Vec<String>>;
+use super::{Delays, Error};
 
 /// The source of the delays that overrides name.
 pub enum DelayFiles {

@@ -6,24 +6,14 @@
 use std::sync::Arc;
 
 use anachron_report::number::thousands;
-use serde::{Deserialize, Serialize};
 use serde_json::Value as Json;
 
 use super::conflicts::erases;
 use super::overrides::{in_file_syntax, varied_change};
-use super::{Change, Error, Flags, Source};
+use super::{Change, Error, FlagList, Flags, Source};
 
 /// The maximum number of combinations, each of which holds a whole scenario.
 const MAX_COMBINATIONS: usize = 1_000;
-
-/// A flag with several values.
-#[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
-pub struct FlagList {
-    /// The name of the flag, without its dashes.
-    pub flag: String,
-    /// The values. Numbers are not quoted.
-    pub values: Vec<Json>,
-}
 
 #[derive(Default)]
 pub(super) struct FlagLists {

@@ -9,7 +9,7 @@ use std::fmt;
 
 use anachron_environment::Workload;
 use anachron_report::Style;
-use anachron_scenario::{Change, Document, LATEST_ENGINE, parse_duration};
+use anachron_scenario::{Change, Document, LATEST_ENGINE, parse_duration, path_of_flag, without_percent};
 use anachron_strategies::StrategyEntry;
 use anachron_strategies::description::Purpose;
 use anachron_strategies::mode::{Cluster, Crashes};
@@ -215,18 +215,19 @@ impl Flags {
     pub(super) fn fields(&self) -> [(&'static str, &'static str, Option<String>); 11] {
         let text = |number: Option<u32>| number.map(|number| number.to_string());
         [
-            ("nodes", "cluster.nodes", text(self.nodes.map(u32::from))),
-            ("clients", "clients.*.count", text(self.clients)),
-            ("operations", "clients.*.workload.operations", text(self.operations)),
-            ("keys", "clients.*.workload.keys", text(self.keys)),
-            ("model", "model", self.model_name().map(str::to_owned)),
-            ("duration", "duration", self.duration.clone()),
-            ("latency", "cluster.network.latency", self.latency.clone()),
-            ("jitter", "cluster.network.jitter", self.jitter.clone()),
-            ("loss", "cluster.network.drop", self.loss.as_deref().map(without_percent)),
-            ("clock-skew", "cluster.clock_skew", self.clock_skew.clone()),
-            ("clock-drift", "cluster.clock_drift_ppm", self.clock_drift.clone()),
+            ("nodes", text(self.nodes.map(u32::from))),
+            ("clients", text(self.clients)),
+            ("operations", text(self.operations)),
+            ("keys", text(self.keys)),
+            ("model", self.model_name().map(str::to_owned)),
+            ("duration", self.duration.clone()),
+            ("latency", self.latency.clone()),
+            ("jitter", self.jitter.clone()),
+            ("loss", self.loss.as_deref().map(without_percent)),
+            ("clock-skew", self.clock_skew.clone()),
+            ("clock-drift", self.clock_drift.clone()),
         ]
+        .map(|(flag, value)| (flag, path_of_flag(flag).expect("the flag sets a field"), value))
     }
 
     /// Sets one of the flags that can have a value for each row of a sweep, such as `nodes`.
@@ -257,22 +258,9 @@ impl Flags {
     /// Returns the path of the field that a short name such as `nodes` or `read-repair` probably means.
     pub fn path_of(name: &str, table: &[StrategyEntry]) -> Option<String> {
         let name = name.replace('-', "_");
-        let others = [
-            ("duplication", "cluster.network.duplicate"),
-            ("reordering", "cluster.network.reorder"),
-            ("client-timeout", "clients.*.timeout"),
-            ("think", "clients.*.workload.think_time"),
-            ("read-quorum", "strategy.options.r"),
-            ("write-quorum", "strategy.options.w"),
-            ("replication-factor", "strategy.options.n"),
-        ];
-        let mut known =
-            Self::default().fields().map(|(flag, path, _)| (flag, path)).into_iter().chain(others);
-        let found =
-            known.find(|(flag, path)| flag.replace('-', "_") == name || path.ends_with(&format!(".{name}")));
         let is_option = table.iter().flat_map(|entry| entry.options).any(|option| option.name == name);
-        found
-            .map(|(_, path)| path.to_owned())
+        path_of_flag(&name)
+            .map(str::to_owned)
             .or_else(|| is_option.then(|| format!("strategy.options.{name}")))
     }
 
@@ -387,12 +375,6 @@ fn is_lock_model(name: &str) -> bool {
 /// Converts a name to kebab-case.
 fn normalize(name: &str) -> String {
     name.trim().to_lowercase().replace(['_', ' '], "-")
-}
-
-/// Converts a percentage to a decimal, and leaves any other text as it is.
-pub(super) fn without_percent(text: &str) -> String {
-    let percent = text.strip_suffix('%').and_then(|number| format!("{number}e-2").parse::<f64>().ok());
-    percent.map_or_else(|| text.to_owned(), |probability| probability.to_string())
 }
 
 /// Converts the value of `--clock-drift` to parts per million.

@@ -38,18 +38,19 @@ mod error;
 mod flag_lists;
 mod flags;
 mod names;
-mod number;
 mod operator;
 mod overrides;
 mod program;
 pub(crate) mod scripts;
-mod shell;
 mod source;
 
 pub use anachron_experiment::campaign::CHAOS_VERSION;
+pub use anachron_files::shell::{quote, quote_path, split_quoted, split_words};
 #[doc(hidden)] // only for `anachron-cli`
 pub use anachron_scenario::counts;
-pub use anachron_scenario::{Change, ExpectedVerdict, ScenarioError, parse_duration};
+pub use anachron_scenario::{
+    Change, Delays, ExpectedVerdict, FlagList, Number, ScenarioError, closest, did_you_mean, parse_duration,
+};
 use anachron_scenario::{Scenario, ScenarioErrors};
 pub use built_in::LECTURE_THEME;
 pub use built_in::built_in_sources_matching;
@@ -62,14 +63,13 @@ pub use chaos::named_assumptions;
 pub use chaos::undrawable;
 pub use conflicts::ensure_independent;
 pub use conflicts::overridden_flags;
-pub use delays::{Delays, delay_files};
+pub use delays::delay_files;
 pub use directory::{check_extension, is_path, scenario_files};
 pub use error::{Error, Suggestion};
-pub use flag_lists::{FlagList, is_list_overridden, side_effects_of_flag, source_of_flag_lists};
+pub use flag_lists::{is_list_overridden, side_effects_of_flag, source_of_flag_lists};
 pub use flags::possible_modes;
 pub use flags::{Flags, replaced_options};
-pub use names::{closest, did_you_mean, name_after_file, related};
-pub use number::Number;
+pub use names::{name_after_file, related};
 pub use operator::failover_hint;
 pub use operator::missing_promotion;
 pub use operator::without_operator_of_flags;
@@ -79,9 +79,6 @@ pub use overrides::varied_change;
 pub use overrides::{changeable_fields, varies_program_argument};
 pub use program::PROGRAM_STRATEGY;
 pub use program::ProgramInfo;
-pub use shell::split_quoted;
-pub use shell::split_words;
-pub use shell::{quote, quote_path};
 pub use source::strategy_warning;
 pub use source::{Source, ensure_memory};
 

@@ -2,10 +2,10 @@
 
 use std::fmt::Write as _;
 
-use anachron_scenario::{Change, Document, Scenario, ScenarioError, Variant};
+use anachron_scenario::{Change, Document, Scenario, ScenarioError, Variant, without_percent};
 use serde_json::{Value as Json, json};
 
-use super::flags::{drift_ppm, without_percent};
+use super::flags::drift_ppm;
 use super::program::program_option_path;
 use super::{Error, Flags, Number, PROGRAM_STRATEGY, Source, delays};
 

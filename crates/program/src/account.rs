@@ -1,10 +1,10 @@
 //! Accounts for the faults that a test lists, and collects the warnings of a run for its sweep.
 
-use anachron_analysis::notices;
 use anachron_experiment::assess::Policy;
 use anachron_experiment::{Coverage, Miss, Request};
 use anachron_report::notice::{Notice, Shown};
 use anachron_run::{Status, warning_notices};
+use anachron_run_output::notices;
 use anachron_sim::Fault;
 use anachron_vocabulary::Outcome;
 
@@ -32,7 +32,7 @@ impl TestRun<'_> {
 
     /// Returns the run's findings, warnings and notes.
     pub fn notices(&self) -> Vec<Notice> {
-        let mut found = notices::of_findings(&self.assessment, self.status().severity(), None);
+        let mut found = notices::of_findings(&self.assessment, self.status(), None);
         let in_text = self.warnings().into_iter().map(|text| Notice::warning("doubtful-program", text));
         found.extend(in_text.map(|notice| notice.shown(Shown::InResult)));
 

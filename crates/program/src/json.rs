@@ -48,7 +48,7 @@ impl TestRun<'_> {
             "runs": runs, "verdict": verdict, "broken": violations, "findings": findings,
             "operations": self.history().records.len(), "messages": self.shared_state.messages_between_nodes(),
             "fingerprint": self.fingerprint().to_string(), "replay": replay,
-            "status": self.status().severity(), "failures": failures, "warnings": self.warnings(),
+            "status": self.status(), "failures": failures, "warnings": self.warnings(),
             "undecided": self.undecided_reason(), "successful": self.success_count(),
             "unsent": self.unsent_operations, "anomaly": self.anomaly(),
             "net": { "all": counts(net.all), "clients": counts(net.clients), "servers": counts(net.servers) },

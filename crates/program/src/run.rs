@@ -331,7 +331,7 @@ impl<'a> TestRun<'a> {
     /// Returns the overall result. A protocol error, a liveness failure or low availability is a
     /// [`Status::Failure`], unless the history also has a violation.
     pub fn status(&self) -> Status {
-        Status::new(self.assessment.severity())
+        self.assessment.severity()
     }
 
     /// Returns the label by which a search groups the run, if it has failed.

@@ -12,6 +12,7 @@
 mod comparison;
 mod input;
 mod json;
+pub mod notices;
 mod operations;
 mod script;
 mod statistics;

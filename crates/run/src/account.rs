@@ -5,12 +5,12 @@
 //!   ─▶ failure `unmet-expectation`: expected `not-linearizable`, but the verdict is `linearizable`
 //! ```
 
-use anachron_analysis::notices;
 use anachron_experiment::assess::{Expectation, LINEARIZABILITY, Policy, Severity};
 use anachron_experiment::{Coverage, CoverageWarning};
 use anachron_history_check::check::{AnomalyKind, VerdictKind};
 use anachron_report::Style;
 use anachron_report::notice::{Account, Failure, Level, Notice, Shown, Subject};
+use anachron_run_output::notices;
 use anachron_vocabulary::VirtualTime;
 
 use super::coverage::coverage_notes;

@@ -2,10 +2,10 @@
 
 use std::sync::atomic::AtomicBool;
 
-use anachron_analysis::notices;
 use anachron_experiment::{Ending, RunResult};
 use anachron_loader::Source;
 use anachron_report::notice::{Level, Notice};
+use anachron_run_output::notices;
 use anachron_scenario::Variant;
 
 use super::{Report, Status};

@@ -1,12 +1,14 @@
 //! Gathers the fields of the `run` record, which ends the JSON Lines output of a run.
 
+use anachron_experiment::RunResult;
 use anachron_experiment::assess::Finding;
+use anachron_findings::UNANSWERED;
+use anachron_findings::records::failure_json;
 use anachron_report::jsonl;
 use anachron_vocabulary::{Outcome, VirtualTime};
-use serde_json::json;
+use serde_json::{Value as Json, json};
 
 use super::{Report, analysis};
-use crate::records::run_failures_json;
 
 /// Implements [`Report::json_summary`].
 pub(super) fn json_summary(report: &Report<'_>) -> String {
@@ -42,4 +44,10 @@ pub(super) fn json_summary(report: &Report<'_>) -> String {
         extra_fields["excused"] = result.assessment.excused().into();
     }
     jsonl::run(&summary, extra_fields)
+}
+
+/// Returns the field `troubles` of a `run` record. Unlike the record of a sweep's seed, it includes the unanswered clients.
+fn run_failures_json(result: &RunResult) -> Vec<Json> {
+    let unanswered = result.assessment.findings().iter().filter(|finding| finding.rule == UNANSWERED);
+    result.failures().iter().chain(unanswered).map(failure_json).collect()
 }

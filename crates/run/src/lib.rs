@@ -27,7 +27,6 @@ mod json;
 mod nearby;
 mod notes;
 mod promise;
-pub mod records;
 mod report;
 pub mod rules;
 mod shrink;
@@ -45,6 +44,7 @@ use anachron_experiment::shrink::{Settings, Shrinker};
 pub use anachron_experiment::shrink::{ShrinkError, Shrunk, Size};
 pub use anachron_experiment::{Coverage, CoverageWarning};
 use anachron_experiment::{Ending, Experiment, RunResult};
+pub use anachron_findings::Severity as Status;
 use anachron_history_check::check::Limits;
 use anachron_history_check::check::analysis::Deadline;
 use anachron_loader as scenarios;
@@ -57,10 +57,10 @@ use anachron_trace::{MAX_EVENTS, TraceLimits};
 use anachron_vocabulary::{CaptionSegment, OperationFact, Placeholder};
 pub use coverage::differs;
 pub use html::Html;
-pub use report::{Report, Status};
+pub use report::Report;
 pub use shrink::{Reduction, ShrinkOptions};
 
-pub use crate::records::failures_json;
+pub use anachron_findings::records::failures_json;
 
 /// The maximum number of events in a short trace. No built-in scenario produces this many.
 const SHORT_TRACE_EVENTS: usize = 20_000;

@@ -28,49 +28,8 @@ use anachron_vocabulary::VirtualTime;
 
 use super::example::{self, Example};
 use super::failure::{explained_failure, leading_failure, with_evidence};
-use super::{Advice, Error, Html, Layout, Runner, account, advice, analysis, html, json};
+use super::{Advice, Error, Html, Layout, Runner, Status, account, advice, analysis, html, json};
 use crate::simulation::Run;
-
-/// The overall result of a run. Only [`Pass`](Self::Pass) is a success.
-#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
-pub enum Status {
-    /// The history has the expected verdict. If it is linearizable, no other check failed either.
-    Pass,
-    /// The history violates its consistency model, its verdict or anomaly is not the expected one, or a script has
-    /// a false statement.
-    Violation,
-    /// An invariant, liveness, availability or convergence check failed, and the history shows no violation.
-    /// Also covers a replica that panics in a run whose violation was expected.
-    Failure,
-    /// The checker reached no verdict, or the run stopped at its step limit.
-    Undecided,
-    /// No operation succeeded, so there is nothing to check. Also covers a cluster run in which no write succeeded.
-    Empty,
-}
-
-impl Status {
-    /// Returns the status of a run with this severity.
-    pub fn new(severity: Severity) -> Self {
-        match severity {
-            Severity::Pass => Self::Pass,
-            Severity::Empty => Self::Empty,
-            Severity::Undecided => Self::Undecided,
-            Severity::Failure => Self::Failure,
-            Severity::Violation => Self::Violation,
-        }
-    }
-
-    /// Returns the status in a form that can be aggregated.
-    pub fn severity(self) -> Severity {
-        match self {
-            Self::Pass => Severity::Pass,
-            Self::Empty => Severity::Empty,
-            Self::Undecided => Severity::Undecided,
-            Self::Failure => Severity::Failure,
-            Self::Violation => Severity::Violation,
-        }
-    }
-}
 
 /// A finished run with its verdict and explanation. `Display` prints it as `anachron run` does.
 ///
@@ -158,7 +117,7 @@ impl<'a> Report<'a> {
 
     pub(super) fn status_under(&self, policy: Policy) -> Status {
         let of_coverage = judge(&Findings::of(self.coverage.problems()), policy);
-        Status::new(self.severity_of_findings(policy).max(of_coverage))
+        self.severity_of_findings(policy).max(of_coverage)
     }
 
     pub(super) fn severity_of_findings(&self, policy: Policy) -> Severity {

@@ -39,9 +39,11 @@ mod cluster;
 pub mod counts;
 mod document;
 mod error;
+mod flags;
 mod json;
 pub mod migrate;
 mod model;
+mod number;
 mod path;
 mod quantity;
 mod raw;
@@ -70,15 +72,17 @@ pub use claims::Claims;
 pub use cluster::{Cluster, LinkChange, Network};
 pub use document::Document;
 pub use error::{ScenarioError, ScenarioErrors};
+pub use flags::{Delays, FlagList, path_of_flag};
 pub use json::strip_comments;
 pub use model::Model;
+pub use number::{Number, without_percent};
 pub use quantity::{Fraction, parse_duration};
 pub use regions::{PublishedTable, Regions};
 pub use scenario::{InPractice, Presets, Recovery, Scenario};
 pub use serialize::WriteError;
 pub use serialize::layout::format_file;
 pub use simulation::{Measurement, SimulationOverrides};
-pub use suggest::nearest;
+pub use suggest::{closest, did_you_mean, nearest};
 pub use variant::{
     Available, Bounds, Completes, Expectation, ExpectedLevel, ExpectedVerdict, Occurs, Quantity, SeedRange,
     Strategy, Variant,

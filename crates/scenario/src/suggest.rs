@@ -22,6 +22,22 @@ pub fn nearest<'a>(word: &str, candidates: impl IntoIterator<Item = &'a str>) ->
         .map(|(_, candidate)| candidate)
 }
 
+/// Returns the candidate of which `name` is a likely misspelling. Failing that, returns the first candidate that contains
+/// `name`, provided that `name` is longer than three bytes.
+pub fn closest<'a>(name: &str, candidates: &[&'a str]) -> Option<&'a str> {
+    let containing =
+        || candidates.iter().copied().find(|candidate| name.len() > 3 && candidate.contains(name));
+    nearest(name, candidates.iter().copied()).or_else(containing)
+}
+
+/// Returns a "did you mean" hint to append to an error message, including its leading line feed. Returns an empty
+/// string if no candidate is close to `name`.
+pub fn did_you_mean(name: &str, candidates: &[impl AsRef<str>]) -> String {
+    let candidates: Vec<&str> = candidates.iter().map(AsRef::as_ref).collect();
+    closest(name, &candidates)
+        .map_or_else(String::new, |suggestion| format!("\nhint: did you mean `{suggestion}`?"))
+}
+
 /// Formats alternatives as `` `a`, `b` or `c` ``.
 pub(crate) fn join_or<'a>(words: impl IntoIterator<Item = &'a str>) -> String {
     join(words, "or")

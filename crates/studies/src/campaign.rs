@@ -13,9 +13,9 @@ use anachron_checker::VerdictKind;
 use anachron_experiment::assess::{Kind, Severity};
 use anachron_experiment::campaign::{Cause, Coverage, Digest, Generator, Runner};
 use anachron_experiment::shrink::{ShrinkError, Size};
+use anachron_findings::records::ModeRun;
 use anachron_loader::PROGRAM_STRATEGY;
 use anachron_report::notice::Notice;
-use anachron_run::records::ModeRun;
 use anachron_strategies::{Mode, StrategyEntry};
 use anachron_sweep as sweeps;
 use anachron_sweep::{Entry, ModeSettings, Results, Row, SmallCase, Sweep};
@@ -178,8 +178,10 @@ impl Evaluator<'_> {
             }
         }
 
-        let mut totals =
-            sweep.results().keeping_rows(&(0..tested.len()).collect::<Vec<_>>(), &[]).map_err(sweep_error)?;
+        let mut totals = sweep
+            .results()
+            .keeping_rows(&(0..tested.len()).collect::<Vec<_>>(), &[])
+            .map_err(|error| sweep_error(error.into()))?;
         totals.shows_modes = true;
         totals.set_replay_commands(replays.into_iter());
         let is_complete = !self.is_interrupted() && !totals.is_interrupted();
@@ -318,7 +320,7 @@ impl ModeResult {
 impl CampaignResults {
     /// Returns the overall result. Any failed run gives [`Status::Violation`], even if its history is consistent.
     pub fn status(&self) -> Status {
-        match self.totals.as_ref().map_or(Severity::Empty, Results::severity) {
+        match self.totals.as_ref().map_or(Severity::Empty, Results::status) {
             _ if !self.is_complete => Status::Interrupted,
             Severity::Violation | Severity::Failure => Status::Violation,
             Severity::Undecided => Status::Undecided,

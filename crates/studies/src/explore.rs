@@ -2,7 +2,6 @@
 
 use std::time::Instant;
 
-use anachron_analysis::notices;
 use anachron_checker::explain::AnomalyKind;
 use anachron_experiment::explore::{self, Outcome, Progress, Report, Scope, Start, Violation};
 use anachron_loader::Source;
@@ -10,6 +9,7 @@ use anachron_monitor::invariant_title;
 use anachron_report::notice::{Account, Notice, Shown, Subject};
 use anachron_report::number::count;
 use anachron_report::{Style, jsonl, text};
+use anachron_run_output::notices;
 use anachron_scenario::{Scenario, Variant};
 use anachron_vocabulary::VirtualDuration;
 use serde_json::json;

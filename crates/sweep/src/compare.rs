@@ -8,78 +8,35 @@ use std::sync::LazyLock;
 use anachron_experiment::metrics::statistic_names;
 use anachron_experiment::{Experiment, campaign};
 use anachron_loader::Source;
-use anachron_report::notice::{Account, Failure, Level, Notice};
-use anachron_report::number::count;
-use anachron_report::plot::{Chart, Panel, Plot, svg};
 use anachron_scenario::{Change, Model};
 use anachron_strategies::mode::{Cluster, Object};
 use anachron_strategies::{Mode, StrategyEntry, modes_in};
+use anachron_sweep_output::grouping::group;
+use anachron_sweep_output::header::Case;
 
+use super::describe::header_of_scenario;
 use super::fixed::FixedRow;
-use super::header::{Case, Header};
-use super::plot::{display_estimate, distortion_note};
-use super::{Error, Limits, Options, Results, Row, Sweep};
-use crate::grouping::group;
+use super::{ComparedMode, Comparison, Error, Limits, Options, Sweep};
 
-/// The titles of [`Comparison::METRICS`] in the plot.
-const TITLES: [&str; 6] = [
-    "median read (ms)",
-    "median write (ms)",
-    "messages per operation",
-    "availability (%)",
-    "minority availability (%)",
-    "stale reads (%)",
-];
-
-/// A sweep in which strategy modes replace the scenario's variants. The cluster, clients, faults and operator commands stay the
-/// same, except for the [`overrides`](Self::overrides).
-#[derive(Clone)]
-#[non_exhaustive]
-pub struct Comparison {
-    /// The mode of each row of the sweep.
-    pub modes: Vec<&'static Mode>,
-    /// The modes that cannot run the scenario, each with the reason.
-    pub skipped: Vec<(&'static str, String)>,
-    /// Each unavoidable change to the scenario, with the modes that need it.
-    pub overrides: Vec<(String, Vec<&'static str>)>,
-}
-
-impl Comparison {
-    /// The statistics that are compared.
-    pub(crate) const METRICS: [&str; 6] = [
-        "latency.read.ok.p50",
-        "latency.write.ok.p50",
-        "messages",
-        "completed",
-        "completed.minority",
-        "stale-reads",
-    ];
-
-    /// The meaning of the mark in a [`marked_name`](Self::marked_name).
-    pub(super) const MARK_LEGEND: &str = "a mode that is marked with * has not exercised the whole scenario, so its figures may not be comparable";
-
-    /// Returns the name of a row's mode, with a mark if it has a warning.
-    pub(super) fn marked_name(row: Row<'_>) -> String {
-        row.variant().to_owned() + if row.coverage().warnings().is_empty() { "" } else { "*" }
-    }
-
+impl Sweep {
     /// Plans a comparison of the named modes. A strategy's name stands for all its modes.
     /// If `modes` is empty, all modes that replicate registers are compared.
     ///
     /// # Errors
     /// Fails if a mode is unknown, if there are no seeds, if the scenario's model is neither a register nor a key-value
     /// store, or if no mode can run the scenario.
-    pub fn plan(
+    pub fn comparing(
         source: &Source,
         modes: &[String],
         seeds: Range<u64>,
         limits: Limits,
-    ) -> Result<(Self, Sweep), Error> {
-        let mut header = Header::new(source, &Options { seeds: Some(seeds), ..Options::default() }, None)?;
+    ) -> Result<(Comparison, Self), Error> {
+        let mut header =
+            header_of_scenario(source, &Options { seeds: Some(seeds), ..Options::default() }, None)?;
         if !matches!(source.scenario.model, Model::Register | Model::CasRegister | Model::KeyValue) {
             return Err(Error::UnsupportedModel(source.scenario.model));
         }
-        let mut comparison = Self { modes: Vec::new(), skipped: Vec::new(), overrides: Vec::new() };
+        let mut comparison = Comparison::default();
         let mut experiments = Vec::new();
         let mut all_overrides = Vec::new();
         for (strategy, mode) in select_modes(source.strategies, modes)? {
@@ -87,7 +44,11 @@ impl Comparison {
             match build_experiment(source, &changes) {
                 Ok(experiment) => {
                     experiments.push(experiment);
-                    comparison.modes.push(mode);
+                    comparison.modes.push(ComparedMode {
+                        name: mode.name,
+                        guarantee: mode.promise.label(),
+                        is_linearizable: mode.is_linearizable(),
+                    });
                     all_overrides.extend(overrides.into_iter().map(|change| (change, mode.name)));
                 }
                 Err(reason) => comparison.skipped.push((mode.name, reason)),
@@ -98,9 +59,9 @@ impl Comparison {
             return Err(Error::NoModes { scenario: source.name.clone(), skipped: comparison.skipped });
         };
         header.titles.clear();
-        header.metrics = Self::METRICS.map(str::to_owned).into();
+        header.metrics = Comparison::METRICS.map(str::to_owned).into();
         header.statistics = statistic_names(first, &header.metrics);
-        let case = |mode: &&Mode| Case::new(mode.name);
+        let case = |mode: &ComparedMode| Case::new(mode.name);
         header.cases = comparison.modes.iter().map(case).collect();
         let mut rows = Vec::new();
         for ((source, mut experiment), case) in experiments.into_iter().zip(&header.cases) {
@@ -109,63 +70,7 @@ impl Comparison {
             experiment.waive_stated_outcomes();
             rows.push(FixedRow { compares_variants: false, ..FixedRow::new(source, variant, experiment) });
         }
-        Ok((comparison, Sweep::from_rows(header, rows, limits)?))
-    }
-
-    /// Returns the account of this comparison's sweep. Violations are among its results, so only a panic or the step
-    /// limit fails it: those end a run early, and so distort the metrics.
-    pub fn account(&self, results: &Results, is_strict: bool) -> Account {
-        let mut account = results.account(is_strict);
-        for (row, subject) in results.rows().zip(&mut account.subjects) {
-            let warnings = row.coverage_warnings();
-            for notice in &mut subject.notices {
-                if warnings.iter().all(|warning| warning.code != notice.code) {
-                    notice.level = Level::Note;
-                }
-            }
-            if let Some((seed, message)) = row.first_panic() {
-                let text = format!("`{}` failed with seed {seed}: {message}", row.variant());
-                subject.notices.insert(0, Notice::failure(Failure::Run, "panic", text));
-            }
-        }
-        for (change, modes) in &self.overrides {
-            let text = format!("{}: {change}", modes.join(", "));
-            account.notices.push(Notice::note("adapted-scenario", text));
-        }
-        account
-    }
-
-    /// Plots the results of this comparison's sweep.
-    pub fn to_svg(&self, results: &Results) -> String {
-        let statistics: Vec<_> = results.rows().map(Row::displayed_statistics).collect();
-        let columns = Self::METRICS.into_iter().zip(TITLES).map(|(name, title)| {
-            let values = statistics
-                .iter()
-                .map(|row| row.iter().find(|statistic| statistic.name == name).map(display_estimate));
-            (title.to_owned(), values.collect())
-        });
-        let names = self
-            .modes
-            .iter()
-            .zip(results.rows())
-            .map(|(mode, row)| (Self::marked_name(row), usize::from(!mode.is_linearizable())));
-        let chart = Chart::Rows { names: names.collect(), columns: columns.collect() };
-        let seeds = results.seeds();
-        let caveat = if results.is_fully_exercised() {
-            String::new()
-        } else {
-            format!(" However, {}.", Self::MARK_LEGEND)
-        };
-        let caveat = distortion_note(results).into_iter().fold(caveat, |caveat, note| caveat + " " + &note);
-        svg(&Plot {
-            title: format!("The cost of linearizability: {}", results.scenario()),
-            notes: vec![format!(
-                "Circles are linearizable modes, and squares have weaker guarantees. Every mode runs the same operations and \
-                 faults ({}). Intervals show 95% confidence.{caveat}",
-                count(seeds.end - seeds.start, "seed")
-            )],
-            panels: vec![Panel { title: String::new(), chart }],
-        })
+        Ok((comparison, Self::from_rows(header, rows, limits)?))
     }
 }
 

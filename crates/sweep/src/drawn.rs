@@ -3,9 +3,7 @@
 use std::sync::OnceLock;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use anachron_experiment::assess::{
-    AssessedRun, Assessment, Assessor, Finding, Kind, Policy, Recording, Severity,
-};
+use anachron_experiment::assess::{Assessor, Recording};
 use anachron_experiment::campaign::{Case, NamedSubjects, Runner};
 use anachron_experiment::shrink::{Settings, ShrinkError, Size, declare_results};
 use anachron_loader as scenarios;
@@ -14,11 +12,10 @@ use anachron_scenario::Check;
 use anachron_strategies::{Mode, StrategyEntry};
 use anachron_trace::Fingerprint;
 
-use super::entry::Ending;
 use super::fixed::FixedRow;
 use super::modes::{self, ModeSettings};
 use super::rows::{RunSettings, SmallCase};
-use super::tally::BROKEN_GUARANTEE;
+use super::simulated::{entry_of_drawn, entry_of_mode};
 use super::{Entry, Error, Row};
 use crate::context::StrategyMode;
 
@@ -96,11 +93,11 @@ impl DrawnRow {
         }
 
         let Origin::Scenario { named, .. } = &self.origin else {
-            let mut entry = Entry::of_mode(&case, seed, &run, settings.policy);
+            let mut entry = entry_of_mode(&case, seed, &run, settings.policy);
             modes::add_gaps(&mut entry, &self.runner, &case);
             return Some(entry);
         };
-        let mut entry = Entry::of_drawn(seed, &run, settings.policy);
+        let mut entry = entry_of_drawn(seed, &run, settings.policy);
         if let Ok(run) = run {
             named.add_to(&mut entry.coverage, &run.observed.account);
             entry.counts.extend(entry.coverage.states());
@@ -153,42 +150,6 @@ impl DrawnRow {
         Ok(broken
             .or(example)
             .map(|(seed, fingerprint)| source.chaos_replay_command(variant, seed, fingerprint)))
-    }
-}
-
-impl Entry {
-    /// Creates the entry of a drawn scenario's run, or of the panic that has aborted it.
-    pub(super) fn of_drawn(seed: u64, run: &Result<AssessedRun, Assessment>, policy: Policy) -> Self {
-        let mut entry = match run {
-            Ok(run) => Self::of_drawn_run(run, policy),
-            Err(panic) => Self::new(seed, Fingerprint(0), panic),
-        };
-        entry.counts.push((BROKEN_GUARANTEE, entry.cause.is_some().into()));
-        entry
-    }
-
-    fn of_drawn_run(run: &AssessedRun, policy: Policy) -> Self {
-        let assessment = &run.result.assessment;
-        let entry = Self::of_run(run, policy, false);
-
-        // Replicas that differ, or recover late, are counted only if the configuration promises otherwise.
-        let ending = Ending {
-            has_converged: entry.ending.has_converged.map(|_| assessment.find(Kind::Divergence).is_none()),
-            has_progressed: entry.ending.has_progressed.map(|_| assessment.find(Kind::Liveness).is_none()),
-            ..entry.ending
-        };
-        let entry = Self { ending, coverage: run.observed.states.clone(), ..entry };
-
-        // The result under the configuration's own guarantees selects the group in which the run is counted.
-        match assessment.severity() {
-            Severity::Pass | Severity::Empty => entry,
-            Severity::Undecided => {
-                Self { verdict: assessment.find(Kind::Undecided).cloned(), failures: Vec::new(), ..entry }
-            }
-            Severity::Failure | Severity::Violation => {
-                Self { cause: assessment.cause().map(Finding::label), ..entry }
-            }
-        }
     }
 }
 

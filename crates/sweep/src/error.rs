@@ -1,15 +1,15 @@
-//! Errors from planning, running, reading and merging sweeps.
+//! Errors from planning, running and merging sweeps.
 
-use std::io;
 use std::ops::Range;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 
 use anachron_files as output;
 use anachron_files::display_path;
 use anachron_loader as scenarios;
 use anachron_loader::did_you_mean;
+use anachron_sweep_output::{Error as ResultsError, Mismatch};
 
-/// An error from planning, running, reading or merging a sweep.
+/// An error from planning, running or merging a sweep.
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 #[allow(missing_docs)] // the messages document the fields
@@ -17,6 +17,9 @@ pub enum Error {
     /// The scenario, a variant or a change is invalid.
     #[error(transparent)]
     Scenario(#[from] scenarios::Error),
+    /// The results cannot be read, written, selected or plotted.
+    #[error(transparent)]
+    Results(#[from] ResultsError),
     /// The seed range contains no seeds.
     #[error("the seed range {0:?} is empty{why}", why = if .0.start > .0.end { ": it ends before it starts" } else { "" })]
     EmptySeedRange(Range<u64>),
@@ -29,52 +32,18 @@ pub enum Error {
     /// The scenario has no metric with this name.
     #[error("this scenario has no metric named `{name}`{}", did_you_mean(name, available))]
     UnknownMetric { name: String, available: Vec<String> },
-    /// A saved sweep has no metric with this name.
-    #[error(
-        "the sweep did not collect `{}`{}\nhint: it has {}",
-        display_path(name.as_ref()), did_you_mean(name, available), list_metrics(available)
-    )]
-    MetricNotCollected { name: String, available: Vec<String> },
     /// No strategy has a mode with this name.
     #[error("unknown mode `{}`{}", display_path(name.as_ref()), did_you_mean(name, available))]
     UnknownMode { name: String, available: Vec<&'static str> },
-    /// A custom metric or the expected verdict cannot be parsed.
+    /// A custom metric or another option is invalid.
     #[error("{0}")]
     Syntax(String),
-    /// The baseline selects a value of a field that is not varied.
-    #[error("the baseline `{baseline}` refers to a field that is not varied")]
-    BaselineNotVaried { baseline: String, path: String },
-    /// No row matches the baseline.
-    #[error("the baseline `{0}` is not part of this sweep")]
-    BaselineNotFound(String),
     /// The scenario's model is not a register or a key-value store, which a comparison requires.
     #[error("`compare` does not support the `{0}` model")]
     UnsupportedModel(anachron_scenario::Model),
     /// Every mode was skipped, each for the given reason.
     #[error("none of the selected modes can run `{scenario}`")]
     NoModes { scenario: String, skipped: Vec<(&'static str, String)> },
-
-    /// A file cannot be read.
-    #[error("cannot read `{}`: {error}", display_path(path))]
-    Read { path: PathBuf, error: io::Error },
-    /// The file does not exist or is empty.
-    #[error("the sweep file `{}` is missing or empty", display_path(.0))]
-    NotFound(PathBuf),
-    /// The file's extension is not that of a sweep file.
-    #[error("unsupported extension for the sweep file `{}`\nhint: use a name that ends in .jsonl or .csv", display_path(.0))]
-    Extension(PathBuf),
-    /// A CSV file has no state file next to it.
-    #[error(
-        "`{}` is not a sweep file, or its state file `{}` is missing\nhint: keep a sweep's CSV file and its state file together",
-        display_path(.0), display_path(&output::sweep_state_path(.0))
-    )]
-    StateMissing(PathBuf),
-    /// The file does not start with the header of a sweep.
-    #[error("{}: not a sweep file", display_path(.0))]
-    NotASweep(PathBuf),
-    /// The file is corrupted, inconsistent, or from a later release.
-    #[error("{}: {reason}", display_path(path))]
-    Invalid { path: PathBuf, reason: String },
 
     /// The file to resume is from a different sweep.
     #[error("cannot resume `{}`: {mismatch}", display_path(path))]
@@ -111,26 +80,6 @@ pub enum Error {
     )]
     OutputFormat(PathBuf),
 
-    /// An output file cannot be written.
-    #[error(transparent)]
-    Output(#[from] output::Error),
-    /// Writing the sweep file failed during the sweep. It can be resumed from its last checkpoint.
-    #[error(transparent)]
-    Resumable(output::Error),
-    /// The file's extension is not that of a supported image format.
-    #[error("unsupported image format for `{}`\nhint: use the extension .svg, .pdf or .png", display_path(.0))]
-    ImageFormat(PathBuf),
-    /// The SVG converter is not installed.
-    #[error(
-        "cannot write `{}`: PDF and PNG output requires `rsvg-convert`\n\
-         hint: install librsvg2-bin (Debian) or librsvg (Homebrew, conda-forge)\n\
-         hint: SVG output needs no other tools; use the extension .svg",
-        display_path(.0)
-    )]
-    ConverterMissing(PathBuf),
-    /// The SVG converter failed.
-    #[error("`rsvg-convert` failed: {0}")]
-    Converter(String),
     /// A campaign cannot run this mode, for example because the strategy rejects its cluster size.
     #[error("cannot test mode `{mode}`: {reason}")]
     UnsupportedMode { mode: &'static str, reason: String },
@@ -142,77 +91,16 @@ impl From<scenarios::MissingGenerator> for Error {
     }
 }
 
-impl Error {
-    pub(super) fn reading(path: &Path) -> impl Fn(io::Error) -> Self + Copy {
-        move |error| Self::Read { path: path.to_owned(), error }
+impl From<output::Error> for Error {
+    fn from(error: output::Error) -> Self {
+        Self::Results(error.into())
     }
+}
 
+impl Error {
     pub(super) fn occupied(self) -> Self {
         Self::Occupied(Box::new(self))
     }
-}
-
-/// The first difference between a sweep file and the sweep that it was compared with.
-#[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
-#[non_exhaustive]
-#[allow(missing_docs)] // the messages document the variants
-pub enum Mismatch {
-    #[error("it was created by engine version {found}, not {expected}")]
-    Engine { found: u32, expected: u32 },
-    #[error("it was created by {}, not {}", host_simulation(*found), host_simulation(*expected))]
-    HostSimulation { found: Option<u32>, expected: Option<u32> },
-    #[error("it was created with a different version of `{}`", display_path(.0.as_ref()))]
-    Program(String),
-    #[error(
-        "seed {0} gives a different run or result, so a strategy, a program or this build has changed, or is not deterministic"
-    )]
-    Run(u64),
-    #[error("it was created with different settings, options or programs")]
-    Settings,
-    #[error("it was created from a different scenario (`{id}`, hash {hash})")]
-    Scenario { id: String, hash: String },
-    #[error("it has different variants or parameter values")]
-    Rows,
-    #[error("it has different injected bugs ({})", if .0.is_empty() { "none".to_owned() } else { .0.join(", ") })]
-    InjectedBugs(Vec<String>),
-    #[error("it has different custom metrics")]
-    CustomMetrics,
-    #[error("it has different metrics")]
-    Metrics,
-    #[error("it has a different baseline")]
-    Baseline,
-    #[error("it has a different expected verdict")]
-    Expectation,
-    #[error("it has a different stop condition")]
-    StopAt,
-    #[error("only one of the sweeps records every run")]
-    EveryRun,
-    #[error("it covers seeds {0:?}")]
-    Seeds(Range<u64>),
-    #[error("it was created by a release with other definitions of these metrics: {}", .0.join(", "))]
-    Definitions(Vec<String>),
-    #[error("it was created {}", .0.map_or("without `--chaos`".to_owned(), |version| format!("with `--chaos={version}`")))]
-    Chaos(Option<u32>),
-    #[error("only one of them is from a build in which `crash-all` crashes every node")]
-    CrashAll,
-    #[error("it was created with other contents of the varied delay files")]
-    DelayFiles,
-    #[error("it was created by {}", if *is_campaign { "a campaign" } else { "a sweep" })]
-    Command { is_campaign: bool },
-}
-
-fn list_metrics(names: &[String]) -> String {
-    const MAX_LISTED: usize = 30;
-    match names.len() {
-        0 => "no metrics".to_owned(),
-        1..=MAX_LISTED => names.join(", "),
-        count => format!("{} and {} more", names[..MAX_LISTED].join(", "), count - MAX_LISTED),
-    }
-}
-
-fn host_simulation(version: Option<u32>) -> String {
-    version
-        .map_or("an unversioned host simulation".to_owned(), |version| format!("host simulation {version}"))
 }
 
 /// The reason why a file cannot be merged.

@@ -10,10 +10,11 @@ use anachron_experiment::shrink::{ShrinkError, Size};
 use anachron_loader::{Source, failover_hint};
 use anachron_run::{Runner, differs};
 use anachron_scenario::Variant;
+use anachron_sweep_output::notes::ONE_LEADER;
 use anachron_vocabulary::VirtualDuration;
 
-use super::notes::ONE_LEADER;
 use super::rows::{RunSettings, SmallCase};
+use super::simulated::entry_of_run;
 use super::{Entry, Limits};
 
 /// One seed in this many runs again without each injected bug, to see whether the bug has changed it.
@@ -59,7 +60,7 @@ impl FixedRow {
         let has_weaker_guarantee = run
             .requirements
             .is_some_and(|required| !required.rejects_weak_histories && !required.mode.is_linearizable());
-        let mut entry = Entry::of_run(&run, policy, has_weaker_guarantee && policy.expectation.is_none());
+        let mut entry = entry_of_run(&run, policy, has_weaker_guarantee && policy.expectation.is_none());
         if !run.unanswered.is_told {
             entry.counts.push((UNANSWERED, 1));
             entry

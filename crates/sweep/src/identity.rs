@@ -6,12 +6,11 @@
 use std::hash::Hasher as _;
 
 use anachron_loader::{DESCRIPTION_FIELDS, Error, Source, inline_delays, without_operator_of_flags};
+use anachron_sweep_output::header::{Case, change};
 use anachron_trace::FingerprintHasher;
 use serde_json::Value as Json;
 
-use super::header::Case;
 use super::migrate;
-use super::options::change;
 
 pub(super) struct Hashes {
     pub text: String,

@@ -11,12 +11,12 @@ use anachron_files::Outputs;
 use anachron_loader as scenarios;
 use anachron_loader::Source;
 use anachron_report::notice::Notice;
+use anachron_sweep_output::criterion::Severities;
+use anachron_sweep_output::file::{Format, StoredSweep, SweepFile};
+use anachron_sweep_output::header::Header;
+use anachron_sweep_output::report::SeedMap;
 
-use super::criterion::Severities;
-use super::file::{Format, StoredSweep, SweepFile};
-use super::header::Header;
 use super::plan::{finished_seeds, sources_of_rows};
-use super::report::SeedMap;
 use super::saved::{CONFIRMATION_TIME, Loaded, describe_build};
 use super::{Criterion, Error, MergeProblem, Mismatch, Results, Sweep, Tally};
 use crate::context::Context;

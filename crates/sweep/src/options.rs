@@ -4,12 +4,10 @@ use std::ops::Range;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use anachron_loader::Change;
 use anachron_report::notice::Notice;
-use serde::{Deserialize, Serialize};
 use serde_json::Value as Json;
 
-use super::{Criterion, Limits};
+use super::{Criterion, Limits, Shard, StopAt};
 
 /// The options of a sweep. When a sweep is resumed, every unset option except for the limits is taken from its file.
 /// The file's shard is used only if `seeds` is unset too.
@@ -96,51 +94,9 @@ pub struct Parameter {
 }
 
 impl Parameter {
-    /// Varies the field at `path`, which has the syntax of a [`Change`]. Without values, `path` names a list in the scenario's
+    /// Varies the field at `path`, which has the syntax of a [`Change`](anachron_loader::Change). Without values, `path` names a list in the scenario's
     /// `settings`, and every entry of that list is tried.
     pub fn new(path: &str, values: impl IntoIterator<Item = impl Into<Json>>) -> Self {
         Self { path: path.to_owned(), values: values.into_iter().map(Into::into).collect() }
     }
-}
-
-pub(super) fn change(path: &str, value: Json) -> Change {
-    Change { path: path.to_owned(), value }
-}
-
-/// One of several contiguous parts of a seed range, whose sizes differ by at most one seed.
-#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
-pub struct Shard {
-    pub(super) number: u64,
-    #[serde(rename = "of")]
-    pub(super) total: u64,
-}
-
-impl Shard {
-    /// Returns shard `number` of `total`, counting from 1, or `None` if there is no such shard.
-    pub fn new(number: u64, total: u64) -> Option<Self> {
-        (1..=total).contains(&number).then_some(Self { number, total })
-    }
-
-    pub(super) fn seeds(self, all: &Range<u64>) -> Range<u64> {
-        let boundary = |number: u64| {
-            let offset = u128::from(all.end - all.start) * u128::from(number) / u128::from(self.total);
-            all.start + u64::try_from(offset).expect("the offset is within the range")
-        };
-        boundary(self.number - 1)..boundary(self.number)
-    }
-}
-
-/// A condition that ends a sweep early.
-#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
-#[non_exhaustive]
-pub enum StopAt {
-    /// The first linearizability violation.
-    #[serde(rename = "violation")]
-    Violation,
-    /// The first run that does not pass, for any reason.
-    #[serde(rename = "no-pass")]
-    Failure,
-    /// The first run of a chaos sweep that breaks a guarantee of its own configuration.
-    #[serde(rename = "broken-guarantee")]
-    BrokenGuarantee,
 }

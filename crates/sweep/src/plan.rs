@@ -6,29 +6,34 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use anachron_experiment::Experiment;
-use anachron_experiment::assess::Severity;
-use anachron_experiment::metrics::statistic_names;
+use anachron_experiment::metrics::{CustomMetric, is_about_requests_to_node, statistic_names};
 use anachron_files::{Outputs, display_path};
 use anachron_loader::{Delays, PROGRAM_STRATEGY, Source, ensure_memory};
 use anachron_report::notice::Notice;
 use anachron_sorted::SortedMap;
+use anachron_sweep_output::criterion::parse_expectation;
+use anachron_sweep_output::file::{StoredSweep, SweepFile};
+use anachron_sweep_output::header::{Case, Header};
+use anachron_sweep_output::modes::CAMPAIGN;
+use anachron_sweep_output::provenance::HOST_SIMULATION;
+use anachron_sweep_output::replay::Replay;
+use anachron_sweep_output::saved_notes::When;
+use anachron_sweep_output::tally::Tally;
+use anachron_sweep_output::{Error as ResultsError, metrics};
 
 use super::build_id::build_id;
-use super::criterion::parse_expectation;
+use super::describe::{
+    ensure_known_generator, header_of_scenario, header_with_one_row, note_settings, source_of,
+};
 use super::drawn::DrawnRow;
-use super::file::{StoredSweep, SweepFile};
 use super::fixed::FixedRow;
-use super::header::{Case, Header};
-use super::metrics::{self, CustomMetric};
-use super::modes::{CAMPAIGN, ModeSettings};
-use super::replay::Replay;
+use super::modes::ModeSettings;
+use super::rerun::replay_of;
 use super::rows::Cases;
 use super::saved::{Loaded, Programs};
-use super::saved_notes::When;
-use super::tally::{BROKEN_GUARANTEE, Tally};
 use super::{
-    Criterion, Error, FileHashes, HOST_SIMULATION, Limits, Mismatch, Options, Results, StopAt, Storage,
-    Sweep, identity, migrate,
+    Criterion, Error, FileHashes, Limits, Mismatch, Options, Results, Storage, Sweep, identity, measure,
+    migrate,
 };
 use crate::context::{Context, StrategyMode};
 
@@ -39,7 +44,7 @@ impl Sweep {
     /// Fails if an option is invalid, or if the file is unusable or belongs to another sweep.
     pub fn new(source: &Source, options: &Options) -> Result<Self, Error> {
         let resumed = read_resumed(options)?;
-        let mut header = Header::new(source, options, resumed.as_ref().map(|stored| &stored.header))?;
+        let mut header = header_of_scenario(source, options, resumed.as_ref().map(|stored| &stored.header))?;
         // The varied values of a resumed file may name any path, so their delays come from its copies.
         let mut source = Cow::Borrowed(source);
         if let Some(stored) = resumed.as_ref().filter(|_| options.parameters.is_empty()) {
@@ -48,7 +53,7 @@ impl Sweep {
         }
         let source = &*source;
         let rows = prepare_rows(source, &header, resumed.as_ref())?;
-        header.record_origin(source, &rows, options)?;
+        record_origin(&mut header, source, &rows, options)?;
 
         let notices = option_notes(&rows);
         let mut sweep = Self::from_rows(header, rows, options.limits)?;
@@ -83,7 +88,7 @@ impl Sweep {
             criterion: Criterion::Guarantees,
             stated_criterion: Some(Criterion::Guarantees),
             build: Some(build_id(options.commit, modes.iter().any(|(entry, _)| is_linked_in(entry.name)))),
-            ..Header::with_one_row(CAMPAIGN, &digest, options, resumed.as_ref().map(|stored| &stored.header))?
+            ..header_with_one_row(CAMPAIGN, &digest, options, resumed.as_ref().map(|stored| &stored.header))?
         };
         let inputs: Vec<&Path> = context.program_files.iter().map(PathBuf::as_path).collect();
         let mut sweep = Self::from_header(header, Outputs::new(&inputs), options.limits)?;
@@ -105,7 +110,7 @@ impl Sweep {
             host: programs.map(|_| HOST_SIMULATION),
             scripts: programs.and_then(|programs| programs.scripts.clone()),
             cases: rows.iter().copied().map(Case::new).collect(),
-            ..Header::with_one_row(name, digest, options, resumed.as_ref().map(|stored| &stored.header))?
+            ..header_with_one_row(name, digest, options, resumed.as_ref().map(|stored| &stored.header))?
         };
         Self::from_header(header, Outputs::new(inputs), options.limits)?
             .with_storage(options, resumed, programs)
@@ -125,7 +130,7 @@ impl Sweep {
         let modes =
             header.cases.iter().map(|case| context.find_mode(&case.variant)).collect::<Option<Vec<_>>>()?;
         let sweep = Self::from_header(header.clone(), Outputs::new(&[]), context.limits).ok()?;
-        Some(Self { rows: mode_rows(&modes, recorded.settings().ok()?).ok()?, ..sweep })
+        Some(Self { rows: mode_rows(&modes, ModeSettings::of_recorded(recorded).ok()?).ok()?, ..sweep })
     }
 
     /// Plans a sweep that has no file. `rows` has one element per case of the header.
@@ -145,8 +150,8 @@ impl Sweep {
         }
         if header.statistics.is_empty() {
             let experiments: Vec<&Experiment> = rows.iter().map(|row| &row.experiment).collect();
-            header.metrics = metrics::select_for_rows(&experiments, &measured)?;
-            header.statistics = metrics::union(&experiments, |row| statistic_names(row, &header.metrics));
+            header.metrics = measure::select_for_rows(&experiments, &measured)?;
+            header.statistics = measure::union(&experiments, |row| statistic_names(row, &header.metrics));
             for name in anomalies.iter().flat_map(|name| metrics::anomalies::expand(name)) {
                 if !header.statistics.contains(&name) {
                     header.statistics.push(name);
@@ -154,8 +159,9 @@ impl Sweep {
             }
             header.metrics.extend(anomalies);
         }
-        header.metric_version =
-            rows.iter().filter_map(|row| header.current_metric_version(&row.experiment)).max();
+        let is_about_node =
+            |name: &String| rows.iter().any(|row| is_about_requests_to_node(&row.experiment, name));
+        header.metric_version = header.current_metric_version(header.statistics.iter().any(is_about_node));
         for FixedRow { experiment, .. } in &mut rows {
             ensure_memory(experiment, limits.threads.get())?;
             experiment.prepare_only_for(&header.statistics);
@@ -260,37 +266,25 @@ impl Sweep {
     }
 }
 
-impl Header {
-    /// Keeps a file from claiming an origin or a criterion that its earlier runs did not have.
-    fn keep_origin(&mut self, saved: &Self) {
-        (self.host, self.scripts) = (saved.host, saved.scripts.clone());
-        self.build = self.build.take().filter(|build| saved.build.as_ref() == Some(build));
-        (self.criterion, self.stated_criterion) = (saved.criterion, saved.stated_criterion);
-        self.is_unpaired = saved.is_unpaired;
-        // The command that resumes a sweep need not repeat the arguments that the notes are about.
-        if !saved.notes.is_empty() {
-            self.notes.clone_from(&saved.notes);
-        }
-        if let Some((replay, saved)) = self.replay.as_mut().zip(saved.replay.as_ref()) {
-            replay.keep_origin(saved);
-        }
+/// Records what a merge or a replay needs to know about the rows, and the build that runs them.
+fn record_origin(
+    header: &mut Header,
+    source: &Source,
+    rows: &[FixedRow],
+    options: &Options,
+) -> Result<(), Error> {
+    for row in rows {
+        let faults = &row.source.scenario.fault_plan;
+        header.crashes_all |=
+            faults.max_down.is_none() && faults.recurring().any(|fault| fault.kind.name() == "crash-all");
     }
-
-    /// Records what a merge or a replay needs to know about the rows, and the build that runs them.
-    fn record_origin(&mut self, source: &Source, rows: &[FixedRow], options: &Options) -> Result<(), Error> {
-        for row in rows {
-            let faults = &row.source.scenario.fault_plan;
-            self.crashes_all |=
-                faults.max_down.is_none() && faults.recurring().any(|fault| fault.kind.name() == "crash-all");
-        }
-        self.delay_hash = identity::delay_hash(source, &self.cases)?;
-        self.replay = Replay::new(source, rows);
-        self.state_criterion(options.criterion);
-        self.note_settings(&rows[0].source, &options.variants);
-        self.build =
-            Some(build_id(options.commit, rows.iter().any(|row| is_linked_in(&row.variant.strategy.name))));
-        Ok(())
-    }
+    header.delay_hash = identity::delay_hash(source, &header.cases)?;
+    header.replay = replay_of(source, rows);
+    header.state_criterion(options.criterion);
+    note_settings(header, &rows[0].source, &options.variants);
+    header.build =
+        Some(build_id(options.commit, rows.iter().any(|row| is_linked_in(&row.variant.strategy.name))));
+    Ok(())
 }
 
 /// Returns a note for each row whose strategy has doubtful options.
@@ -318,7 +312,7 @@ pub(super) fn sources_of_rows(
         let settings = serde_json::json!([case.parameters, case.extra_nodes]).to_string();
         let source = match sources.get(&settings) {
             Some(shared) => Arc::clone(shared),
-            None => Arc::new(header.source_of(case, source)?),
+            None => Arc::new(source_of(header, case, source)?),
         };
         sources.insert(settings, Arc::clone(&source));
         if let Some((old, tallies)) = saved
@@ -363,12 +357,8 @@ fn is_linked_in(strategy: &str) -> bool {
 fn adds_seeds(new: &Header, stored: &StoredSweep, has_time: bool) -> bool {
     let old = &stored.header;
     let complete = stored.progress.iter().filter(|progress| progress.is_complete);
-    let has_stopped = complete.flat_map(|progress| &progress.tallies).any(|tally| match old.stop_at {
-        Some(StopAt::Violation) => tally.summary.violations > 0,
-        Some(StopAt::Failure) => tally.summary.nothing_observed > 0 || tally.severity(old) != Severity::Pass,
-        Some(StopAt::BrokenGuarantee) => tally.count(BROKEN_GUARANTEE) > 0,
-        None => false,
-    });
+    let has_stopped =
+        complete.flat_map(|progress| &progress.tallies).any(|tally| tally.has_met_stop_condition(old));
     let goes_further = match (old.is_unlimited(), new.is_unlimited()) {
         (true, true) => has_time,
         (true, false) => covered_seeds(stored).end <= new.end_seed,
@@ -397,7 +387,7 @@ fn read_resumed(options: &Options) -> Result<Option<StoredSweep>, Error> {
     let Storage::Resume(path) = &options.storage else { return Ok(None) };
     let stored = StoredSweep::read(path)?;
     if let Some(stored) = &stored {
-        stored.header.ensure_generator()?;
+        ensure_known_generator(&stored.header)?;
     }
     Ok(stored)
 }
@@ -417,12 +407,14 @@ fn read_finished(path: &Path, header: &Header) -> Result<Option<StoredSweep>, Er
         // The file does not record its time, so a longer search would pass on the seeds of a shorter one.
         (Some(progress), _) if progress.is_complete && old.is_unlimited() => {
             let reason = "it already holds a search that was limited by time\nhint: add seeds with `--resume` and `--time`";
-            Err(Error::Invalid { path, reason: reason.to_owned() })
+            Err(ResultsError::Invalid { path, reason: reason.to_owned() }.into())
         }
         (Some(progress), _) if progress.is_complete => Ok(Some(stored)),
-        (None, Some(reason)) => {
-            Err(Error::Invalid { path, reason: format!("{reason}\nhint: restore the file from a backup") })
+        (None, Some(reason)) => Err(ResultsError::Invalid {
+            path,
+            reason: format!("{reason}\nhint: restore the file from a backup"),
         }
+        .into()),
         _ => Err(Error::Unfinished(path)),
     }
 }

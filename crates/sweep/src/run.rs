@@ -5,18 +5,17 @@ use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
 use std::time::Duration;
 
-use anachron_checker::VerdictKind;
 use anachron_experiment::Experiment;
-use anachron_experiment::assess::{SeedSearch, Severity};
+use anachron_experiment::assess::SeedSearch;
 use anachron_experiment::metrics::Selection;
 use anachron_files::Outputs;
 use anachron_report::notice::Notice;
+use anachron_sweep_output::file::{StoredSweep, SweepFile};
+use anachron_sweep_output::header::Header;
+use anachron_sweep_output::report::SeedMap;
 
 use super::drawn::DrawnRow;
-use super::file::{StoredSweep, SweepFile};
 use super::fixed::FixedRow;
-use super::header::Header;
-use super::report::SeedMap;
 use super::rows::{Cases, RunSettings};
 use super::saved::Loaded;
 use super::{Criterion, Entry, Error, Limits, Results, RunRecord, StopAt};
@@ -290,7 +289,7 @@ impl Sweep {
         let Results { header, progress, is_out_of_time, .. } = &mut self.results;
         progress.is_complete |=
             progress.next_seed == header.end_seed || *is_out_of_time && header.is_unlimited();
-        appender.map_or(Ok(()), |appender| appender.finish(&self.results))
+        Ok(appender.map_or(Ok(()), |appender| appender.finish(&self.results))?)
     }
 
     /// Runs the remaining seeds in parallel, and passes the entries of each to `consume`, in seed order. Returns whether the
@@ -344,31 +343,6 @@ impl Sweep {
     }
 }
 
-impl Results {
-    /// Adds the runs of one seed to the tallies of their `rows`.
-    fn add_seed(&mut self, rows: &Range<usize>, entries: &[Entry]) {
-        let Self { header, progress, baselines, .. } = self;
-        for (row, entry) in rows.clone().zip(entries) {
-            let tally = &mut progress.tallies[row];
-            tally.add(entry, header);
-            if baselines[row] != row && !header.metrics.is_empty() && !header.is_unpaired {
-                tally.pairs.add(&entry.metrics, &entries[baselines[row]].metrics);
-            }
-        }
-        progress.next_seed += 1;
-        progress.is_complete = entries.iter().any(|entry| ends_sweep(entry, header));
-    }
-}
-
 fn records_of<'a>(header: &'a Header, rows: &Range<usize>, entries: &'a [Entry]) -> Vec<RunRecord<'a>> {
     rows.clone().zip(entries).map(|(row, entry)| RunRecord { header, row, entry }).collect()
-}
-
-fn ends_sweep(entry: &Entry, header: &Header) -> bool {
-    match header.stop_at {
-        Some(StopAt::Violation) => entry.verdict_kind() == VerdictKind::NotLinearizable,
-        Some(StopAt::Failure) => entry.severity > Severity::Empty || entry.cause.is_some(),
-        Some(StopAt::BrokenGuarantee) => entry.cause.is_some(),
-        None => false,
-    }
 }

@@ -10,7 +10,7 @@ use anachron::scenarios::{Flags, Source};
 use anachron::strategy::built_in_strategies;
 use anachron::studies::Evaluator;
 use anachron::sweeps::grid::{Grid, Run, Status};
-use anachron::sweeps::{Merge, Options, Parameter, Shard, Storage, Sweep};
+use anachron::sweeps::{Merge, Options, Parameter, Shard, Storage, Sweep, is_sweep_of, report_grid};
 use serde_json::{Value as Json, json};
 
 /// A read that races with the replication of a write, so that only some seeds fail.
@@ -43,7 +43,7 @@ fn sweep(source: &Source, options: &Options) -> (Grid, Vec<u64>) {
         violations.extend(runs.iter().filter(|run| run.is_violation()).map(|run| run.seed()));
         ControlFlow::Continue(())
     });
-    (results.unwrap().grid(Some(source), "anachron", Style::default()).unwrap(), violations)
+    (report_grid(&results.unwrap(), Some(source), "anachron", Style::default()).unwrap(), violations)
 }
 
 /// Sends the requests of `web/src/grid/simulate.ts`, checks the fingerprint, and returns the view.
@@ -149,14 +149,15 @@ fn merged_and_resumed_files_give_the_cells_of_one_sweep() {
         merge.map_seeds().unwrap();
         let results = merge.write(None).unwrap();
         assert!(
-            results.is_sweep_of(&source)
-                && !results.is_sweep_of(&Source::parse(RACE.replace("6ms", "7ms")).unwrap())
+            is_sweep_of(&results, &source)
+                && !is_sweep_of(&results, &Source::parse(RACE.replace("6ms", "7ms")).unwrap())
         );
         options.shard = None;
         options.storage = Storage::Resume(all);
-        for grid in
-            [results.grid(Some(&source), "anachron", Style::default()).unwrap(), sweep(&source, &options).0]
-        {
+        for grid in [
+            report_grid(&results, Some(&source), "anachron", Style::default()).unwrap(),
+            sweep(&source, &options).0,
+        ] {
             if extension == "csv" && !every_run {
                 assert!(describe(&grid).iter().all(|(status, _)| *status == Status::Unrecorded));
             } else {

@@ -8,7 +8,7 @@ use std::sync::atomic::AtomicBool;
 use anachron::runs::Status;
 use anachron::scenarios::{Change, Source};
 use anachron::sweeps::{
-    Comparison, Error, Limits, Merge, MergeProblem, Mismatch, Options, Parameter, Results, Storage, Sweep,
+    Error, Limits, Merge, MergeProblem, Mismatch, Options, Parameter, Results, ResultsError, Storage, Sweep,
 };
 use anachron_strategies::{StrategyEntry, built_in_strategies};
 
@@ -127,7 +127,7 @@ fn an_inconsistent_header_is_an_error() {
         let mut header = header.clone();
         header[field] = serde_json::from_str(value).expect("JSON");
         fs::write(&path, format!("{header}\n")).expect("a file");
-        assert!(matches!(Results::open(&path), Err(Error::Invalid { .. })), "{field}: {value}");
+        assert!(matches!(Results::open(&path), Err(ResultsError::Invalid { .. })), "{field}: {value}");
     }
 }
 
@@ -146,7 +146,7 @@ fn sweeps_and_comparisons_use_the_strategies_of_the_source() {
     let built_in = summary(sweep(&scenario(), &options).expect("a sweep"));
     assert_eq!(summary(sweep(&source, &options).expect("a sweep")), built_in);
 
-    let (comparison, sweep) = Comparison::plan(&source, &[], 0..3, Limits::default()).expect("a plan");
+    let (comparison, sweep) = Sweep::comparing(&source, &[], 0..3, Limits::default()).expect("a plan");
     let results = sweep.run().expect("a sweep");
     assert_eq!((results.variants(), results.runs()), (vec!["custom"], 3));
     assert!(comparison.to_svg(&results).contains("custom"));

@@ -109,7 +109,7 @@ impl SearchArgs {
     pub(crate) fn saved(&self) -> Result<Option<(&Path, Results)>, CliError> {
         let Some(path) = self.resume.as_deref().filter(|path| path.is_file()) else { return Ok(None) };
         let Some(results) = Results::open_header(path)? else { return Ok(None) };
-        results.ensure_generator()?;
+        sweeps::ensure_generator(&results)?;
         Ok(Some((path, results)))
     }
 

@@ -1,7 +1,7 @@
 //! `anachron compare`: compares the cost of strategies under the same operations and faults.
 
 use anachron::scenarios::Source;
-use anachron::sweeps::{Comparison, Error, ImageFile, text};
+use anachron::sweeps::{Comparison, Error, ImageFile, Sweep, text};
 use anachron_report::jsonl;
 use anachron_report::notice::Notice;
 use serde_json::json;
@@ -18,7 +18,7 @@ pub(crate) fn compare(args: &CompareArgs, output: &mut Output) -> Result<Exit, C
     sweep::set_detail(args.verbose, output);
     let (source, modes) = load(args, output)?;
     let seeds = args.seeds.selected().map_or(DEFAULT_SEEDS, |seeds| seeds.first..seeds.end);
-    let planned = Comparison::plan(&source, &modes, seeds, args.budget.limits());
+    let planned = Sweep::comparing(&source, &modes, seeds, args.budget.limits());
     if let Ok((Comparison { skipped, .. }, _)) | Err(Error::NoModes { skipped, .. }) = &planned {
         for (mode, reason) in skipped {
             output.notify(Notice::note("skipped-mode", format!("skipping `{mode}`: {reason}")));

@@ -6,7 +6,7 @@ use std::path::Path;
 use anachron::scenarios::{self, Change, MissingGenerator, Source, quote};
 use anachron::studies::Severity;
 use anachron::sweeps::grid::Grid;
-use anachron::sweeps::{Error, Merge, Recorded, Results, Row};
+use anachron::sweeps::{self, Error, Merge, Recorded, Results, Row};
 use anachron_report::Style;
 use anachron_report::notice::Notice;
 use anachron_report::number::count;
@@ -100,8 +100,9 @@ pub(crate) fn merge(args: &MergeArgs, output: &mut Output) -> Result<Exit, CliEr
 
 /// Returns the generator of the runs, if this build does not have it.
 fn missing_generator(results: &Results, source: Option<&Source>) -> Option<MissingGenerator> {
-    let error =
-        results.ensure_generator().err().or_else(|| results.rows().find_map(|row| row.source(source?).err()));
+    let error = sweeps::ensure_generator(results)
+        .err()
+        .or_else(|| results.rows().find_map(|row| sweeps::row_source(row, source?).err()));
     match error? {
         Error::Scenario(scenarios::Error::Generator(missing)) => Some(missing),
         _ => None,
@@ -110,7 +111,9 @@ fn missing_generator(results: &Results, source: Option<&Source>) -> Option<Missi
 
 /// Returns whether a scenario has the variant of every row. That of an edited file may not.
 fn has_variants_of(source: &Source, results: &Results) -> bool {
-    results.rows().all(|row| row.source(source).is_ok_and(|own| own.variant(Some(row.variant())).is_ok()))
+    results
+        .rows()
+        .all(|row| sweeps::row_source(row, source).is_ok_and(|own| own.variant(Some(row.variant())).is_ok()))
 }
 
 /// Returns the sweep file that replay commands name: the merged one if it can be read again, or else the first input.

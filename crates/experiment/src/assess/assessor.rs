@@ -11,7 +11,8 @@ use anachron_sim::{Ending, PANIC_INVARIANT, catch_panic};
 use anachron_trace::{Trace, TraceLimits};
 
 use super::{
-    Assessment, Evidence, Finding, Kind, Policy, Requirements, SeedSearch, Severity, Unanswered, judge,
+    Assessment, Evidence, Finding, Kind, Policy, Requirements, SeedSearch, Severity, Unanswered,
+    find_unanswered, judge,
 };
 use crate::check::Limits;
 use crate::run::Prepare;
@@ -196,7 +197,7 @@ impl<'a> Assessor<'a> {
             && !history.is_vacuous();
         match self.variants {
             Some(Variants { scenario, own, prepare }) if applies => {
-                Unanswered::find(prepare, scenario, own, history)
+                find_unanswered(prepare, scenario, own, history)
             }
             _ => Unanswered::default(),
         }

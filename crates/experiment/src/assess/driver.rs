@@ -54,24 +54,23 @@ pub struct Retry<C> {
 pub fn assess_with_retry<S: Subject>(subject: &S, run: S::Run) -> Result<(S::Run, Assessment), S::Error> {
     let first = subject.assess(&run);
     let is_allowed =
-        |retry: &Retry<_>| first.findings.iter().all(|finding| retry.may_excuse.contains(&finding.kind));
+        |retry: &Retry<_>| first.findings().iter().all(|finding| retry.may_excuse.contains(&finding.kind));
     let Some(Retry { case, change, replaces_run, .. }) = subject.retry(&run, &first).filter(is_allowed)
     else {
         return Ok((run, first));
     };
     let rerun = subject.execute(case)?;
-    let mut second = subject.assess(&rerun);
-    let recurs = |finding: &Finding| second.findings.iter().any(|other| other.matches(finding));
+    let second = subject.assess(&rerun);
+    let recurs = |finding: &Finding| second.findings().iter().any(|other| other.matches(finding));
     let is_refuted = |finding: &Finding| !recurs(finding) && subject.retests(&run, finding, &rerun);
-    let (refuted, standing): (Vec<_>, Vec<_>) = first.findings.iter().cloned().partition(is_refuted);
+    let (refuted, standing): (Vec<_>, Vec<_>) = first.findings().iter().cloned().partition(is_refuted);
     let standing = Assessment::from_iter(standing);
     let excused = refuted.into_iter().map(|finding| Excused { finding, change }).collect();
-    let supersedes = second.severity() > standing.severity() || standing.findings.iter().all(recurs);
+    let supersedes = second.severity() > standing.severity() || standing.findings().iter().all(recurs);
     Ok(if replaces_run && supersedes {
-        second.excused = excused;
-        (rerun, second)
+        (rerun, second.excusing(excused))
     } else if !replaces_run && second.severity() <= Severity::Empty {
-        (run, Assessment { excused, ..standing })
+        (run, standing.excusing(excused))
     } else {
         (run, first)
     })

@@ -12,32 +12,35 @@ use crate::run::Prepare;
 use crate::watch::InvariantViolation;
 use crate::workload::{declares_silence, requests, response_stats, to_virtual_time};
 
-impl Unanswered {
-    /// Finds the unanswered clients in a run of `variant`. `prepare` builds the other variants, which run only if some client
-    /// received no response.
-    pub fn find(prepare: Prepare<'_>, scenario: &Scenario, variant: &Variant, history: &History) -> Self {
-        // A script shows what became of each request.
-        if scenario.has_steps() && variant.expect.available.is_empty() {
-            return Self::default();
-        }
-        let expect = &variant.expect;
-        let intervals = &expect.available;
-        let mut clients =
-            if intervals.is_empty() { silenced_by_fix(prepare, scenario, history) } else { Vec::new() };
+/// Finds the unanswered clients in a run of `variant`. `prepare` builds the other variants, which run only if some client
+/// received no response.
+pub fn find_unanswered(
+    prepare: Prepare<'_>,
+    scenario: &Scenario,
+    variant: &Variant,
+    history: &History,
+) -> Unanswered {
+    // A script shows what became of each request.
+    if scenario.has_steps() && variant.expect.available.is_empty() {
+        return Unanswered::default();
+    }
+    let expect = &variant.expect;
+    let intervals = &expect.available;
+    let mut clients =
+        if intervals.is_empty() { silenced_by_fix(prepare, scenario, history) } else { Vec::new() };
 
-        let mut is_declared = clients.is_empty() || declares_silence(expect, scenario.duration);
-        for interval in
-            intervals.iter().filter(|interval| matches!(count_completed(history, interval), Some((0, _))))
-        {
-            is_declared &= interval.completes == Completes::None;
-            clients.extend(operations_in(history, interval).map(|record| record.client));
-        }
-        anachron_sorted::ascending(&mut clients);
-        clients.dedup();
-        Self {
-            clients: clients.iter().map(|&client| history.client_name(client).to_owned()).collect(),
-            is_told: is_declared,
-        }
+    let mut is_declared = clients.is_empty() || declares_silence(expect, scenario.duration);
+    for interval in
+        intervals.iter().filter(|interval| matches!(count_completed(history, interval), Some((0, _))))
+    {
+        is_declared &= interval.completes == Completes::None;
+        clients.extend(operations_in(history, interval).map(|record| record.client));
+    }
+    anachron_sorted::ascending(&mut clients);
+    clients.dedup();
+    Unanswered {
+        clients: clients.iter().map(|&client| history.client_name(client).to_owned()).collect(),
+        is_told: is_declared,
     }
 }
 

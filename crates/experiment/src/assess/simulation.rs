@@ -7,7 +7,7 @@ use std::time::Instant;
 use anachron_budget::runs::first_violation;
 use anachron_checker::explain::{AnomalyKind, classify};
 use anachron_checker::levels::{Level, State};
-use anachron_checker::{Budget, Guarantee, HistoryVerdict, VerdictKind};
+use anachron_checker::{Budget, Guarantee, VerdictKind};
 use anachron_history::{History, Record};
 use anachron_sim::{Environment, FinalState, Run};
 use anachron_strategies::mode::Convergence;
@@ -64,22 +64,6 @@ impl RunResult {
                 Some(Finding::not_linearizable(&self.run.history, &self.verdict, anomaly))
             }
         }
-    }
-}
-
-impl Finding {
-    /// Creates the finding for a history that `verdict` shows not to be linearizable.
-    pub fn not_linearizable(
-        history: &History,
-        verdict: &HistoryVerdict,
-        anomaly: Option<AnomalyKind>,
-    ) -> Self {
-        let name = anomaly.map_or(String::new(), |kind| format!(" ({})", kind.title().to_lowercase()));
-        let text = format!("the history is not linearizable{name}");
-        let violation = verdict.first_violation(history);
-        let operations = violation.iter().flat_map(|(_, counterexample)| &counterexample.operations);
-        Self { anomaly, ..Self::new(Kind::Consistency, LINEARIZABILITY, text) }
-            .shown_by(history, operations.map(|operation| operation.id))
     }
 }
 

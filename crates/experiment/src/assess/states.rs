@@ -79,9 +79,7 @@ impl CoverageObserver {
             self.coverage.record(UNSYNCED_DATA, false);
         }
         if self.has_concurrent_leaders {
-            self.coverage.states.retain(|state, _| {
-                ![LEADER_CHANGE, READ_DURING_ELECTION, TWO_LEADERS, SECOND_OFFICE].contains(state)
-            });
+            self.coverage.omit_states(&[LEADER_CHANGE, READ_DURING_ELECTION, TWO_LEADERS, SECOND_OFFICE]);
         }
         std::mem::take(&mut self.coverage)
     }

@@ -132,7 +132,7 @@ pub(super) struct Cache {
     pub(super) features: OnceLock<Vec<&'static FeatureDraw>>,
     pub(super) trial: OnceLock<Trial>,
     pub(super) program_trial: OnceLock<ProgramTrial>,
-    pub(super) notes: OnceLock<std::sync::Arc<[crate::coverage::SearchNote]>>,
+    pub(super) notes: OnceLock<std::sync::Arc<[anachron_findings::coverage::SearchNote]>>,
 }
 
 /// Generates the swarm scenarios of a mode from its classic ones.

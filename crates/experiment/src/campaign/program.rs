@@ -6,6 +6,7 @@
 //!
 //! `trial/program.rs` measures the program in that trial, and `shrink/budgeted.rs` orders the passes that shrink its failures.
 
+use anachron_findings::coverage::SearchNote;
 use anachron_scenario::{Scenario, Variant};
 use anachron_sim::plan::{FaultType, RandomEntry, Tolerated};
 use anachron_sim::{AfterTimeout, ClientPlan, Fault, NodeChoice, Workload};
@@ -13,7 +14,6 @@ use anachron_vocabulary::{NodeId, Operation, VirtualTime};
 use serde_json::{Map, Value as Json};
 
 use super::trial::{ProgramTrial, Restart};
-use crate::coverage::SearchNote;
 use crate::requirements::is_probe_client;
 use crate::swarm::Kind;
 

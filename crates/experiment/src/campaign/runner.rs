@@ -15,7 +15,7 @@ use super::trial::{ProgramTrial, Trial};
 use super::{CampaignScenario, ClusterConfig, Generator, cluster_configs, scenario, scenario_index};
 use crate::assess::{AssessedRun, Assessment, Assessor, Recording, Requirements};
 use crate::check::Limits;
-use crate::coverage::Agenda;
+use crate::requirements::agenda::agenda_of_run;
 use crate::shrink::{Settings, ShrinkError, Shrinker, Shrunk, Size, without_bug};
 use crate::{Experiment, ExperimentError};
 
@@ -111,7 +111,7 @@ impl<'a> Runner<'a> {
         let template = |scenario: Scenario| {
             let mut experiment = prepare(&scenario, &scenario.variants[0])?;
             experiment.hold_to(mode, &scenario);
-            experiment.review.agenda = Agenda::of_run(experiment.strategy.declared(), &scenario, false);
+            experiment.review.agenda = agenda_of_run(experiment.strategy.declared(), &scenario, false);
             Ok(CampaignScenario { scenario, experiment })
         };
         let templates = scenarios.into_iter().map(template).collect::<Result<_, ExperimentError>>()?;
@@ -275,7 +275,7 @@ impl<'a> Runner<'a> {
         experiment.hold_to(&self.mode, &scenario);
         experiment.review.notes = self.cache.notes.get().cloned().unwrap_or_default();
         experiment.review.agenda =
-            Agenda::of_run(experiment.strategy.declared(), &scenario, self.generator.is_chaos());
+            agenda_of_run(experiment.strategy.declared(), &scenario, self.generator.is_chaos());
         Ok(Case { seed, prepared: Prepared::Generated(Box::new(CampaignScenario { scenario, experiment })) })
     }
 

@@ -20,7 +20,7 @@ use crate::assess::failures::{count_completed, silent_since};
 use crate::assess::{self, Assessment, Evidence, Finding, Kind, Problem, Requirements, Severity};
 use crate::check::Limits;
 use crate::metrics::bounds::to_number;
-use crate::metrics::{Metrics, Sums, Unit};
+use crate::metrics::{Sums, Unit};
 use crate::{Experiment, RunResult, find_anomaly};
 
 /// The [`Mismatch::field`] of a run that has panicked, or has violated an invariant that its variant does not list.
@@ -184,7 +184,7 @@ fn compare_with_expectation(
     if !expect.metrics.is_empty() {
         let mut sums = Sums::default();
         let names: Vec<String> = expect.metrics.iter().map(|bounds| bounds.metric.clone()).collect();
-        sums.add(&Metrics::with_groups(experiment, result, &names));
+        sums.add(&experiment.metrics_with_groups(result, &names));
         for bounds in &expect.metrics {
             if let Some((expected, actual)) = out_of_bounds(bounds, &sums) {
                 collector.fail("metrics", expected, actual);

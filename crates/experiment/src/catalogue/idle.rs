@@ -4,11 +4,11 @@
 //! A fault has therefore been exercised if it acts in any variant. Likewise, a part that a variant's own seed has exercised is
 //! not idle just because it misses its moment in a sample of other seeds.
 
+use anachron_findings::coverage::CUT_SHORT;
 use anachron_sorted::SortedSet;
 
 use super::Verification;
 use crate::CoverageWarning;
-use crate::coverage::CUT_SHORT;
 
 /// Returns the idle parts of each of a scenario's variants, except those that `allow_idle` accepts.
 pub fn idle_parts(variants: &[&Verification]) -> Vec<Vec<CoverageWarning>> {

@@ -6,7 +6,7 @@
 //! messages          ratio          messages between nodes per operation
 //! ```
 //!
-//! [`Metrics::from_run`] computes them from a [`RunResult`]. [`Sums`] aggregates many runs and gives
+//! [`Experiment::metrics`] computes them from a [`RunResult`]. [`Sums`] aggregates many runs and gives
 //! estimates whose confidence intervals are clustered by run. [`built_in_metrics`] describes each metric.
 //!
 //! Client metrics are also available per group. `tokyo:latency.read.ok` covers the region, client or node
@@ -25,55 +25,26 @@ pub(crate) mod observed;
 mod scope;
 mod selection;
 mod sides;
-mod sums;
 mod table;
 mod threshold;
 mod versions;
 mod waits;
 
-use std::collections::BTreeMap;
 use std::sync::atomic::AtomicBool;
 
+use anachron_findings::metrics::{LATENCY, is_related, selected_statistics, split_prefix};
+pub use anachron_findings::metrics::{MetricValue, Metrics, Statistic, Sums, Unit};
 pub use anachron_monitor::metrics::TraceMetrics;
 use anachron_sim::{OperationKind, Workload};
 use anachron_sorted::SortedSet;
 use clients::OUTCOMES;
-pub use distortions::Distortion;
-use scope::{Group, Scope, split_prefix};
-pub use scope::{expand_groups, split_window};
+pub use scope::expand_groups;
+use scope::{Group, Scope};
 pub use selection::Selection;
-pub use sums::{Pairs, Statistic, Sums, Unit};
 pub use table::{MetricDoc, built_in_metrics};
 
 pub use crate::measurement::CustomMetric;
 use crate::{Experiment, RunResult};
-
-/// The value of one metric in one run.
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub enum MetricValue {
-    /// A proportion.
-    Share {
-        /// The number of matching items.
-        hits: u64,
-        /// The total number of items.
-        of: u64,
-    },
-    /// A ratio of two totals.
-    Ratio {
-        /// The numerator.
-        total: u64,
-        /// The denominator.
-        of: u64,
-    },
-    /// Durations in nanoseconds.
-    Times(Vec<u64>),
-    /// Counts.
-    Counts(Vec<u64>),
-}
-
-/// The metrics of one run, by name.
-#[derive(Clone, PartialEq, Eq, Debug, Default)]
-pub struct Metrics(pub BTreeMap<String, MetricValue>);
 
 /// Returns the built-in metrics, except for any whose name a custom metric has taken.
 fn unshadowed_metrics(experiment: &Experiment) -> impl Iterator<Item = &'static MetricDoc> {
@@ -112,10 +83,10 @@ pub fn statistic_names(experiment: &Experiment, wanted: &[String]) -> Vec<String
         let wanted: Vec<String> =
             wanted.iter().filter(|name| split_prefix(name).0 == prefix).cloned().collect();
         let mut add = |metric: &str, is_distribution| {
-            names.extend(sums::selected_statistics(&format!("{prefix}{metric}"), is_distribution, &wanted));
+            names.extend(selected_statistics(&format!("{prefix}{metric}"), is_distribution, &wanted));
         };
         for doc in unshadowed_metrics(experiment).filter(|doc| doc.applies_to(&scope)) {
-            if doc.name != table::LATENCY {
+            if doc.name != LATENCY {
                 add(doc.name, doc.has_values);
                 continue;
             }
@@ -139,78 +110,20 @@ pub fn is_about_requests_to_node(experiment: &Experiment, statistic: &str) -> bo
     is_node && !matches!(metric, "messages" | "bytes")
 }
 
-/// Returns the statistics that `wanted` names among those that a sweep has collected. A distribution has all its percentiles.
-pub fn collected_statistics(collected: &[String], wanted: &str) -> Vec<String> {
-    let (pattern, wanted) = split_prefix(wanted);
-    let mut names = Vec::new();
-    for statistic in collected {
-        let (prefix, _) = split_prefix(statistic);
-        let name = format!("{prefix}{wanted}");
-        if !scope::may_expand_to(pattern, prefix) {
-            continue;
-        }
-        if matches_prefix(statistic, &name) {
-            names.push(statistic.clone());
-        } else if distribution_name(&name).is_some_and(|metric| distribution_name(statistic) == Some(metric))
-        {
-            names.push(name);
-        }
-    }
-    names.dedup();
-    names
-}
-
-/// Returns the distribution that a statistic belongs to, such as `election` for `election.p99.9`.
-pub fn distribution_name(name: &str) -> Option<&str> {
-    let percentile = || Some(sums::split_percentile(name)?.0);
-    name.strip_suffix(".mean").or_else(|| name.strip_suffix(".max")).or_else(percentile)
-}
-
-/// The suffix with which `completed` selects only itself, and not the sides of a partition too.
-pub const OVERALL: &str = ".overall";
-
-/// Returns the only metric that a name such as `completed.overall` selects.
-pub fn exact_name(wanted: &str) -> Option<&str> {
-    wanted.strip_suffix(OVERALL).filter(|name| split_prefix(name).1 == "completed")
-}
-
-/// Returns whether `name` equals `prefix` or extends it with further dot-separated components. For example,
-/// `latency.read.ok` matches `latency`.
-fn matches_prefix(name: &str, prefix: &str) -> bool {
-    if let Some(exact) = exact_name(prefix) {
-        return name == exact;
-    }
-
-    // `p99.9` must not match `p99`.
-    let is_component =
-        |rest: &str| rest.strip_prefix('.').is_some_and(|rest| !rest.starts_with(char::is_numeric));
-    name.strip_prefix(prefix).is_some_and(|rest| rest.is_empty() || is_component(rest))
-}
-
-/// Returns whether `wanted` selects a metric or one of its statistics.
-fn is_related(metric: &str, wanted: &str) -> bool {
-    matches_prefix(metric, wanted) || matches_prefix(wanted, metric)
-}
-
-impl Metrics {
-    /// Removes the metrics that do not match `wanted`. See [`Sums::statistics`].
-    pub fn retain(&mut self, wanted: &[String]) {
-        self.0.retain(|name, _| wanted.iter().any(|wanted| is_related(name, wanted)));
-    }
-
+impl Experiment {
     /// Computes the metrics of a run, and those of each group or window that `wanted` names, as in
     /// `tokyo:latency`. A group is a client, a node, a region, `reads` or `writes`.
-    pub fn with_groups(experiment: &Experiment, result: &RunResult, wanted: &[String]) -> Self {
+    pub fn metrics_with_groups(&self, result: &RunResult, wanted: &[String]) -> Metrics {
         let mut names = wanted.to_vec();
         let prefixes: SortedSet<&str> =
             wanted.iter().map(|name| split_prefix(name).0).filter(|prefix| !prefix.is_empty()).collect();
         for prefix in prefixes {
             let docs = built_in_metrics().iter().filter(|doc| doc.of_clients);
-            let metrics = docs.map(|doc| doc.name).chain(experiment.own.iter().map(|custom| &*custom.name));
+            let metrics = docs.map(|doc| doc.name).chain(self.own.iter().map(|custom| &*custom.name));
             names.extend(metrics.map(|metric| format!("{prefix}{metric}")));
         }
-        let selection = Selection::all(experiment).with(experiment, &names);
-        selection.compute(experiment, result, &AtomicBool::new(false))
+        let selection = Selection::all(self).with(self, &names);
+        selection.compute(self, result, &AtomicBool::new(false))
     }
 
     /// Computes the metrics of a run. Metrics that do not apply to the run are omitted, and so are `faulty`, `idle-messages`,
@@ -218,7 +131,7 @@ impl Metrics {
     ///
     /// The seed is simulated again for metrics over events, for the sides of a partition, and to follow requests that the end of the run has cut off. To compare
     /// `available` between experiments, give their scenarios the same `measurement.max_wait`.
-    pub fn from_run(experiment: &Experiment, result: &RunResult) -> Self {
-        Selection::all(experiment).compute(experiment, result, &AtomicBool::new(false))
+    pub fn metrics(&self, result: &RunResult) -> Metrics {
+        Selection::all(self).compute(self, result, &AtomicBool::new(false))
     }
 }

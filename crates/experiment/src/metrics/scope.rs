@@ -2,7 +2,7 @@
 
 use std::ops::Range;
 
-use anachron_scenario::parse_duration;
+use anachron_findings::metrics::{split_window, window_length};
 use anachron_vocabulary::{ClientId, Endpoint, NodeId};
 
 use super::observed::MeasuredOperation;
@@ -85,44 +85,6 @@ impl Scope {
         };
         Some(Self { group, window })
     }
-}
-
-/// Splits a name after its last colon.
-pub(super) fn split_prefix(name: &str) -> (&str, &str) {
-    name.split_at(name.rfind(':').map_or(0, |colon| colon + 1))
-}
-
-/// Splits a name such as `1s..2s:throughput` into its window, in nanoseconds, and the rest.
-pub fn split_window(name: &str) -> Option<(Range<u64>, &str)> {
-    let (window, rest) = name.split_once(':')?;
-    let (start, end) = window.split_once("..")?;
-    let window = parse_duration(start).ok()?.0..parse_duration(end).ok()?.0;
-    (!window.is_empty()).then_some((window, rest))
-}
-
-/// Returns the length of the windows of a name such as `every-1s:throughput`, in nanoseconds.
-pub(super) fn window_length(name: &str) -> Option<u64> {
-    let (length, _) = name.strip_prefix("every-")?.split_once(':')?;
-    Some(parse_duration(length).ok()?.0).filter(|&length| length > 0)
-}
-
-/// Returns whether a prefix is one of those that `pattern` may expand to. Without the scenario, all kinds of group look alike.
-pub(super) fn may_expand_to(pattern: &str, prefix: &str) -> bool {
-    let matches = |(pattern, part): (&str, &str)| {
-        pattern == part
-            || match split_window(part) {
-                Some((window, _)) => {
-                    window_length(pattern) == Some(window.end - window.start)
-                        || split_window(pattern) == Some((window, ""))
-                }
-                None => {
-                    matches!(pattern, "clients:" | "nodes:" | "regions:")
-                        && !matches!(part, "reads:" | "writes:")
-                }
-            }
-    };
-    pattern.matches(':').count() == prefix.matches(':').count()
-        && pattern.split_inclusive(':').zip(prefix.split_inclusive(':')).all(matches)
 }
 
 /// Expands `regions:latency` into one metric name per region, and likewise for `clients:`, `nodes:` and `every-DURATION:`.

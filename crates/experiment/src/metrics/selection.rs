@@ -4,10 +4,12 @@ use std::cell::OnceCell;
 use std::ops::Range;
 use std::sync::atomic::AtomicBool;
 
+use anachron_findings::metrics::{LATENCY, split_prefix};
+
 use super::clients::{Members, OperationSet, latencies};
 use super::observed::{Observed, Requests};
-use super::scope::{Group, Scope, split_prefix};
-use super::table::{Compute, LATENCY};
+use super::scope::{Group, Scope};
+use super::table::Compute;
 use super::{
     MetricDoc, MetricValue, Metrics, caveats, continuation, custom, distortions, is_related, threshold,
     unshadowed_metrics,

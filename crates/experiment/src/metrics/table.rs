@@ -11,15 +11,17 @@
 //! # Add a metric
 //!
 //! Append a row to `TABLE`. Use `run_metric` or `client_metric` for a proportion, and `distribution` for a distribution, which
-//! gets a mean and percentiles. Its name on a plot's axis is in `crates/sweep/src/plot/names.rs`.
+//! gets a mean and percentiles. Its name on a plot's axis is in `crates/sweep-output/src/plot/names.rs`.
 //!
 //! A row can use the history, the verdict and the `TraceMetrics`. Wrap it in `with_message_sizes` if it needs the number or
-//! size of messages, and in `only_if_named` if `Metrics::from_run` should leave it out. `with_outcomes` follows the requests
+//! size of messages, and in `only_if_named` if `Experiment::metrics` should leave it out. `with_outcomes` follows the requests
 //! that are in flight at the end. Add a naive version to `python/tests/metric_oracle.py`, and a known value to
-//! `python/tests/test_metric_truths.py`. If you change a definition, add to `REVISIONS` in `crates/sweep/src/header.rs`, so
+//! `python/tests/test_metric_truths.py`. If you change a definition, add to `REVISIONS` in `crates/sweep-output/src/header.rs`, so
 //! that old and new figures are not merged.
 
 use anachron_checker::VerdictKind;
+use anachron_findings::Finding;
+use anachron_findings::metrics::LATENCY;
 use anachron_monitor::metrics::{IDLE_PERIOD, Sent, Side};
 use anachron_vocabulary::VirtualDuration;
 
@@ -29,7 +31,6 @@ use super::sides::completed_on;
 use super::versions::{siblings, version_bytes};
 use super::waits::{available, longest_outage};
 use super::{MetricValue, Unit};
-use crate::result::Finding;
 
 /// The definition of a built-in metric.
 #[derive(Clone, Copy, Debug)]
@@ -56,9 +57,6 @@ pub struct MetricDoc {
 
 /// A function that computes a metric, or returns `None` if it does not apply.
 pub(super) type Compute = fn(&OperationSet<'_>) -> Option<MetricValue>;
-
-/// The metric that has one distribution per operation and outcome.
-pub(super) const LATENCY: &str = "latency";
 
 impl MetricDoc {
     /// Returns whether the metric can be restricted to a scope.

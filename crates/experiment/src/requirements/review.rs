@@ -5,12 +5,12 @@
 
 use std::sync::Arc;
 
+use anachron_findings::coverage::{Agenda, SearchNote};
 use anachron_scenario::{Checks, Scenario, Variant};
 use anachron_strategies::Declared;
 use anachron_strategies::obligations::includes_obligations;
 use anachron_strategies::separate_tests::SeparateTests;
 
-use crate::coverage::{Agenda, SearchNote};
 use crate::watch::{InvariantMonitor, InvariantViolation};
 
 /// The name of the warning that a run has more faults than its strategy tolerates.

@@ -16,7 +16,7 @@ use super::search::Search;
 use super::strategy::without_bug;
 use super::values::renumber_values;
 use super::{Failure, Prepare, SMALLEST_SUFFIX, Shrinker};
-use crate::assess::{Kind, Unanswered};
+use crate::assess::{Kind, find_unanswered};
 use crate::check::Limits;
 use crate::events::default_label;
 use crate::{Experiment, RunResult};
@@ -212,7 +212,7 @@ pub(crate) fn describe_scenario(
 fn declare_unanswered(prepare: Prepare<'_>, scenario: &mut Scenario, limits: Limits) {
     let Some(fixed) = scenario.variants.get(1) else { return };
     let Some((_, result)) = run_variant(prepare, scenario, fixed, limits) else { return };
-    let unanswered = Unanswered::find(prepare, scenario, fixed, &result.run.history);
+    let unanswered = find_unanswered(prepare, scenario, fixed, &result.run.history);
     if unanswered.is_told {
         return;
     }

@@ -145,7 +145,7 @@ fn every_generator_runs_the_declared_checks() {
 fn largest(file: &Json, metric: &str) -> Option<u64> {
     let experiment = experiment(file).unwrap();
     let result = experiment.run(0, single_threaded(), &AtomicBool::new(false));
-    let mut metrics = Metrics::with_groups(&experiment, &result, &[metric.to_owned()]);
+    let mut metrics = experiment.metrics_with_groups(&result, &[metric.to_owned()]);
     let MetricValue::Counts(counts) = metrics.0.remove(metric)? else { panic!("{metric} is a count") };
     counts.into_iter().max()
 }

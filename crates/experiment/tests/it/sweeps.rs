@@ -7,8 +7,8 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use anachron_checker::VerdictKind;
 use anachron_experiment::assess::{Kind, Severity};
 use anachron_experiment::check::Limits;
-use anachron_experiment::sweep::{SameRun, Summary};
 use anachron_experiment::{Experiment, RunResult};
+use anachron_findings::{SameRun, Summary};
 use anachron_scenario::Scenario;
 
 use crate::single_threaded;

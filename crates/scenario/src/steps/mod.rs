@@ -17,7 +17,7 @@
 //! |---|---|
 //! | Running the usual handlers in the order of the steps, as an asynchronous network with late timers could | `sim/src/simulation/script.rs` |
 //! | Comparing each step with its stated outcome | `sim/src/simulation/script/outcomes.rs` |
-//! | Failing a false statement, and warning of an unstated problem | `experiment/src/coverage/steps.rs` |
+//! | Failing a false statement, and warning of an unstated problem | `findings/src/coverage/steps.rs` |
 //! | Turning the steps into lanes, arrows and tables | `report/src/script/diagram.rs` |
 //! | Turning them into a walkthrough, so that scripts and timed runs share one player | `report/src/script/diagram/stage.rs` |
 //! | Drawing the figure and the slides | `page/src/figure/script/` |

@@ -12,7 +12,7 @@
 //!    each option, lists prerequisites and situations, and derives the guarantees, the data type, the roles and the rules from
 //!    the options. The file may use only public items. If the nodes detect failures with a timeout, give that option and the
 //!    heartbeat their `Purpose`.
-//! 3. Append the entry to `ENTRIES` below.
+//! 3. Append the entry to `ENTRIES` below, and its name to `BUILT_IN_STRATEGIES` in `crates/sweep-output/src/header.rs`.
 //!
 //! The tests in `crates/cli/tests/it/strategy_options/` then search every value of its options for false alarms. Three further
 //! steps are optional:

@@ -4,11 +4,11 @@ use std::fmt::Write as _;
 
 use anachron_experiment::assess::Assessment;
 use anachron_experiment::campaign::{Generator, Runner};
+use anachron_findings::records::ModeRun;
 use anachron_report::notice::Shown;
 use anachron_report::number::count;
 use anachron_report::text::paragraph;
 use anachron_report::{Style, jsonl};
-use anachron_run::records::ModeRun;
 use anachron_strategies::Mode;
 use anachron_sweep::coverage_text::percentage;
 use anachron_sweep::{FALLBACKS, Row, SmallCase, Summary, text};
@@ -144,6 +144,6 @@ impl Render for ModeRecord<'_> {
 
 impl Render for RunRecord<'_> {
     fn json_lines(&self) -> Vec<String> {
-        vec![jsonl::line("finding", self.run.to_json(self.mode, self.engine, self.assessment))]
+        vec![jsonl::line("finding", self.run.to_json(self.mode.name, self.engine, self.assessment))]
     }
 }

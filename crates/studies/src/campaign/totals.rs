@@ -3,7 +3,7 @@
 use std::fmt::Write as _;
 
 use anachron_experiment::ENGINE;
-use anachron_run::records::{ANSWERED, BROKEN, CALLED, DIVERGED, FAULTS, GRADED, HOLDS, STUCK};
+use anachron_findings::records::{ANSWERED, BROKEN, CALLED, DIVERGED, FAULTS, GRADED, HOLDS, STUCK};
 use anachron_strategies::Mode;
 use anachron_sweep::Row;
 use anachron_trace::Fingerprint;

@@ -5,13 +5,13 @@
 //! a crash had no effect in any run         ─▶  failure at the variant's `expect`
 //! ```
 
-use anachron_analysis::notices::{self, of_coverage};
 use anachron_experiment::assess::Evidence;
 use anachron_experiment::catalogue::{Mismatch, Warning};
 use anachron_loader::{Source, strategy_warning};
 use anachron_monitor::invariant_title;
 use anachron_report::notice::{Failure, Level, Notice, Shown};
 use anachron_run::{CoverageWarning, Fingerprint};
+use anachron_run_output::notices::{self, of_coverage};
 use anachron_scenario::ScenarioError;
 use anachron_sim::PANIC_INVARIANT;
 

@@ -7,9 +7,8 @@ use anachron_strategies::description::{Purpose, Routing};
 use anachron_strategies::mode::Retries;
 use anachron_strategies::names::rename_nodes;
 use anachron_strategies::{Mode, StrategyEntry};
+use anachron_sweep_output::header::change;
 use serde_json::{Value as Json, json};
-
-use crate::options::change;
 
 /// The options that give nodes the roles on which faults and commands may rely.
 const ROLE_OPTIONS: [Purpose; 3] = [Purpose::InitialLeader, Purpose::Voters, Purpose::Learners];

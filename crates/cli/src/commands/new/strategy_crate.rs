@@ -22,10 +22,11 @@ fn main() -> std::process::ExitCode {
 ";
 
 /// The packages that run for every seed of a search.
-const HOT_PACKAGES: [&str; 18] = [
+const HOT_PACKAGES: [&str; 19] = [
     "anachron-budget",
     "anachron-checker",
     "anachron-experiment",
+    "anachron-findings",
     "anachron-history",
     "anachron-node",
     "anachron-scenario",

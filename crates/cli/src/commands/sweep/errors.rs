@@ -2,7 +2,8 @@
 
 use std::ops::Range;
 
-use anachron::sweeps::{Error, MergeProblem, Mismatch};
+use anachron::scenarios;
+use anachron::sweeps::{Error, MergeProblem, Mismatch, ResultsError};
 use anachron_report::Style;
 
 use crate::exit::{CliError, Exit};
@@ -14,12 +15,7 @@ impl From<Error> for CliError {
         let usage = Self::usage(format!("{error}{}", differing_option(&error)));
         match error {
             Error::Scenario(error) => error.into(),
-            Error::Output(error) => error.into(),
-            Error::Read { path, error } => Self::unreadable(&path, &error),
-            Error::Converter(_) => Self::internal(error),
-            Error::Resumable(error) => {
-                Self::from(error).with_hint("the results written so far are intact; continue with `--resume`")
-            }
+            Error::Results(error) => error.into(),
             Error::EmptySeedRange(ref seeds) => {
                 Self::Message(Exit::Empty, error.to_string()).with_hint(if seeds.start > seeds.end {
                     "put the lower seed first; `--seeds 0..100` runs seeds 0 to 99"
@@ -46,6 +42,33 @@ impl From<Error> for CliError {
     }
 }
 
+impl From<ResultsError> for CliError {
+    fn from(error: ResultsError) -> Self {
+        let usage = Self::usage(error.to_string());
+        match error {
+            ResultsError::UnknownVariant { scenario, name, available } => {
+                scenarios::Error::UnknownVariant { scenario, name, available }.into()
+            }
+            ResultsError::Output(error) => error.into(),
+            ResultsError::Read { path, error } => Self::unreadable(&path, &error),
+            ResultsError::Converter(_) => Self::internal(error),
+            ResultsError::Resumable(error) => {
+                Self::from(error).with_hint("the results written so far are intact; continue with `--resume`")
+            }
+            ResultsError::BaselineNotVaried { path, .. } => {
+                usage.with_hint(format!("add {}", option("vary", &format!("{path}=VALUE,VALUE"))))
+            }
+            ResultsError::BaselineNotFound(_) => {
+                usage.with_hint("set `--against` to a variant or PATH=VALUE that the sweep includes")
+            }
+            ResultsError::NotASweep(_) => {
+                usage.with_hint("sweep files are written by `anachron sweep --out`")
+            }
+            _ => usage,
+        }
+    }
+}
+
 fn hint(error: &Error) -> Option<String> {
     let hint = match error {
         Error::DuplicateParameter(_) => "list all values in one `--vary`, separated by commas",
@@ -54,14 +77,9 @@ fn hint(error: &Error) -> Option<String> {
         }
         Error::UnknownMetric { .. } => "run `anachron list --metrics` to see all metrics",
         Error::UnknownMode { .. } => "run `anachron list --modes` to see all modes",
-        Error::BaselineNotVaried { path, .. } => {
-            &format!("add {}", option("vary", &format!("{path}=VALUE,VALUE")))
-        }
-        Error::BaselineNotFound(_) => "set `--against` to a variant or PATH=VALUE that the sweep includes",
         Error::UnsupportedModel(_) | Error::NoModes { .. } => {
             "use a scenario whose clients read and write registers, such as `lost-acked-write-on-failover`"
         }
-        Error::NotASweep(_) => "sweep files are written by `anachron sweep --out`",
         Error::ResumeMismatch { mismatch: Mismatch::Seeds(seeds), .. } => &format!(
             "omit `--seeds` and `--shard` to use the range in the file\nhint: {}",
             adding_seeds(seeds)

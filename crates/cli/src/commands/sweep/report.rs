@@ -5,7 +5,7 @@ use std::path::Path;
 use anachron::output::Outputs;
 use anachron::scenarios::Source;
 use anachron::sweeps::grid::{Grid, Section};
-use anachron::sweeps::{PlotFiles, PlotStyle, Results, text};
+use anachron::sweeps::{self, PlotFiles, PlotStyle, Results, text};
 use anachron_report::Style;
 use anachron_report::notice::{Account, Notice, Shown};
 
@@ -93,7 +93,8 @@ impl<'a> Reports<'a> {
     ) -> Result<(), CliError> {
         let is_strict = self.requested.is_strict;
         if self.is_for_ci() || self.html.is_some() || self.markdown.is_some() {
-            self.grid = Some(results.grid(source, &source::executable(output.style), output.style)?);
+            self.grid =
+                Some(sweeps::report_grid(results, source, &source::executable(output.style), output.style)?);
         }
         let mut account = match &self.grid {
             Some(grid) => results.detailed_account(is_strict, grid),

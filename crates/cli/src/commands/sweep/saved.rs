@@ -8,7 +8,7 @@ use std::fs;
 use std::path::Path;
 
 use anachron::scenarios::{Delays, FlagList, Source, built_in, delay_files};
-use anachron::sweeps::{Recorded, Results};
+use anachron::sweeps::{self, Recorded, Results};
 use anachron_report::notice::Notice;
 
 use super::Subject;
@@ -89,7 +89,7 @@ pub(crate) fn load(
             results.scenario().clone_into(&mut source.scenario.id);
             rename(source);
         })?;
-        Ok::<_, CliError>(Some(source).filter(|source| results.is_sweep_of(source)))
+        Ok::<_, CliError>(Some(source).filter(|source| sweeps::is_sweep_of(results, source)))
     };
     let is_safe = |path: &Path| named == Some(path) || is_self_contained(path);
     let (Some(text), Some(path)) = (text, path) else {

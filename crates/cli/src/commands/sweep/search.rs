@@ -7,7 +7,7 @@ use std::time::Instant;
 
 use anachron::scenarios::Source;
 use anachron::studies::{self, CampaignOptions, CampaignResults, Evaluator, Severity, StrategyMode};
-use anachron::sweeps::{Options, Results, Row, SmallCase, Storage, Sweep, text};
+use anachron::sweeps::{self, Options, Results, Row, SmallCase, Storage, Sweep, text};
 use anachron_report::notice::Notice;
 
 use super::render;
@@ -181,7 +181,7 @@ impl Search<'_> {
     }
 
     fn print_totals(&self, results: &Results, examples: Examples, output: &mut Output) -> io::Result<()> {
-        let is_brief = examples == Examples::First && results.severity() >= Severity::Failure;
+        let is_brief = examples == Examples::First && results.status() >= Severity::Failure;
         let Options { metrics, custom_metrics, default_metrics, baseline, .. } = &self.options;
         let is_unrequested =
             [metrics, custom_metrics, baseline, &self.view.metrics].iter().all(|it| it.is_empty());
@@ -197,8 +197,12 @@ impl Search<'_> {
     fn print_examples(&self, results: &Results, examples: Examples, output: &mut Output) -> io::Result<()> {
         let (limits, style) = (self.options.limits, output.style);
         let example = match (examples, self.source()) {
-            (Examples::First, Some(source)) => results.first_example(source, limits, &INTERRUPTED, style),
-            (Examples::All, Some(source)) => results.small_examples(source, limits, &INTERRUPTED, style),
+            (Examples::First, Some(source)) => {
+                sweeps::first_example(results, source, limits, &INTERRUPTED, style)
+            }
+            (Examples::All, Some(source)) => {
+                sweeps::small_examples(results, source, limits, &INTERRUPTED, style)
+            }
             _ => String::new(),
         };
         output.verbatim(&example)?;
@@ -254,7 +258,7 @@ impl Search<'_> {
         let is_lost = results.is_shard()
             && matches!(self.options.storage, Storage::None)
             && output.format == Format::Human;
-        if is_lost && !results.is_interrupted() && results.severity() > Severity::Empty {
+        if is_lost && !results.is_interrupted() && results.status() > Severity::Empty {
             let text =
                 "this shard saves nothing for `anachron merge`, so its exit code is that of its own runs";
             output.notify(Notice::note("unsaved-shard", text));

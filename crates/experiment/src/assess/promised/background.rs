@@ -6,6 +6,7 @@
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, Ordering};
 
+use anachron_findings::coverage::SearchNote;
 use anachron_node::{AuditedVersion, VersionFact};
 use anachron_sim::{Ending, Environment, Run, VersionRules};
 use anachron_strategies::Declared;
@@ -15,7 +16,6 @@ use anachron_vocabulary::{Key, NodeId, Operation, Ratio, VirtualDuration, Virtua
 use super::progress::finding;
 use crate::Experiment;
 use crate::assess::Finding;
-use crate::coverage::SearchNote;
 
 /// The number of handoff intervals or grace periods that the work may take. A purge needs four.
 const ROUNDS: u64 = 20;

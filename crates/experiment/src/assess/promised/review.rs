@@ -2,13 +2,13 @@
 
 use std::sync::atomic::AtomicBool;
 
+use anachron_findings::coverage::{Coverage, FaultClasses, OPTION_EFFECTS, SearchNote};
 use anachron_scenario::{Check, Checks};
 use anachron_sim::{Environment, Run};
 use anachron_trace::NoopObserver;
 
 use super::{Promised, background};
 use crate::assess::{Assessment, Evidence, Kind};
-use crate::coverage::{Coverage, FaultClasses, OPTION_EFFECTS, SearchNote};
 use crate::requirements::{FAULT_MODEL, Review, incomplete_after_healing, with_longer_deadlines};
 use crate::{Experiment, RunResult};
 

@@ -2,6 +2,7 @@
 
 mod assumptions;
 
+use anachron_findings::coverage::SearchNote;
 use anachron_scenario::{Model, Scenario, Variant, parse_duration};
 use anachron_sim::plan::{FaultEffect, FaultPlan, Interval, RandomEntry, Topology};
 use anachron_sim::{ClientPlan, Distribution, Workload};
@@ -15,7 +16,6 @@ use serde_json::Value as Json;
 
 use super::{COMMANDS, Draft, clients, divide};
 use crate::campaign::workload::{Operations, max_think_time};
-use crate::coverage::SearchNote;
 use crate::swarm::{Kind, Swarm};
 
 /// The fields that describe a run, as opposed to its strategy, texts and expectations.

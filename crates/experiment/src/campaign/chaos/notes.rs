@@ -2,6 +2,7 @@
 //!
 //! What the runs themselves have not done is known only afterwards, from their [`Coverage`](crate::Coverage).
 
+use anachron_findings::coverage::SearchNote;
 use anachron_scenario::{Check, Scenario};
 use anachron_strategies::description::{Need, Situation};
 use anachron_strategies::mode::{Cluster, RequiredLinks};
@@ -9,7 +10,6 @@ use anachron_strategies::rng::{Rng, Stream};
 use anachron_vocabulary::{NodeId, VirtualTime};
 
 use super::{Chaos, Given};
-use crate::coverage::SearchNote;
 use crate::events::promote;
 use crate::swarm::Kind;
 

@@ -1,0 +1,193 @@
+//! Reports the steps of a script that have not done what it states, or what they are usually for.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use anachron_scenario::{Scenario, Script, StepOutcome};
+use anachron_trace::{StepFinding, StepProblem};
+use serde::{Deserialize, Serialize};
+
+use super::checklist::{Kind, Subject};
+use super::{Coverage, CoverageWarning};
+use crate::judge::Problem;
+
+/// A warning about one line of a script.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
+pub struct StepWarning {
+    /// The index among the lines of the script.
+    pub line: usize,
+    /// The number of the step, or of the step that an `expect` line follows.
+    pub step: usize,
+    /// What the line states and what the run has shown instead, if the two differ.
+    pub difference: Option<(String, String)>,
+    /// The problem.
+    pub text: String,
+    hint: String,
+}
+
+impl StepWarning {
+    /// Returns the warning with its name and its hint.
+    pub fn describe(&self) -> CoverageWarning {
+        let name = warning_name(self.step);
+        let hint = format!("{}, or accept `{name}` in `allow_idle`", self.hint);
+        let problem = self.difference.is_some().then_some(Problem::FalseStatement);
+        CoverageWarning { problem, ..CoverageWarning::new(&name, self.text.clone(), hint) }
+    }
+}
+
+/// What the runs of a script have shown about its steps.
+#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
+pub(super) struct StepCoverage {
+    warnings: BTreeSet<StepWarning>,
+    /// All findings, including those that deserve no warning. Only the report of a single run needs them.
+    #[serde(skip)]
+    findings: BTreeSet<StepFinding>,
+    /// The steps that qualify the verdict of a single run, although they have no warning.
+    #[serde(skip)]
+    doubtful_steps: BTreeSet<usize>,
+}
+
+impl StepCoverage {
+    pub(super) fn has_no_warnings(&self) -> bool {
+        self.warnings.is_empty()
+    }
+
+    pub(super) fn merge(&mut self, other: &Self) {
+        self.warnings.extend(other.warnings.iter().cloned());
+    }
+}
+
+/// What a script asks of its runs.
+pub(super) struct StepChecklist {
+    script: Script,
+    allowed: BTreeMap<String, String>,
+    /// Whether the run has the strategy whose outcomes the script states.
+    pub(super) has_own_strategy: bool,
+}
+
+/// Returns the name by which `allow_idle` accepts the warnings about a step.
+fn warning_name(step: usize) -> String {
+    format!("step-{step}")
+}
+
+/// Keeps the subjects of a script that are not steps, and its faults, which are only counted.
+pub(super) fn adapt_subjects<T>(entries: &mut Vec<(Subject, T)>) {
+    entries.retain(|(subject, _)| matches!(subject.kind, Kind::Fault | Kind::Option | Kind::Bug));
+
+    // The faults go last, so that the counts line up with those in a sweep file that has none.
+    let faults = entries.iter().take_while(|(subject, _)| subject.kind == Kind::Fault).count();
+    for (fault, _) in &mut entries[..faults] {
+        fault.allowed = Some("Its step has a warning if it is idle.".to_owned());
+    }
+    entries.rotate_left(faults);
+}
+
+impl StepChecklist {
+    pub(super) fn new(scenario: &Scenario) -> Option<Self> {
+        Some(Self {
+            script: scenario.script()?,
+            allowed: scenario.allow_idle.clone(),
+            has_own_strategy: true,
+        })
+    }
+
+    pub(super) fn account(&self, findings: Vec<StepFinding>) -> StepCoverage {
+        let unaccepted =
+            findings.iter().filter(|finding| !self.allowed.contains_key(&warning_name(finding.step)));
+        let mut coverage = StepCoverage::default();
+        for finding in unaccepted {
+            let Some(warning) = self.warning(finding) else { continue };
+            if self.needs_no_statement(finding) {
+                coverage.doubtful_steps.insert(finding.step);
+            } else {
+                coverage.warnings.insert(warning);
+            }
+        }
+        StepCoverage { findings: findings.into_iter().collect(), ..coverage }
+    }
+
+    /// A script that states no outcome at all must state only that a step has no effect.
+    fn needs_no_statement(&self, finding: &StepFinding) -> bool {
+        self.script.expectations.is_empty()
+            && matches!(finding.problem, StepProblem::Unstated { is_idle: false, .. })
+    }
+
+    fn warning(&self, &StepFinding { step, line, ref problem }: &StepFinding) -> Option<StepWarning> {
+        let subject = match step.checked_sub(1) {
+            Some(index) => format!("step {step} (`{}`)", self.script.steps[index].text),
+            None => "the start".to_owned(),
+        };
+        match problem {
+            StepProblem::Differs { found } if self.has_own_strategy => {
+                let stated = self.script.expectations_after(step).iter().find(|other| other.line == line)?;
+                let preposition = if stated.is_outcome() { "for" } else { "after" };
+                Some(StepWarning {
+                    line,
+                    step,
+                    difference: Some((stated.text.clone(), found.clone())),
+                    text: format!(
+                        "{preposition} {subject}, the script states `{}`, but {found}",
+                        stated.text
+                    ),
+                    hint: "correct the statement, or the steps that lead to it".to_owned(),
+                })
+            }
+            // Whether a step gets by without the messages that it holds back is the lesson of another strategy.
+            StepProblem::Unstated { statement, hint: None, .. }
+                if !self.has_own_strategy
+                    && self.script.steps[step - 1].reach.nodes.is_some()
+                    && *statement == StepOutcome::Open.to_string() =>
+            {
+                None
+            }
+            StepProblem::Unstated { found, statement, hint, .. } => {
+                let remedy = hint.as_ref().map(|hint| format!("{hint}; ")).unwrap_or_default();
+                let advice = if self.has_own_strategy {
+                    format!("end the step with `: {statement}`")
+                } else {
+                    "state the outcome that the step has under the script's own strategy".to_owned()
+                };
+                Some(StepWarning {
+                    line,
+                    step,
+                    difference: None,
+                    text: format!("{subject} {found}, and the script does not say so"),
+                    hint: format!("{remedy}if this is intended, {advice}"),
+                })
+            }
+            // A run that is cut short has a failure of its own.
+            StepProblem::Differs { .. } | StepProblem::Stopped => None,
+        }
+    }
+}
+
+impl Coverage {
+    /// Returns what a single run has shown about the steps of its script.
+    pub fn step_findings(&self) -> &BTreeSet<StepFinding> {
+        &self.steps.findings
+    }
+
+    /// Returns the [warnings](Self::warnings) that are about the lines of a script.
+    pub fn step_warnings(&self) -> impl Iterator<Item = &StepWarning> {
+        self.steps.warnings.iter()
+    }
+
+    /// Returns the indices of the lines whose statements are false. A difference that the script accepts, or that another strategy
+    /// makes, is not among them.
+    pub fn false_statements(&self) -> BTreeSet<usize> {
+        self.step_warnings()
+            .filter(|warning| warning.difference.is_some())
+            .map(|warning| warning.line)
+            .collect()
+    }
+
+    /// Returns the numbers of the steps that qualify a pass, in order.
+    pub fn warned_steps(&self) -> Vec<usize> {
+        let mut steps = self.steps.doubtful_steps.clone();
+        steps.extend(self.step_warnings().map(|warning| warning.step));
+        steps.into_iter().collect()
+    }
+
+    pub(super) fn describe_steps(&self) -> impl Iterator<Item = CoverageWarning> {
+        self.step_warnings().map(StepWarning::describe)
+    }
+}

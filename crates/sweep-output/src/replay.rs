@@ -1,0 +1,218 @@
+//! The arguments that a sweep file records, so that it can be resumed and its failures replayed without the original command.
+
+use std::path::Path;
+
+use anachron_files::shell::quote;
+use anachron_report::Style;
+use anachron_scenario::{Delays, FlagList, path_of_flag};
+use serde::{Deserialize, Serialize};
+
+use super::file::StoredSweep;
+use super::selection::pick;
+use super::{Error, RecordedModes, Results, Row};
+
+/// The options that a replay may have, besides the flags that set one field. A sweep file may be untrusted, so
+/// it must not be able to suggest one that runs a program or writes a file.
+const OPTIONS: [&str; 6] = ["strategy", "faults", "benchmark", "variant", "set", "inject-bug"];
+
+/// The arguments of `run` for each row of a sweep, without shell quoting.
+#[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
+#[allow(missing_docs)] // the names document the fields
+pub struct Replay {
+    /// The scenario, or the flags that build it.
+    pub scenario: Vec<String>,
+    pub rows: Vec<RowArguments>,
+    /// The text of a scenario file, with its delays inlined. It may already have the arguments applied.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub text: Option<String>,
+    /// The contents of the delay files that the arguments name.
+    #[serde(default, skip_serializing_if = "Delays::is_empty")]
+    pub delays: Delays,
+}
+
+/// What a sweep file records of the command that created it.
+pub enum Recorded<'a> {
+    /// A sweep of a scenario or of flags.
+    Scenario {
+        /// The arguments of `run` for the first row.
+        arguments: Vec<String>,
+        /// The number of `--set` options, at the end, that belong to that row rather than to the scenario.
+        row_changes: usize,
+        /// The text of the scenario, if it came from a file.
+        text: Option<&'a str>,
+        /// The contents of the delay files that the arguments name.
+        delays: &'a Delays,
+        /// The flags that have several values, of which the arguments have one each.
+        flag_lists: &'a [FlagList],
+    },
+    /// A campaign of modes, whose names are those of the variants.
+    Modes(&'a RecordedModes),
+    /// The file records no arguments, as after `test` and `cluster`.
+    Unknown,
+}
+
+/// The arguments of one row.
+#[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
+#[allow(missing_docs)] // the names document the fields
+pub struct RowArguments {
+    /// The flags that build the scenario, if they are not those of the sweep.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub scenario: Option<Vec<String>>,
+    pub options: Vec<String>,
+    pub engine: u32,
+}
+
+impl Replay {
+    /// Keeps the path and the text of a `saved` sweep that is resumed from that text.
+    pub fn keep_origin(&mut self, saved: &Self) {
+        if self.text.is_none() && saved.text.is_some() {
+            self.clone_from(saved);
+        }
+    }
+
+    pub(super) fn keep_rows(&mut self, kept: &[usize]) {
+        self.rows = pick(&self.rows, kept);
+    }
+
+    /// Returns the contents of the delay files that the arguments name.
+    pub fn delays(&self) -> &Delays {
+        &self.delays
+    }
+}
+
+impl Results {
+    /// Reads the description of the sweep in a file, without its results. Returns `None` if the file is missing or empty.
+    ///
+    /// # Errors
+    /// Fails if it is not a sweep file.
+    pub fn open_header(path: &Path) -> Result<Option<Self>, Error> {
+        StoredSweep::read(path)?.map(|stored| Self::new(stored.header, None)).transpose()
+    }
+
+    /// Returns what is recorded of the command. That never includes a node program, because the file may be untrusted.
+    pub fn recorded(&self) -> Recorded<'_> {
+        if let Some(settings) = &self.header.campaign {
+            return Recorded::Modes(settings);
+        }
+        let row = self.rows().next().expect("a sweep has a row");
+        let Some((replay, arguments)) = self.header.replay.as_ref().zip(row.recorded_words()) else {
+            return Recorded::Unknown;
+        };
+        let flag_lists = &self.header.flag_lists;
+        let varied = row.parameters().len().saturating_sub(flag_lists.len());
+        Recorded::Scenario {
+            arguments,
+            row_changes: varied + usize::from(row.case().extra_nodes.is_some()),
+            text: replay.text.as_deref(),
+            delays: &replay.delays,
+            flag_lists,
+        }
+    }
+
+    /// Returns the scenario's ID, followed by the flags that build or change it in every row. It tells two sweeps apart in CI.
+    pub(super) fn name_with_flags(&self) -> String {
+        let mut words = vec![self.scenario().to_owned()];
+        if let Some(Replay { scenario, rows, .. }) = &self.header.replay {
+            // A scenario that is not built from flags has only its path or ID here.
+            if scenario.len() > 1 {
+                words.extend_from_slice(scenario);
+            }
+            // The name of each row has the value of a flag with several.
+            for list in &self.header.flag_lists {
+                let flag = format!("--{}", list.flag);
+                if let Some(index) = words.iter().position(|word| *word == flag) {
+                    words.drain(index..words.len().min(index + 2));
+                }
+            }
+            let mut common = rows.first().map_or(&[][..], |row| &row.options);
+            for row in rows {
+                let shared =
+                    common.iter().zip(&row.options).take_while(|(left, right)| left == right).count();
+                common = &common[..shared];
+            }
+            // The rows may differ in the value of the last common flag.
+            let dangling = usize::from(common.last() == Some(&"--set".to_owned()));
+            words.extend_from_slice(&common[..common.len() - dangling]);
+        }
+        words.extend(self.header.chaos.map(|_| "--chaos".to_owned()));
+        words.join(" ")
+    }
+
+    /// Sets the path of the scenario's file in replay commands, unless flags have built the scenario.
+    pub fn set_scenario_path(&mut self, path: &Path) {
+        let Some(replay) = &mut self.header.replay else { return };
+        if let ([scenario], Some(path)) = (&mut replay.scenario[..], path_argument(path)) {
+            *scenario = path;
+        }
+    }
+
+    /// Returns whether the sweep runs a node program or a cluster.
+    pub fn has_programs(&self) -> bool {
+        self.header.host.is_some()
+    }
+}
+
+impl Row<'_> {
+    /// Returns the version of `--chaos` with which each seed draws from the row's scenario, if it does.
+    pub fn chaos_version(self) -> Option<u32> {
+        self.header().chaos
+    }
+
+    /// Returns the seed of the run that the row's replay command shows, if it has one.
+    pub fn example_seed(self) -> Option<u64> {
+        let broken = self.causes().first().map(|&(.., seed)| seed);
+        broken.or_else(|| self.tally().examples.into_iter().flatten().next().map(|(seed, _)| seed))
+    }
+
+    /// Returns the arguments of `anachron run` that select the row.
+    fn recorded_words(self) -> Option<Vec<String>> {
+        let replay = self.header().replay.as_ref()?;
+        let RowArguments { scenario, options, .. } = replay.rows.get(self.index)?;
+        let scenario = scenario.as_ref().unwrap_or(&replay.scenario);
+        let mut words =
+            [&scenario[..], &["--variant".to_owned(), self.variant().to_owned()], options].concat();
+        let is_allowed = |name: &str| OPTIONS.contains(&name) || path_of_flag(name).is_some();
+        if words.iter().any(|word| word.starts_with('-') && !word.strip_prefix("--").is_some_and(is_allowed))
+        {
+            return None;
+        }
+        words.extend(self.header().chaos.map(|version| format!("--chaos={version}")));
+        Some(words)
+    }
+
+    /// Returns the arguments of a sweep of the row's scenario and seeds without `--chaos`, provided that they name the faults.
+    pub(super) fn arguments_with_named_faults(self) -> Option<String> {
+        let mut words = self.recorded_words()?;
+        words.retain(|word| !word.starts_with("--chaos="));
+        let variant = words.iter().position(|word| word == "--variant")?;
+        words.drain(variant..variant + 2);
+        if !self.header().is_unlimited() {
+            let seeds = self.header().all_seeds();
+            words.extend(["--seeds".to_owned(), format!("{}..{}", seeds.start, seeds.end)]);
+        }
+        words.iter().any(|word| word == "--faults").then(|| join(&words, Style::default()))
+    }
+
+    /// Returns the arguments of `anachron run` that replay a seed, quoted for a shell, or `None` if the sweep has not recorded them.
+    #[doc(hidden)] // only for `anachron-sweep`
+    pub fn replay_arguments(self, seed: u64, style: Style) -> Option<String> {
+        let words = self.recorded_words()?;
+        let engine = self.header().replay.as_ref()?.rows.get(self.index)?.engine;
+        let example = self.tally().examples.into_iter().flatten().find(|(other, _)| *other == seed);
+        let expected =
+            example.map(|(_, fingerprint)| format!(" --expect-run {fingerprint}")).unwrap_or_default();
+        let program =
+            if self.header().program.is_some() { "  # append the sweep's --bin and arguments" } else { "" };
+        Some(format!("{} --seed {seed} --engine {engine}{expected}{program}", join(&words, style)))
+    }
+}
+
+/// Returns a path as an argument that is not taken for an option, if it is UTF-8.
+pub fn path_argument(path: &Path) -> Option<String> {
+    path.to_str().map(|path| if path.starts_with('-') { format!("./{path}") } else { path.to_owned() })
+}
+
+/// Joins the words of a command, quoted for a shell.
+pub fn join(words: &[String], style: Style) -> String {
+    words.iter().map(|word| quote(word.as_ref(), style)).collect::<Vec<_>>().join(" ")
+}
