@@ -25,7 +25,7 @@ pub use anachron_findings::{
     Assessment, DETERMINISM, Evidence, Excused, Expectation, Finding, Findings, Kind, LINEARIZABILITY,
     Policy, Problem, Severity, TEST_ERROR, UNANSWERED, Unanswered, judge,
 };
-pub use assessor::{AssessedRun, Assessor, Explain, Observed, Recording, Variants};
+pub use assessor::{AssessedRun, Assessor, Explain, Observed, Recording, Variants, judge_run};
 pub use driver::{Retry, SeedSearch, Subject, assess_with_retry};
 pub use failures::{find_unanswered, unexpected_failures};
 pub(crate) use members::{removed_nodes, removes};

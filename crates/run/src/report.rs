@@ -6,9 +6,7 @@ use std::ops::RangeInclusive;
 use std::sync::atomic::AtomicBool;
 
 use anachron_analysis::{ScenarioRun, node_names, views};
-use anachron_experiment::assess::{
-    AssessedRun, Expectation, Findings, Kind, Policy, Severity, Unanswered, judge,
-};
+use anachron_experiment::assess::{AssessedRun, Expectation, Kind, Policy, Severity, Unanswered, judge_run};
 use anachron_experiment::{Coverage, CoverageWarning, Experiment};
 use anachron_formats::write_json_lines;
 use anachron_history_check::check;
@@ -116,13 +114,12 @@ impl<'a> Report<'a> {
     }
 
     pub(super) fn status_under(&self, policy: Policy) -> Status {
-        let of_coverage = judge(&Findings::of(self.coverage.problems()), policy);
-        self.severity_of_findings(policy).max(of_coverage)
+        judge_run(&self.run.trial, self.anomaly(), &[&self.coverage], self.experiment().requirements, policy)
     }
 
+    /// Returns the result without what the coverage adds, which has its own notices.
     pub(super) fn severity_of_findings(&self, policy: Policy) -> Severity {
-        let policy = self.experiment().requirements.map_or(policy, |required| required.apply_to(policy));
-        judge(&self.run.trial.findings(self.anomaly()), policy)
+        judge_run(&self.run.trial, self.anomaly(), &[], self.experiment().requirements, policy)
     }
 
     /// Returns the kind of anomaly, if the history is not linearizable.

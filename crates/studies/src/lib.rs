@@ -47,20 +47,19 @@ pub use explore::Exploration;
 pub use matrix::Matrix;
 pub use mutants::{MutantBudget, MutantResult, mutants_markdown};
 
-/// The overall result of a study. The greater of two takes precedence, in the order `Pass`, `Empty`, `Undecided`, `Failure`,
-/// `Violation`, `Interrupted`.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+/// The overall result of a study. Later variants take precedence.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 #[non_exhaustive]
 pub enum Status {
     /// Every check passed.
     Pass,
-    /// The histories are as expected, but a run has an invariant, liveness or convergence failure. A campaign
-    /// reports such a failure as a [`Violation`](Self::Violation) instead.
-    Failure,
     /// No operation succeeded, so nothing was checked.
     Empty,
     /// A limit was reached before there was a result.
     Undecided,
+    /// The histories are as expected, but a run has an invariant, liveness or convergence failure. A campaign
+    /// reports such a failure as a [`Violation`](Self::Violation) instead.
+    Failure,
     /// A guarantee was violated or an expectation was not met.
     Violation,
     /// The study was interrupted.
@@ -78,19 +77,6 @@ impl Status {
             Self::Violation => Severity::Violation,
             Self::Interrupted => return None,
         })
-    }
-}
-
-impl Ord for Status {
-    fn cmp(&self, other: &Self) -> std::cmp::Ordering {
-        let rank = |status: &Self| (status.severity().is_none(), status.severity());
-        rank(self).cmp(&rank(other))
-    }
-}
-
-impl PartialOrd for Status {
-    fn partial_cmp(&self, other: &Self) -> Option<std::cmp::Ordering> {
-        Some(self.cmp(other))
     }
 }
 

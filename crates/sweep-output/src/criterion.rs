@@ -90,26 +90,29 @@ impl Severities {
     /// Derives the severities from the other totals, under the header's criterion.
     pub fn of_totals(tally: &Tally, header: &Header) -> Self {
         let summary = &tally.summary;
-        let is_campaign = header.criterion == Criterion::Guarantees;
-        let permits_anomalies = is_campaign && header.checks_guarantees();
         let (violations, undecided) = if header.expect.is_some() {
             (tally.unexpected, tally.unconfirmed)
         } else {
             (summary.violations, summary.undecided)
         };
         // A sweep that tolerates empty runs records the first of them.
-        let tolerates_empty = is_campaign || tally.first_seeds.contains_key(EMPTY_RUN);
-        let counts = [
-            (Severity::Violation, if permits_anomalies { 0 } else { violations }),
-            (Severity::Failure, summary.unsound),
-            (Severity::Failure, tally.count(BROKEN_GUARANTEE)),
-            (Severity::Undecided, undecided),
-            (Severity::Empty, if tolerates_empty { 0 } else { summary.nothing_observed }),
+        let tolerates_empty =
+            header.criterion == Criterion::Guarantees || tally.first_seeds.contains_key(EMPTY_RUN);
+        let with_verdict = |verdict| Findings { verdict: Some(verdict), ..Findings::default() };
+        let groups = [
+            (with_verdict(VerdictKind::NotLinearizable), violations),
+            (with_verdict(VerdictKind::Undecided), undecided),
+            (Findings::of([Problem::Failure]), summary.unsound),
+            (Findings::of([Problem::Failure]), tally.count(BROKEN_GUARANTEE)),
+            (Findings::of([Problem::Empty]), if tolerates_empty { 0 } else { summary.nothing_observed }),
         ];
-        let occurred = counts.into_iter().filter(|&(_, runs)| runs > 0);
+
+        // The counts already leave out the expected verdicts. Only runs whose guarantees were checked can be excused an anomaly.
+        let policy = if header.checks_guarantees() { header.policy().expecting(None) } else { Policy::SWEEP };
+        let occurred = groups.iter().filter(|(_, runs)| *runs > 0);
         let is_untested_mode = header.campaign.is_some() && tally.count(ANSWERED) == 0;
         Self {
-            worst: occurred.map(|(severity, _)| severity).fold(Severity::Pass, Ord::max),
+            worst: occurred.map(|(findings, _)| judge(findings, policy)).fold(Severity::Pass, Ord::max),
             empty: if is_untested_mode { summary.seeds } else { summary.nothing_observed },
         }
     }
@@ -159,5 +162,43 @@ impl Tally {
         findings.problems.extend(is_empty.then_some(Problem::Empty));
         findings.problems.extend(self.is_outside_fault_model().then_some(Problem::OutsideFaultModel));
         self.severities.worst.max(judge(&findings, header.policy()))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use anachron_findings::Summary;
+
+    use super::*;
+
+    #[test]
+    fn totals_are_judged_by_the_criterion_of_their_sweep() {
+        use Severity::{Empty, Failure, Pass, Undecided, Violation};
+
+        let sweep = Header::default();
+        let chaos = Header { chaos: Some(3), ..Header::default() };
+        let campaign = Header { criterion: Criterion::Guarantees, ..chaos.clone() };
+        let expecting = Header { expect: Some("not-linearizable".to_owned()), ..Header::default() };
+
+        let of_summary = |summary| Tally { summary: Summary { seeds: 1, ..summary }, ..Tally::default() };
+        let linearizable = Tally { unexpected: 1, ..of_summary(Summary::default()) };
+        let anomaly = of_summary(Summary { violations: 1, ..Summary::default() });
+        let broken = Tally { counts: [(BROKEN_GUARANTEE.to_owned(), 1)].into(), ..anomaly.clone() };
+        let undecided =
+            Tally { unconfirmed: 1, ..of_summary(Summary { undecided: 1, ..Summary::default() }) };
+        let failed = of_summary(Summary { unsound: 1, ..Summary::default() });
+        let empty = of_summary(Summary { nothing_observed: 1, ..Summary::default() });
+
+        for (name, tally, expected) in [
+            ("linearizable", linearizable, [Pass, Pass, Pass, Violation]),
+            ("anomaly", anomaly, [Violation, Violation, Pass, Pass]),
+            ("broken guarantee", broken, [Violation, Violation, Failure, Failure]),
+            ("undecided", undecided, [Undecided; 4]),
+            ("run failure", failed, [Failure; 4]),
+            ("empty", empty, [Empty, Empty, Pass, Empty]),
+        ] {
+            let headers = [&sweep, &chaos, &campaign, &expecting];
+            assert_eq!(headers.map(|header| Severities::of_totals(&tally, header).worst), expected, "{name}");
+        }
     }
 }

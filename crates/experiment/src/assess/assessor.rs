@@ -92,10 +92,23 @@ impl AssessedRun {
 
     /// Returns the result of the run under a command's policy.
     pub fn severity(&self, policy: Policy) -> Severity {
-        let mut findings = self.result.findings(self.anomaly);
-        findings.problems.extend(self.observed.account.problems().chain(self.observed.states.problems()));
-        judge(&findings, self.requirements.map_or(policy, |requirements| requirements.apply_to(policy)))
+        let coverage = [&self.observed.account, &self.observed.states];
+        judge_run(&self.result, self.anomaly, &coverage, self.requirements, policy)
     }
+}
+
+/// Returns the result of a simulated run under a command's policy, as the scenario's `requirements` amend it. Its `coverage` adds
+/// the false statements of a script and the step limit.
+pub fn judge_run(
+    result: &RunResult,
+    anomaly: Option<AnomalyKind>,
+    coverage: &[&Coverage],
+    requirements: Option<Requirements>,
+    policy: Policy,
+) -> Severity {
+    let mut findings = result.findings(anomaly);
+    findings.problems.extend(coverage.iter().flat_map(|coverage| coverage.problems()));
+    judge(&findings, requirements.map_or(policy, |requirements| requirements.apply_to(policy)))
 }
 
 /// The observations of a run. Those that were not asked for are empty.
