@@ -53,15 +53,19 @@ pub fn grid_subject<'a>(
         replay: replay_template(&command),
         ..Subject::default()
     };
-    if !strategy::is_built_in(&variant.strategy.name) {
-        subject.hint.push_str("This report's simulator has only the built-in strategies.");
-        return subject;
-    }
-    if source.scenario.has_steps() {
-        subject.hint.push_str("The command prints what each step of this script does.");
+    if let Some(hint) = browser_obstacle(source, variant) {
+        subject.hint.push_str(hint);
         return subject;
     }
     Subject { scenario: Some(embedded.find_or_add(source, grid)), ..subject }
+}
+
+/// Returns what a report says instead of running a variant, if it cannot run it.
+pub fn browser_obstacle(source: &Source, variant: &Variant) -> Option<&'static str> {
+    if !strategy::is_built_in(&variant.strategy.name) {
+        return Some("This report's simulator has only the built-in strategies.");
+    }
+    source.scenario.has_steps().then_some("The command prints what each step of this script does.")
 }
 
 /// Returns this scenario, or one with fewer variants, as strict JSON.

@@ -8,6 +8,7 @@ mod account;
 mod baseline;
 mod claims;
 mod declare;
+mod own_runs;
 mod rare_faults;
 mod remarks;
 mod render;
@@ -24,6 +25,7 @@ use anachron_scenario::Variant;
 pub use baseline::Baseline;
 use baseline::{Comparison, Difference};
 use claims::ClaimResult;
+pub use own_runs::OwnRuns;
 use remarks::Remark;
 use render::{HardCodedResult, Header, ScenarioResult};
 

@@ -41,7 +41,7 @@ use anachron_report::{Style, text};
 use anachron_strategies::{StrategyEntry, built_in_strategies, modes_in};
 pub use anachron_sweep::{StrategyMode, is_custom};
 pub use campaign::{CampaignOptions, CampaignResults};
-pub use catalogue::{Baseline, CatalogueResults, Selection, UnmetExpectation};
+pub use catalogue::{Baseline, CatalogueResults, OwnRuns, Selection, UnmetExpectation};
 pub use evaluator::{Evaluator, Event, Render};
 pub use explore::Exploration;
 pub use matrix::Matrix;

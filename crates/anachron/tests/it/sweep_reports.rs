@@ -8,7 +8,7 @@ use std::sync::atomic::AtomicBool;
 use anachron::check::Style;
 use anachron::scenarios::{Flags, Source};
 use anachron::strategy::built_in_strategies;
-use anachron::studies::Evaluator;
+use anachron::studies::{Evaluator, OwnRuns};
 use anachron::sweeps::grid::{Grid, Run, Status};
 use anachron::sweeps::{Merge, Options, Parameter, Shard, Storage, Sweep, is_sweep_of, report_grid};
 use serde_json::{Value as Json, json};
@@ -178,7 +178,7 @@ fn a_catalogue_cell_opens_the_seed_that_missed_its_expectation() {
     );
     selection.push(Source::parse(text).unwrap());
     let results = evaluator.verify(&selection, Some(50)).unwrap();
-    let grid = results.grid(&results.account());
+    let grid = results.grid(&results.account(), &OwnRuns::simulate(&results));
     assert_eq!(open_all(&grid), [Status::Expected, Status::Passed, Status::Passed, Status::Failed]);
     assert_eq!(grid.findings.len(), 1);
 }

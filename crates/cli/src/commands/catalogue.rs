@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use anachron::scenarios::{
     Error, Source, built_in_ids, catalogue_ids, check_extension, did_you_mean, is_path, quote, scenario_files,
 };
-use anachron::studies::{Baseline, CatalogueResults, Render as _, Selection, Status};
+use anachron::studies::{Baseline, CatalogueResults, OwnRuns, Render as _, Selection, Status};
 use anachron_report::Style;
 use anachron_report::notice::Notice;
 
@@ -94,7 +94,7 @@ impl<'a> Reports<'a> {
     /// Writes the files, and returns the exit code of the command's account.
     fn write(self, results: &CatalogueResults<'_>, output: &mut Output) -> Result<Exit, CliError> {
         if let Some(target) = self.html {
-            let grid = results.grid(&output.account());
+            let grid = results.grid(&output.account(), &OwnRuns::simulate(&results));
             output.continue_after(target.write(|file| grid.write(file)))?;
         }
         if let Some(((path, target), text)) = self.baseline.zip(results.updated_baseline()) {

@@ -1,7 +1,5 @@
 //! Builds the HTML report of a catalogue: its scenarios against their expectations.
 
-use std::sync::atomic::AtomicBool;
-
 use anachron_analysis::views::option_choices;
 use anachron_history_check::check::AnomalyKind;
 use anachron_loader::embedded::{EmbeddedSources, grid_subject};
@@ -9,18 +7,18 @@ use anachron_page::grid::{self, Cell, Finding, Grid, Row, Run, Section, Subject}
 use anachron_report::Style;
 use anachron_report::notice::{self, Account, Level};
 use anachron_report::number::count;
+use anachron_run::Fingerprint;
 use anachron_scenario::ExpectedVerdict;
 
 use super::claims::ClaimResult;
 use super::remarks::Remark;
 use super::render::in_one_line;
-use super::{CatalogueResults, VariantResult, status_of, total_runs};
+use super::{CatalogueResults, OwnRuns, VariantResult, status_of, total_runs};
 use crate::Status;
 
 impl CatalogueResults<'_> {
-    /// Returns the report for the `account` of the whole command. This simulates each built-in strategy's own seed again,
-    /// for its fingerprint.
-    pub fn grid(&self, account: &Account) -> Grid {
+    /// Returns the report for the `account` of the whole command. `own_runs` must come from these results.
+    pub fn grid(&self, account: &Account, own_runs: &OwnRuns) -> Grid {
         let totals = self.totals();
         let deck: Vec<&str> =
             totals.lines().chain(["Each cell is a variant with its expected result."]).collect();
@@ -44,10 +42,13 @@ impl CatalogueResults<'_> {
         {
             grid.findings.extend(subject.notices.iter().map(|notice| finding(subject, notice)));
         }
+        let mut fingerprints = own_runs.0.iter().copied();
         for results in self.by_scenario() {
             let mut embedded = EmbeddedSources::default();
-            let mut cells: Vec<Cell> =
-                results.iter().map(|result| result.cell(&mut grid, &mut embedded)).collect();
+            let mut cells: Vec<Cell> = results
+                .iter()
+                .map(|result| result.cell(fingerprints.next().flatten(), &mut grid, &mut embedded))
+                .collect();
             cells.extend(self.claims_of(results).map(ClaimResult::cell));
             grid.rows.push(Row {
                 label: results[0].label.to_owned(),
@@ -93,8 +94,13 @@ impl<'s> VariantResult<'s> {
         format!("{}/{}", self.label, self.variant.name)
     }
 
-    /// Adds the variant's subject and findings to `grid`, and returns its cell.
-    fn cell(&self, grid: &mut Grid, embedded: &mut EmbeddedSources<'s>) -> Cell {
+    /// Adds the variant's subject and findings to `grid`, and returns its cell. `fingerprint` is that of its own seed.
+    fn cell(
+        &self,
+        fingerprint: Option<Fingerprint>,
+        grid: &mut Grid,
+        embedded: &mut EmbeddedSources<'s>,
+    ) -> Cell {
         let Self { source, variant, .. } = self;
         let subject = Subject { label: self.name(), ..grid_subject(source, variant, false, grid, embedded) };
         let anomalies = self.expected_anomalies();
@@ -106,13 +112,10 @@ impl<'s> VariantResult<'s> {
             }
             ExpectedVerdict::Linearizable => "linearizable".to_owned(),
         };
-        let experiment = subject.scenario.and_then(|_| source.experiment(variant).ok());
-        let rerun =
-            experiment.map(|experiment| experiment.run_unobserved(variant.seed, &AtomicBool::new(false)));
         let own = Run {
             subject: grid.subjects.len(),
             seed: variant.seed,
-            fingerprint: rerun.map(|run| run.fingerprint.to_string()),
+            fingerprint: fingerprint.map(|fingerprint| fingerprint.to_string()),
             result: format!("{expected}, as expected"),
         };
         grid.subjects.push(subject);
