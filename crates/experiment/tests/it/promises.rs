@@ -4,7 +4,7 @@ use std::sync::atomic::AtomicBool;
 
 use anachron_experiment::Experiment;
 use anachron_experiment::campaign::{Generator, Runner, find};
-use anachron_experiment::metrics::{MetricValue, Metrics};
+use anachron_experiment::metrics::MetricValue;
 use anachron_node::Random;
 use anachron_scenario::Scenario;
 use anachron_trace::Fingerprint;
