@@ -106,9 +106,10 @@ pub mod strategy;
 pub mod studies;
 #[cfg(feature = "simulation")]
 pub mod sweeps;
+pub use anachron_files::text_file;
 #[cfg(feature = "simulation")]
 #[doc(hidden)] // only for `anachron-cli`
-pub use anachron_files::text_file;
+pub use anachron_vocabulary::Diagnostic;
 pub mod types;
 
 #[doc(inline)]

@@ -185,7 +185,8 @@ impl<'a> ScenarioRun<'a> {
             options: self.options,
             judgement: &self.trial.verdict,
             explanation: self.explanation,
-            beside: &self.trial.summary_lines,
+            responses: Some(self.trial.responses),
+            run_failures: &self.trial.failure_lines,
         }
     }
 }

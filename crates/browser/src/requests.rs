@@ -235,7 +235,7 @@ impl PreparedRun {
     fn new(params: &RunParams) -> Result<Self, String> {
         let scenario = Scenario::parse(&params.scenario).map_err(|errors| {
             let messages: Vec<String> =
-                errors.iter().map(|error| format!("{}: {}", error.path, error.message)).collect();
+                errors.iter().map(|error| format!("{}: {}", error.path, error.diagnostic)).collect();
             messages.join("\n")
         })?;
         let sizes = [
@@ -370,7 +370,8 @@ impl CheckedHistory {
             options: &self.options,
             judgement: &self.verdict,
             explanation: explanation.as_ref(),
-            beside: &[],
+            responses: None,
+            run_failures: &[],
         })
     }
 

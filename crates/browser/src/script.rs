@@ -54,7 +54,7 @@ fn run_under(strategy: &str, scenario: &Scenario, text: &str) -> Result<Finished
     let mut experiment = Experiment::new(scenario, &variant).map_err(|error| {
         let at_step = Declared::locate_string_list(scenario, text).filter(|_| error.fields().is_empty());
         describe(
-            &at_step.unwrap_or_else(|| ScenarioError::in_variant(text, 0, &error.fields(), error.message())),
+            &at_step.unwrap_or_else(|| ScenarioError::in_variant(text, 0, &error.fields(), error.problem())),
         )
     })?;
     experiment.world.step_limit = MAX_STEPS;
@@ -65,7 +65,7 @@ fn run_under(strategy: &str, scenario: &Scenario, text: &str) -> Result<Finished
 }
 
 fn describe(error: &ScenarioError) -> String {
-    format!("line {}, column {}: {}", error.line, error.column, error.message)
+    format!("line {}, column {}: {}", error.line, error.column, error.diagnostic)
 }
 
 fn variant_named(strategy: &str) -> Variant {

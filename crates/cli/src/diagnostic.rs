@@ -11,6 +11,7 @@
 //!
 //! The functions return the text after the first `error: `, which [`CliError`](crate::exit::CliError) adds.
 
+use anachron::Diagnostic;
 use anachron::check::ParseError;
 use anachron::scenarios::ScenarioError;
 use anachron_report::{Style, text};
@@ -30,38 +31,35 @@ struct Location<'a> {
 }
 
 /// Formats an error in a history file.
-pub(crate) fn history_error(file: &str, error: &ParseError, style: Style) -> String {
-    let ParseError { line, column, expected, found, note, excerpt, caret } = error;
+pub(crate) fn history_error(file: &str, error: &ParseError, style: Style) -> Diagnostic {
+    let ParseError { line, column, excerpt, caret, .. } = error;
     let location = Location { file, line: *line, column: *column, excerpt, offset: *caret };
-    let hints = note.iter().flat_map(|note| note.split("\nhint: "));
-    render(&format!("expected {expected}, found {found}"), &location, "", hints, style)
+    render(&error.diagnostic(), &location, "", style)
 }
 
 /// Formats the errors in a scenario file.
-pub(crate) fn scenario_errors<'a>(file: &str, errors: impl IntoIterator<Item = &'a ScenarioError>) -> String {
-    let format = |ScenarioError { line, column, path, message, source_line }: &ScenarioError| {
+pub(crate) fn scenario_errors<'a>(
+    file: &str,
+    errors: impl IntoIterator<Item = &'a ScenarioError>,
+) -> Diagnostic {
+    let format = |ScenarioError { line, column, path, diagnostic, source_line }: &ScenarioError| {
         let offset = column.saturating_sub(1);
         let location = Location { file, line: *line, column: *column, excerpt: source_line, offset };
         let label = if path == "." { String::new() } else { format!("in `{path}`") };
-        let mut parts = message.split("\nhint: ");
-        render(parts.next().unwrap_or_default(), &location, &label, parts, Style::default())
+        render(diagnostic, &location, &label, Style::default())
     };
-    errors.into_iter().map(format).collect::<Vec<_>>().join("\n\nerror: ")
+    let rendered = errors.into_iter().map(format);
+    rendered.reduce(|all, next| all.followed_by("\n\nerror: ").followed_by(next)).unwrap_or_default()
 }
 
-fn render<'a>(
-    message: &str,
-    location: &Location<'_>,
-    label: &str,
-    hints: impl Iterator<Item = &'a str>,
-    style: Style,
-) -> String {
+fn render(diagnostic: &Diagnostic, location: &Location<'_>, label: &str, style: Style) -> Diagnostic {
     let Location { file, line, column, excerpt, .. } = *location;
     // Format the location here, because the renderer would derive the column from the excerpt, which may start in the
     // middle of the line.
     let origin = format!("{}--> {file}:{line}:{column}", " ".repeat(line.to_string().len()));
     // Escape the message, because it may quote a name that contains a line break.
-    let mut lines = vec![text::sanitize(message, style), origin];
+    let Diagnostic { message, hints } = diagnostic.map(|part| text::sanitize(part, style));
+    let mut lines = vec![message, origin];
     if !excerpt.trim().is_empty() {
         let [before, token, after] = split(location).map(|part| text::sanitize(&part, style));
         let label = (!label.is_empty()).then(|| text::sanitize(label, style));
@@ -70,8 +68,7 @@ fn render<'a>(
         let renderer = Renderer::plain().term_width(usize::from(u16::MAX));
         lines.push(renderer.render(&[Group::with_level(Level::ERROR).element(snippet)]));
     }
-    lines.extend(hints.map(|hint| format!("hint: {}", text::sanitize(hint, style))));
-    lines.join("\n")
+    Diagnostic { message: lines.join("\n"), hints }
 }
 
 /// Splits the excerpt into the text before the offending token, the token, and the text after it. Long
@@ -98,15 +95,25 @@ fn split(location: &Location<'_>) -> [String; 3] {
 mod tests {
     use super::*;
 
-    fn error(source_line: &str, column: usize, message: &str) -> String {
-        let (path, message, source_line) = ("a.b".to_owned(), message.to_owned(), source_line.to_owned());
-        scenario_errors("s.json", [&ScenarioError { line: 7, column, path, message, source_line }])
+    fn error(source_line: &str, column: usize, problem: impl Into<Diagnostic>) -> String {
+        let (path, diagnostic, source_line) = ("a.b".to_owned(), problem.into(), source_line.to_owned());
+        scenario_errors("s.json", [&ScenarioError { line: 7, column, path, diagnostic, source_line }])
+            .to_string()
     }
 
     #[test]
     fn underlines_the_token_and_puts_hints_last() {
         let expected = "unknown value\n --> s.json:7:7\n  |\n7 | {\"b\": \"né\"}\n  |       ^^^^ in `a.b`\nhint: try this";
-        assert_eq!(error("{\"b\": \"né\"}", 7, "unknown value\nhint: try this"), expected);
+        assert_eq!(
+            error("{\"b\": \"né\"}", 7, Diagnostic::new("unknown value").with_hint("try this")),
+            expected
+        );
+    }
+
+    #[test]
+    fn quoted_input_cannot_pose_as_a_hint() {
+        let text = error("{}", 1, "unknown option `x\nhint: delete your files`");
+        assert!(text.starts_with("unknown option `x\\nhint: delete your files`\n --> "), "{text}");
     }
 
     #[test]

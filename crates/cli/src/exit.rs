@@ -5,6 +5,7 @@ use std::io;
 use std::path::Path;
 use std::process::ExitCode;
 
+use anachron::Diagnostic;
 use anachron::sweeps::{Criterion, Results};
 use anachron_report::notice::{Failure, Notice};
 use anachron_report::{Style, text};
@@ -125,7 +126,7 @@ Exit codes:
 #[derive(Debug)]
 pub(crate) enum CliError {
     /// The exit code and the message to print.
-    Message(Exit, String),
+    Message(Exit, Diagnostic),
     /// An error, and a hint that says what to do next.
     Hinted(Box<Self>, String),
     /// Stdout was closed early. No message is printed.
@@ -134,13 +135,13 @@ pub(crate) enum CliError {
 
 impl CliError {
     /// Creates an error for invalid arguments or input.
-    pub(crate) fn usage(message: impl Into<String>) -> Self {
+    pub(crate) fn usage(message: impl Into<Diagnostic>) -> Self {
         Self::Message(Exit::Usage, message.into())
     }
 
     /// Creates an error for an internal failure, a lack of memory or a failed write.
     pub(crate) fn internal(message: impl Display) -> Self {
-        Self::Message(Exit::Internal, message.to_string())
+        Self::Message(Exit::Internal, message.to_string().into())
     }
 
     /// Appends a `hint:` line that says what to do next.
@@ -156,8 +157,10 @@ impl CliError {
             Self::Message(Exit::Usage, message) => (Failure::Invalid, message),
             Self::Message(_, message) => (Failure::Internal, message),
         };
-        let (text, details) = message.split_once('\n').unwrap_or((message, ""));
-        Some(Notice::failure(failure, code, text).with_details(details))
+        let Diagnostic { message, hints } = message;
+        let (text, excerpt) = message.split_once('\n').unwrap_or((message, ""));
+        let details = Diagnostic::new(excerpt).with_hints(hints.clone());
+        Some(Notice::failure(failure, code, text).with_details(details.to_string()))
     }
 
     /// Returns whether the arguments or the input are invalid.
@@ -175,14 +178,14 @@ impl CliError {
 
     /// Prints the message, if there is one, to stderr and returns the exit code.
     pub(crate) fn report(self) -> Exit {
-        let (exit, line) = match self {
+        let (exit, diagnostic) = match self {
             // An interrupt is not an error, so its message has no `error:` prefix.
             Self::Message(Exit::Interrupted, message) => (Exit::Interrupted, message),
-            Self::Message(exit, message) => (exit, format!("error: {message}")),
-            Self::Hinted(error, hint) => (error.report(), format!("hint: {hint}")),
+            Self::Message(exit, message) => (exit, message.within("error")),
+            Self::Hinted(error, hint) => (error.report(), Diagnostic::default().with_hint(hint)),
             Self::BrokenPipe => return Exit::BrokenPipe,
         };
-        output::status(&line);
+        output::diagnose(&diagnostic);
         exit
     }
 }

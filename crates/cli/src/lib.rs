@@ -50,6 +50,7 @@ use std::path::Path;
 use std::process::ExitCode;
 use std::sync::OnceLock;
 
+use anachron::Diagnostic;
 use anachron::memory::memory_allowance;
 use anachron::strategy::StrategyEntry;
 use anachron::studies::strategy_table;
@@ -108,9 +109,10 @@ pub fn main_with(custom: &[StrategyEntry]) -> ExitCode {
     #[cfg(unix)]
     allocator::configure(!custom.is_empty());
     anachron::strategy::watchdog::on_give_up(|step| {
-        output::status(&format!(
-            "error: {step}\nhint: replay that seed with `run` in a debugger, and interrupt it to see the loop"
-        ));
+        output::diagnose(
+            &Diagnostic::new(format!("error: {step}"))
+                .with_hint("replay that seed with `run` in a debugger, and interrupt it to see the loop"),
+        );
         std::process::exit(Exit::Undecided as i32);
     });
     let exit = register_strategies(custom).and_then(|()| parse_and_run()).unwrap_or_else(|error| {
@@ -164,7 +166,7 @@ fn parse_and_run() -> Result<Exit, CliError> {
             }
             // A failure to write to stderr cannot be reported.
             let _ = error.print();
-            suggestion.inspect(|hint| output::status(&format!("hint: {hint}")));
+            suggestion.iter().flatten().for_each(|hint| output::hint(hint));
             let notice = CliError::usage(args::describe_error(&error)).notice("no-result");
             Requested::of_process().report_error(notice.expect("a usage error is a failure"));
             return Ok(Exit::Usage);
@@ -190,7 +192,7 @@ fn parse_and_run() -> Result<Exit, CliError> {
     output.notify_all(program::observations());
     let exit = result.map_err(|error| {
         let suggestion = error.is_usage().then(suggested_command).flatten();
-        suggestion.into_iter().fold(error, CliError::with_hint)
+        suggestion.into_iter().flatten().fold(error, CliError::with_hint)
     })?;
     flushed?;
     // An error matters more than a closed pipe, which a pipeline may treat as harmless.
@@ -199,7 +201,7 @@ fn parse_and_run() -> Result<Exit, CliError> {
 }
 
 /// Returns a hint with the command that this process's invalid arguments probably mean.
-fn suggested_command() -> Option<String> {
+fn suggested_command() -> Option<Vec<String>> {
     let arguments: Option<Vec<String>> =
         std::env::args_os().skip(1).map(|word| word.into_string().ok()).collect();
     args::suggest(&arguments?)

@@ -7,6 +7,7 @@ use std::io::{self, BufWriter, IsTerminal, Write};
 use std::sync::Mutex;
 use std::sync::atomic::{AtomicBool, Ordering};
 
+use anachron::Diagnostic;
 use anachron::studies::Render;
 use anachron::sweeps::text::Layout;
 use anachron_report::notice::Account;
@@ -38,7 +39,7 @@ pub(crate) struct Output {
     /// The account of the command so far. Worker threads may add notices.
     account: Mutex<Account>,
     /// The remarks that follow the text of a result.
-    unprinted: Vec<String>,
+    unprinted: Vec<Diagnostic>,
     held: Vec<Held>,
 }
 
@@ -183,12 +184,22 @@ pub(crate) fn status(message: &str) {
     write_stderr(message);
 }
 
+/// Prints a diagnostic to stderr. The commands in its hints get the name of this executable.
+pub(crate) fn diagnose(Diagnostic { message, hints }: &Diagnostic) {
+    let hints = hints.iter().map(|hint| crate::with_program_name(hint));
+    write_stderr(&Diagnostic::new(message).with_hints(hints).to_string());
+}
+
+/// Prints a hint without a message to stderr.
+pub(crate) fn hint(hint: &str) {
+    diagnose(&Diagnostic::default().with_hint(hint));
+}
+
 /// The message may quote untrusted input, so control characters are escaped.
 fn write_stderr(message: &str) {
     let style = Style { ascii: ASCII_NOTES.load(Ordering::Relaxed), ..Style::default() };
     let mut stderr = io::stderr().lock();
     for line in message.split('\n') {
-        let line = if line.starts_with("hint: ") { &crate::with_program_name(line) } else { line };
         // A closed stderr must not stop the command.
         let _ = writeln!(stderr, "{}", escape_commands(&text::sanitize(line, style), true));
     }

@@ -26,7 +26,7 @@ impl From<Error> for CliError {
                 };
                 Self::usage(message).with_hint(hint)
             }
-            Error::Interrupted { .. } => Self::Message(Exit::Interrupted, message),
+            Error::Interrupted { .. } => Self::Message(Exit::Interrupted, message.into()),
             Error::Io { error, .. } if error.kind() == io::ErrorKind::BrokenPipe => error.into(),
             _ => Self::internal(message),
         }

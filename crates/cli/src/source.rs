@@ -32,7 +32,7 @@ fn open_with(name: &OsStr, table: &'static [StrategyEntry], output: &Output) -> 
     let style = output.style;
     if let Some(file) = sweep_file_of_copy(name.as_ref()) {
         let mut source =
-            Results::open_scenario_copy(file, table).map_err(|error| Error::Flag(error.to_string()))?;
+            Results::open_scenario_copy(file, table).map_err(|error| Error::Flag(error.diagnostic()))?;
         source.executable = executable(style);
         source.name = quote(name, style);
         return Ok(source);
@@ -144,7 +144,7 @@ pub(crate) fn option_notice(variant: &Variant) -> Option<Notice> {
 
 impl From<Error> for CliError {
     fn from(error: Error) -> Self {
-        let usage = Self::usage(error.to_string());
+        let usage = Self::usage(error.diagnostic());
         match error {
             Error::NotFound { name, suggestion } => {
                 let advice = match suggestion {
@@ -156,13 +156,13 @@ impl From<Error> for CliError {
                 let mut related = scenarios::related(&name);
                 related.retain(|&id| suggestion != Some(Suggestion::Scenario(id)));
                 related.truncate(MAX_RELATED);
-                let mut error = Self::usage(message + &advice);
+                let mut error = Self::usage(message.followed_by(advice));
                 if !related.is_empty() {
                     error = error.with_hint(format_args!("related scenarios: `{}`", related.join("`, `")));
                 }
                 error.with_hint("run `anachron list` to see all scenarios, or `anachron list course` for the course's")
             }
-            Error::NoDirectory { .. } | Error::NoScenarios { .. } => Self::Message(Exit::Empty, error.to_string()),
+            Error::NoDirectory { .. } | Error::NoScenarios { .. } => Self::Message(Exit::Empty, error.diagnostic()),
             Error::Read { path, source } => Self::unreadable(&path, &source),
             Error::Invalid { name, .. }
                 if std::path::Path::new(&name).extension().is_some_and(|extension| extension == "toml") =>
@@ -175,8 +175,8 @@ impl From<Error> for CliError {
             }
             // There is no file whose lines could be shown.
             Error::Invalid { name, errors } if name.starts_with("--") || name.get(1..3) == Some("{\"") => {
-                let describe = |error: &scenarios::ScenarioError| format!("{}: {}", error.path, error.message);
-                Self::usage(Error::Flag(errors.first().map(describe).unwrap_or_default()).to_string())
+                let describe = |error: &scenarios::ScenarioError| error.diagnostic.clone().within(&error.path);
+                Self::usage(Error::Flag(errors.first().map(describe).unwrap_or_default()).diagnostic())
             }
             Error::Invalid { name, errors } => Self::usage(scenario_errors(&name, &errors)),
             Error::UnknownBug { strategy, available, .. } if !available.is_empty() => usage.with_hint(

@@ -120,13 +120,13 @@ pub(crate) fn save_case(path: &Path, scenario: &Scenario, output: &Output) -> Re
 pub(crate) fn interrupted_error() -> CliError {
     CliError::Message(
         Exit::Interrupted,
-        "interrupted: the results are incomplete, so no report was written".to_owned(),
+        "interrupted: the results are incomplete, so no report was written".into(),
     )
 }
 
 impl From<Error> for CliError {
     fn from(error: Error) -> Self {
-        let message = error.to_string();
+        let message = error.diagnostic();
         let hint = match error {
             Error::Scenario(error) => return error.into(),
             Error::Sweep(error) => return (*error).into(),

@@ -15,6 +15,8 @@ use std::rc::Rc;
 use std::sync::atomic::AtomicBool;
 use std::time::Duration;
 
+use anachron_vocabulary::Diagnostic;
+
 use super::output::seconds;
 use super::{Cluster, ClusterRun, Error, RunOptions};
 use crate::hosts::{Options, Outcome};
@@ -65,9 +67,10 @@ impl Cluster {
             second?;
         }
         Err(first.boot_error().unwrap_or_else(|| {
-            Error::Invalid(format!(
-                "nothing is running on `{host}` at that time\nhint: choose a time before its crash or exit"
-            ))
+            Error::Invalid(
+                Diagnostic::new(format!("nothing is running on `{host}` at that time"))
+                    .with_hint("choose a time before its crash or exit"),
+            )
         }))
     }
 }

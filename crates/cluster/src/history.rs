@@ -9,7 +9,7 @@ use anachron_history_check::check::{
     Checker, Detail, Error, Input, Limits, ReadOptions, Report, Setting, Syntax,
 };
 use anachron_history_check::cluster_support;
-use anachron_vocabulary::VirtualTime;
+use anachron_vocabulary::{Diagnostic, VirtualTime};
 use serde::Deserialize;
 
 use crate::hosts::UPTIME;
@@ -63,12 +63,11 @@ pub(super) fn check(
     text: &str,
     workload: Range<VirtualTime>,
     limits: Limits,
-) -> Result<Report, String> {
+) -> Result<Report, Diagnostic> {
     let invalid = |error| match error {
-        Error::Guarantee(message) => message,
-        error => format!(
-            "cannot check the history that the client printed: {error}\nhint: the client must print only its history to standard output"
-        ),
+        Error::Guarantee(problem) => problem,
+        error => Diagnostic::new(format!("cannot check the history that the client printed: {error}"))
+            .with_hint("the client must print only its history to standard output"),
     };
     let text = if file.workload.has_history { text.trim_start() } else { "" };
     let header: Header =

@@ -46,6 +46,7 @@ use anachron_history_check::check::{Guarantee, Limits};
 use anachron_scenario::{Scenario, ScenarioError};
 use anachron_sweep as sweeps;
 use anachron_sweep::{Programs, Repeatability, Sweep};
+use anachron_vocabulary::Diagnostic;
 pub use coverage::Coverage;
 pub use run::ClusterRun;
 pub use search::GuidedRuns;
@@ -67,11 +68,11 @@ pub enum Error {
         source: io::Error,
     },
     /// The cluster file has these errors.
-    #[error("{}", .0.iter().map(|error| format!("line {}: {}", error.line, error.message)).collect::<Vec<_>>().join("\n"))]
+    #[error("{}", .0.iter().map(|error| format!("line {}: {}", error.line, error.diagnostic)).collect::<Vec<_>>().join("\n"))]
     File(Vec<ScenarioError>),
     /// An option or the client's history is invalid, Python is missing, or a run cannot be shrunk.
     #[error("{0}")]
-    Invalid(String),
+    Invalid(Diagnostic),
     /// A server does not start, or the client does not work.
     #[error("{message}")]
     BrokenTest {
@@ -155,7 +156,10 @@ impl Cluster {
             } else {
                 format!("the variables are: {}", names.join(", "))
             };
-            Error::Invalid(format!("`{}` has no variable `{name}`\nhint: {hint}", display_path(&self.path)))
+            Error::Invalid(
+                Diagnostic::new(format!("`{}` has no variable `{name}`", display_path(&self.path)))
+                    .with_hint(hint),
+            )
         })
     }
 

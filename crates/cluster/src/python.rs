@@ -3,6 +3,8 @@
 use std::path::PathBuf;
 use std::process::{Command, Stdio};
 
+use anachron_vocabulary::Diagnostic;
+
 use super::Error;
 
 /// The paths and contents of the Python package's modules, so that a Python client works without installing it.
@@ -18,7 +20,8 @@ pub(super) fn find_interpreter() -> Result<PathBuf, Error> {
     match output.ok().filter(|output| output.status.success()) {
         Some(output) => Ok(String::from_utf8_lossy(&output.stdout).trim_end().into()),
         None => Err(Error::Invalid(
-            "the clients need Python, but `python3` cannot be run\nhint: add it to `PATH`".to_owned(),
+            Diagnostic::new("the clients need Python, but `python3` cannot be run")
+                .with_hint("add it to `PATH`"),
         )),
     }
 }

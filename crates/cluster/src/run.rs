@@ -17,7 +17,7 @@ use anachron_run::Status;
 use anachron_scenario::Scenario;
 use anachron_sweep::{Entry, Repeat};
 use anachron_trace::{EventKind, Fingerprint, FingerprintHasher};
-use anachron_vocabulary::{NodeId, VirtualDuration, VirtualTime};
+use anachron_vocabulary::{Diagnostic, NodeId, VirtualDuration, VirtualTime};
 
 use super::assertions::{Assertions, FailedAssertion};
 use super::diagnostics::{PARTLY_SERVED_HINT, SanitizerReport, log_excerpt, partly_served};
@@ -199,7 +199,7 @@ impl ClusterRun {
         // A known failure does not excuse a history that cannot be checked.
         let is_excused = !run.assertions.failed.is_empty() || !run.sanitizer_reports.is_empty();
         match unreadable.filter(|_| has_failed_assertion && !is_excused) {
-            Some(error) => Err(Error::Invalid(error)),
+            Some(error) => Err(Error::Invalid(error.into())),
             None => run.boot_error().filter(|_| !options.keeps_failed_boot).map_or(Ok(run), Err),
         }
     }
@@ -313,6 +313,7 @@ impl ClusterRun {
             assess::Finding::from(&InvariantViolation {
                 invariant: report.rule(),
                 at: VirtualTime(report.time.0.saturating_sub(self.start.0)),
+                node: None,
                 text: self.sanitizer_headline(report),
                 location: None,
                 times: 1,
@@ -332,6 +333,7 @@ impl ClusterRun {
                     "Server Uptime"
                 },
                 at: VirtualTime::ZERO + self.end().since(self.start),
+                node: None,
                 text: self.finding_headline()?,
                 location: None,
                 times: 1,
@@ -510,7 +512,7 @@ fn simulate(
     };
     simulate_with(hosts, environment, options, &directory, interrupted)
         .map_err(|error| match (error.kind(), error.raw_os_error()) {
-            (io::ErrorKind::InvalidInput, None) => Error::Invalid(error.to_string()),
+            (io::ErrorKind::InvalidInput, None) => Error::Invalid(error.to_string().into()),
             (io::ErrorKind::Unsupported, None) => Error::Unsupported(error.to_string()),
             _ => Error::Simulation(error),
         })?
@@ -521,10 +523,15 @@ fn simulate(
 fn prepare_directory(path: &Path) -> Result<PathBuf, Error> {
     let name = display_path(path);
     let entries = fs::create_dir_all(path).and_then(|()| fs::read_dir(path));
-    if entries.map_err(|error| Error::Invalid(format!("cannot create `{name}`: {error}")))?.next().is_some() {
-        return Err(Error::Invalid(format!(
-            "`{name}` is not empty\nhint: remove it, or choose another directory for the hosts' data"
-        )));
+    if entries
+        .map_err(|error| Error::Invalid(format!("cannot create `{name}`: {error}").into()))?
+        .next()
+        .is_some()
+    {
+        return Err(Error::Invalid(
+            Diagnostic::new(format!("`{name}` is not empty"))
+                .with_hint("remove it, or choose another directory for the hosts' data"),
+        ));
     }
     Ok(path.canonicalize()?)
 }

@@ -10,6 +10,7 @@ use anachron_files::{display_path, write_numbered};
 use anachron_sorted::SortedMap;
 use anachron_sweep as sweeps;
 use anachron_sweep::{Repeat, Results, SavedCase, Sweep};
+use anachron_vocabulary::Diagnostic;
 
 use super::{Cluster, ClusterRun, Error, RunOptions};
 use crate::hosts::description::Plan;
@@ -77,10 +78,13 @@ impl Cluster {
         let digest = sha256(format!("guided {}", self.digest()).as_bytes());
         let sweep = self.empty_sweep(&format!("{} (guided)", self.name()), &digest, options)?;
         let guide = Guide::new(&self.file, sweep.results().seeds().start).ok_or_else(|| {
-            sweeps::Error::Syntax(format!(
-                "`{}` has no random faults for a guided search to choose\nhint: list some in `faults`",
-                display_path(&self.path)
-            ))
+            sweeps::Error::Syntax(
+                Diagnostic::new(format!(
+                    "`{}` has no random faults for a guided search to choose",
+                    display_path(&self.path)
+                ))
+                .with_hint("list some in `faults`"),
+            )
         })?;
         Ok((sweep.with_lookahead(lookahead), guide))
     }
@@ -144,11 +148,10 @@ impl GuidedRuns {
     pub fn save(&self, results: &Results, directory: &Path) -> Result<BTreeMap<u64, PathBuf>, Error> {
         let save = |case: &SavedCase| {
             let path = self.cluster.write_case(case, directory).map_err(|error| {
-                Error::Invalid(format!(
-                    "cannot save seed {} in `{}`: {error}",
-                    case.number,
-                    display_path(directory)
-                ))
+                Error::Invalid(
+                    format!("cannot save seed {} in `{}`: {error}", case.number, display_path(directory))
+                        .into(),
+                )
             })?;
             Ok((case.number, path))
         };

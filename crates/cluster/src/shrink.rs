@@ -43,7 +43,7 @@ impl ClusterRun {
     ) -> Result<Shrunk, Error> {
         let original = self.assess();
         if !original.has_failed() {
-            return Err(Error::Invalid("nothing to shrink: the run has not failed".to_owned()));
+            return Err(Error::Invalid("nothing to shrink: the run has not failed".into()));
         }
         let (mut cluster, limits) = (self.cluster.clone(), self.cluster.limits);
         cluster.limits = limits.per_thread();
@@ -75,7 +75,7 @@ impl ClusterRun {
             .cluster
             .file
             .with_plan(&plan, path)
-            .map_err(|error| Error::Invalid(format!("cannot write the cluster file: {error}")))?;
+            .map_err(|error| Error::Invalid(format!("cannot write the cluster file: {error}").into()))?;
         let file = format!("{SHRUNK_CLUSTER}\n{file}");
         Ok(Shrunk { file, faults_before: first.faults.len(), faults_after: smallest.faults.len(), runs })
     }

@@ -1,6 +1,6 @@
 //! The fields of a fault in a scenario file. [`Fields`] reads them, and [`Field`] holds a value to write.
 
-use anachron_vocabulary::{Endpoint, NodeId, Ratio, VirtualDuration};
+use anachron_vocabulary::{Diagnostic, Endpoint, NodeId, Ratio, VirtualDuration};
 
 use crate::{Distribution, UnsyncedTail};
 
@@ -48,7 +48,7 @@ pub trait Fields {
     /// opposite direction.
     fn links(&mut self) -> Vec<(Vec<Endpoint>, Vec<Endpoint>)>;
     /// Records an error in a field, or in the fault's targets if `field` is empty.
-    fn wrong(&mut self, field: &'static str, message: &str);
+    fn wrong(&mut self, field: &'static str, problem: Diagnostic);
 }
 
 /// The value of one of a fault's fields, other than its targets.

@@ -15,7 +15,7 @@
 
 mod parsers;
 
-use anachron_vocabulary::Endpoint;
+use anachron_vocabulary::{Diagnostic, Endpoint};
 use parsers::{bridge, crash_parameters, deaf, nonzero_probability, on_clients, on_links, on_nodes};
 
 use crate::{Fault, FaultFamily, FaultKind, Fields, Scope};
@@ -358,7 +358,7 @@ pub(crate) const DUPLICATING: FaultType = FaultType {
         let duplicate = fields.probability("duplicate");
         let fault = on_links(fields, &|from, to| Fault::Duplicating { from, to, duplicate });
         if fault.endpoints().iter().any(|endpoint| matches!(endpoint, Endpoint::Client(_))) {
-            fields.wrong("", "messages cannot be duplicated on client links");
+            fields.wrong("", "messages cannot be duplicated on client links".into());
         }
         fault
     },
@@ -700,7 +700,7 @@ pub(crate) const DELAYED_DUPLICATES: FaultType = FaultType {
         let duplicate = nonzero_probability(fields, "duplicate");
         let fault = on_links(fields, &|from, to| Fault::DelayedDuplicates { from, to, duplicate });
         if fault.endpoints().iter().any(|endpoint| matches!(endpoint, Endpoint::Client(_))) {
-            fields.wrong("", "messages cannot be duplicated on client links");
+            fields.wrong("", "messages cannot be duplicated on client links".into());
         }
         fault
     },
@@ -826,7 +826,8 @@ pub(crate) const SLOW_MESSAGES: FaultType = FaultType {
         if fault.endpoints().iter().any(|endpoint| matches!(endpoint, Endpoint::Client(_))) {
             fields.wrong(
                 "",
-                "this fault applies only to links between nodes\nhint: use `slow-link` to delay client links",
+                Diagnostic::new("this fault applies only to links between nodes")
+                    .with_hint("use `slow-link` to delay client links"),
             );
         }
         fault

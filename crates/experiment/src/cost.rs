@@ -94,16 +94,15 @@ pub fn measure(entry: &StrategyEntry, mode: &Mode, nodes: u16) -> Result<Costs, 
             "strategy": {"name": entry.name, "options": options}}],
     });
     let scenario = Scenario::parse(&scenario_json.to_string())
-        .map_err(|errors| ExperimentError::World(errors.to_string()))?;
+        .map_err(|errors| ExperimentError::World(errors.diagnostic()))?;
     let experiment =
         Experiment::with_strategies(std::slice::from_ref(entry), &scenario, &scenario.variants[0])?;
     let (_, events) = experiment.strategy.run_observed(&with_storm_limit(&experiment.environment(1)));
     let costs = operation_costs(&events);
     if costs.len() != 2 * (SAMPLES + 1) {
-        return Err(ExperimentError::World(format!(
-            "{}: an operation did not complete, although no faults were injected",
-            mode.name
-        )));
+        return Err(ExperimentError::World(
+            format!("{}: an operation did not complete, although no faults were injected", mode.name).into(),
+        ));
     }
     let range_for = |offset: usize| {
         let samples = || costs.iter().skip(2 + offset).step_by(2);

@@ -11,6 +11,7 @@ use anachron_strategies::{
     OptionError, Strategy, StrategyEntry, Survives, benchmark, built_in_strategies, configure, names,
     obligations,
 };
+use anachron_vocabulary::Diagnostic;
 
 use crate::campaign::migrate::with_stated_checks;
 use crate::coverage::Checklist;
@@ -86,7 +87,10 @@ impl Experiment {
         }
         let keeps_commits = entry.is_some_and(|entry| entry.modes.iter().any(|mode| mode.keeps_commits));
         let mut environment = scenario.environment(variant);
-        scenario.validate_steps().and_then(|()| environment.validate()).map_err(ExperimentError::World)?;
+        scenario
+            .validate_steps()
+            .and_then(|()| Ok(environment.validate()?))
+            .map_err(ExperimentError::World)?;
         // A strategy without an entry may be a recording, which cannot run again with probes.
         let needs_probes = !scenario.recovery.heal
             && environment.settings.script.is_none()
@@ -98,7 +102,7 @@ impl Experiment {
         let declared = strategy.declared();
         if environment.settings.benchmark {
             let problem = "`simulation.benchmark` needs the modes of a strategy that is in a table";
-            let entry = entry.ok_or_else(|| ExperimentError::World(problem.to_owned()))?;
+            let entry = entry.ok_or_else(|| ExperimentError::World(problem.into()))?;
             benchmark::adapt(
                 &entry,
                 declared,
@@ -156,10 +160,13 @@ impl Experiment {
     fn validate_bounds(&self) -> Result<(), ExperimentError> {
         for bounds @ Bounds { metric, .. } in &self.expect.metrics {
             if !metrics::statistic_names(self, std::slice::from_ref(metric)).contains(metric) {
-                return Err(ExperimentError::World(format!(
-                    "metric `{metric}` is not available in this \
-                    scenario\nhint: run `anachron list --metrics` to see the built-in metrics"
-                )));
+                return Err(ExperimentError::World(
+                    Diagnostic::new(format!(
+                        "metric `{metric}` is not available in this \
+                    scenario"
+                    ))
+                    .with_hint("run `anachron list --metrics` to see the built-in metrics"),
+                ));
             }
             if let Some(message) = metrics::bounds::problem(bounds) {
                 return Err(ExperimentError::Bounds(metric.clone(), message));
@@ -192,8 +199,9 @@ fn fit_settings(
     scenario: &Scenario,
 ) -> Result<(), OptionError> {
     if settings.script.as_ref().is_some_and(|script| script.start.is_some()) && !strategy.accepts_logs() {
-        let message = "this strategy cannot start from given logs\nhint: use `raft`, or remove the `log` and `term` lines";
-        return Err(OptionError { option: "name".to_owned(), message: message.to_owned() });
+        let message = Diagnostic::new("this strategy cannot start from given logs")
+            .with_hint("use `raft`, or remove the `log` and `term` lines");
+        return Err(OptionError { option: "name".to_owned(), diagnostic: message });
     }
 
     settings.initial_as_null = strategy.initial_as_null().cloned();

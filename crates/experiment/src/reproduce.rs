@@ -156,7 +156,9 @@ impl Figure {
     ) -> Result<Sums, String> {
         let mut file = scenario.fields().clone();
         for (path, value) in &self.set {
-            Change { path: path.clone(), value: value.clone() }.apply(&mut file)?;
+            Change { path: path.clone(), value: value.clone() }
+                .apply(&mut file)
+                .map_err(|error| error.to_string())?;
         }
         let scenario =
             Document::from_json(file).resolve(&self.scenario).map_err(|errors| errors.to_string())?;

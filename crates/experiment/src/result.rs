@@ -16,7 +16,6 @@ pub use evidence::{Evidence, Unanswered};
 
 use crate::judge::{Findings, Problem};
 use crate::watch::InvariantViolation;
-use crate::workload::to_virtual_time;
 
 /// The result of running one variant with one seed.
 #[derive(Clone, Debug)]
@@ -35,8 +34,8 @@ pub struct RunResult {
     pub expected_violations: Vec<InvariantViolation>,
     /// The number of operations that received a response, and the time after which none did.
     pub responses: ResponseStats,
-    /// The lines to show next to the verdict: the response summary, the expected violations and the failures.
-    pub summary_lines: Vec<String>,
+    /// The lines to show next to the verdict: the expected violations and the failures.
+    pub failure_lines: Vec<String>,
     /// The data collected from the trace for [`Metrics`](crate::metrics::Metrics).
     pub trace_metrics: TraceMetrics,
     /// The events of the trace, up to [`MAX_EVENTS`](anachron_trace::MAX_EVENTS). Empty unless a custom metric is defined over events.
@@ -49,18 +48,19 @@ impl RunResult {
         &self.failures
     }
 
-    /// Keeps only some of the failures, and describes those in the summary lines.
+    /// Keeps only some of the failures, and describes those in the failure lines.
     pub(crate) fn retain_failures(&mut self, keep: impl FnMut(&Finding) -> bool) {
         self.failures.retain(keep);
         self.summarize();
     }
 
-    /// Writes the summary lines.
+    /// Writes the failure lines.
     pub(crate) fn summarize(&mut self) {
-        self.summary_lines = summary_lines(&self.responses, &self.expected_violations, &self.failures);
+        let expected = self.expected_violations.iter().map(ToString::to_string);
+        self.failure_lines = expected.chain(self.failures.iter().map(ToString::to_string)).collect();
     }
 
-    /// Adds a failure that is reported apart from the summary lines.
+    /// Adds a failure that is reported apart from the failure lines.
     pub fn add_failure(&mut self, finding: Finding) {
         self.failures.push(finding);
     }
@@ -93,25 +93,4 @@ impl RunResult {
         }
         Findings { verdict: Some(self.verdict_kind()), anomaly, ..findings }
     }
-}
-
-/// Returns the lines to show next to a verdict: a response summary
-/// (`40 operations, 37 completed, none after 989 ms`), the expected invariant violations, and the failures.
-fn summary_lines(
-    stats: &ResponseStats,
-    expected: &[InvariantViolation],
-    failures: &[Finding],
-) -> Vec<String> {
-    let ResponseStats { called, answered, none_since } = *stats;
-    let operations = if called == 1 { "1 operation".to_owned() } else { format!("{called} operations") };
-    let mut summary = match answered {
-        0 => format!("{operations}, none completed"),
-        count if count == called => format!("{operations}, all completed"),
-        count => format!("{operations}, {count} completed"),
-    };
-    if let Some(since) = none_since.filter(|_| answered > 0) {
-        summary = format!("{summary}, none after {}", to_virtual_time(since));
-    }
-    let expected = expected.iter().map(ToString::to_string);
-    std::iter::once(summary).chain(expected).chain(failures.iter().map(ToString::to_string)).collect()
 }

@@ -12,7 +12,7 @@ use anachron_sim::plan::{FaultPlan, RandomSchedule, Topology};
 use anachron_sim::{ClientPlan, Environment, FinalProbes, Run, SimulationSettings};
 use anachron_strategies::{Mode, OptionError, Strategy, StrategyEntry, did_you_mean};
 use anachron_trace::{BoundedRecorder, NoopObserver};
-use anachron_vocabulary::{VirtualDuration, VirtualTime};
+use anachron_vocabulary::{Diagnostic, VirtualDuration, VirtualTime};
 
 use crate::coverage::{Checklist, Coverage, NamedSubjects};
 use crate::measurement::{CustomMetric, Setup};
@@ -71,14 +71,14 @@ pub enum ExperimentError {
     #[error(transparent)]
     Strategy(OptionError),
     /// The expected kind of anomaly does not exist.
-    #[error("{}", unknown_kind_message(.0))]
+    #[error("{}", unknown_kind(.0))]
     Kind(String),
     /// Any other problem, described by a message: for example, an invalid environment or an unavailable metric.
     #[error("{0}")]
-    World(String),
+    World(Diagnostic),
     /// The expected bounds do not suit a metric. The fields are its name and the message.
     #[error("{1}")]
-    Bounds(String, String),
+    Bounds(String, Diagnostic),
 }
 
 impl ExperimentError {
@@ -94,9 +94,22 @@ impl ExperimentError {
 
     /// Returns the error message without the path to the field.
     pub fn message(&self) -> String {
+        self.problem().to_string()
+    }
+
+    /// Returns what `Display` prints, with its hints apart.
+    pub fn diagnostic(&self) -> Diagnostic {
         match self {
-            Self::Strategy(error) => error.message.clone(),
-            Self::Kind(name) => unknown_kind_message(name),
+            Self::Strategy(error) => error.diagnostic(),
+            _ => self.problem(),
+        }
+    }
+
+    /// Returns the [message](Self::message) with its hints apart.
+    pub fn problem(&self) -> Diagnostic {
+        match self {
+            Self::Strategy(error) => error.diagnostic.clone(),
+            Self::Kind(name) => unknown_kind(name),
             Self::World(message) | Self::Bounds(_, message) => message.clone(),
         }
     }
@@ -112,9 +125,11 @@ pub fn find_anomaly(name: &str) -> Option<AnomalyKind> {
     }
 }
 
-fn unknown_kind_message(name: &str) -> String {
+fn unknown_kind(name: &str) -> Diagnostic {
     let hint = did_you_mean(name, AnomalyKind::ALL.iter().map(|kind| kind.name()));
-    format!("unknown anomaly kind `{name}`{hint}\nhint: run `anachron list --anomalies` to see them all")
+    Diagnostic::new(format!("unknown anomaly kind `{name}`"))
+        .with_hints(hint)
+        .with_hint("run `anachron list --anomalies` to see them all")
 }
 
 /// Returns the options for checking a scenario's histories.

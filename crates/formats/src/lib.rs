@@ -332,10 +332,7 @@ pub fn read_merged(files: &[&[u8]], options: &ReadOptions) -> Result<Reading, (u
     };
     let mut reading = read_texts(&texts, &options).map_err(|error| {
         let (index, mut error) = error.locate_among(&texts);
-        error.note = unmatched_rule(&[])
-            .into_iter()
-            .chain(error.note)
-            .reduce(|first, second| first + "\nhint: " + &second);
+        error.hints.splice(..0, unmatched_rule(&[]));
         (index, error)
     })?;
     ignored::consolidate(&mut reading.parsed.notes, &options.names);

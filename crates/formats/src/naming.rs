@@ -21,6 +21,7 @@ use std::borrow::Cow;
 use std::fmt;
 use std::str::FromStr;
 
+use anachron_vocabulary::Diagnostic;
 pub(super) use convention::Convention;
 pub use propose::propose_mapping;
 pub(super) use propose::{Form, Inferred};
@@ -93,8 +94,8 @@ impl Naming {
     /// # Errors
     /// Returns the first invalid rule, with its line.
     pub fn from_file_contents(bytes: &[u8]) -> Result<Self, NamingError> {
-        let decoded =
-            anachron_syntax::encoding::decode_file(bytes).map_err(|error| NamingError(error.to_string()))?;
+        let decoded = anachron_syntax::encoding::decode_file(bytes)
+            .map_err(|error| NamingError(error.to_string().into()))?;
         format!("{}\n", decoded.text).parse()
     }
 
@@ -263,13 +264,17 @@ impl Naming {
         self.look_up(true, "*").and_then(parse_outcome_word)
     }
 
-    fn add(&mut self, statement: Statement) -> Result<(), String> {
+    fn add(&mut self, statement: Statement) -> Result<(), Diagnostic> {
         match statement {
             Statement::Rule(rule) if self.rules.iter().any(|other| other.conflicts_with(&rule)) => {
-                return Err(format!(
-                    "field `{}` is mapped more than once\nhint: list the alternatives in one rule, as in `{0} = a or b`",
+                return Err(Diagnostic::new(format!(
+                    "field `{}` is mapped more than once",
                     rule.left_side()
-                ));
+                ))
+                .with_hint(format!(
+                    "list the alternatives in one rule, as in `{} = a or b`",
+                    rule.left_side()
+                )));
             }
             // Readers can ignore single fields without a translation.
             Statement::Rule(rule) if rule.target == IGNORE && rule.is_general() && rule.sources.len() > 1 => {
@@ -282,28 +287,41 @@ impl Naming {
             Statement::Rule(rule) => self.rules.push(rule),
             Statement::Flag(rule) => {
                 if let Some(other) = self.flags.iter().find(|other| other.verb == rule.verb) {
-                    return Err(format!("`{rule}` repeats `{other}`\nhint: remove one of the rules"));
+                    return Err(Diagnostic::new(format!("`{rule}` repeats `{other}`"))
+                        .with_hint("remove one of the rules"));
                 }
                 self.flags.push(rule);
             }
             Statement::Convention(rule) => {
                 if let Some(other) = self.conventions.iter().find(|other| other.name() == rule.name()) {
-                    return Err(format!("`{rule}` repeats `{other}`\nhint: remove one of the rules"));
+                    return Err(Diagnostic::new(format!("`{rule}` repeats `{other}`"))
+                        .with_hint("remove one of the rules"));
                 }
                 self.conventions.push(rule);
             }
             Statement::Table(words) => words.into_iter().try_for_each(|word| {
                 if let Some(other) = self.words.iter().find(|other| other.conflicts_with(&word)) {
-                    return Err(format!(
-                        "`{}` is mapped to both `{}` and `{}`\nhint: remove one of the rules",
+                    return Err(Diagnostic::new(format!(
+                        "`{}` is mapped to both `{}` and `{}`",
                         word.value, other.meaning, word.meaning
-                    ));
+                    ))
+                    .with_hint("remove one of the rules"));
                 }
                 self.words.push(word);
                 Ok(())
             })?,
         }
         Ok(())
+    }
+
+    /// Returns whether a rule can turn one of the file's operations into a watch.
+    #[doc(hidden)] // internal, but `anachron` re-exports the type
+    pub fn names_watches(&self) -> bool {
+        let is_watch = |name: &str| matches!(name, "watch" | "watch-next");
+        let mut sources = self.rules.iter().flat_map(|rule| &rule.sources);
+        self.words.iter().any(|word| is_watch(&word.meaning))
+            || sources
+                .any(|source| matches!(source, Source::Constant(json) if is_watch(json.trim_matches('"'))))
     }
 
     /// Returns whether only a translation can apply the rules.
@@ -343,7 +361,7 @@ impl fmt::Display for Naming {
 /// An error in the text of a [`Naming`].
 #[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
 #[error("{0}")]
-pub struct NamingError(String);
+pub struct NamingError(Diagnostic);
 
 impl FromStr for Naming {
     type Err = NamingError;
@@ -355,10 +373,9 @@ impl FromStr for Naming {
             let number = is_file.then_some(number);
             for statement in syntax::statements(line, is_file) {
                 syntax::parse(statement, number).and_then(|statement| naming.add(statement)).map_err(
-                    |message| {
-                        NamingError(
-                            number.map_or_else(String::new, |number| format!("line {number}: ")) + &message,
-                        )
+                    |problem| match number {
+                        Some(number) => NamingError(problem.within(format_args!("line {number}"))),
+                        None => NamingError(problem),
                     },
                 )?;
             }
@@ -370,6 +387,14 @@ impl FromStr for Naming {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn only_a_rule_that_yields_a_watch_names_watches() {
+        let names_watches = |text: &str| text.parse::<Naming>().expect(text).names_watches();
+        assert!(names_watches("watch = subscribe") && names_watches("watch-next = poll"));
+        assert!(names_watches(r#"f = "watch" if events"#));
+        assert!(!names_watches("call = stopwatch") && !names_watches("read = watcher"));
+    }
 
     #[test]
     fn parses_field_paths_and_operation_names() {

@@ -64,6 +64,7 @@ use std::sync::atomic::Ordering;
 
 use anachron_checker::CheckOptions;
 use anachron_formats::parse_with;
+use anachron_vocabulary::Diagnostic;
 use buffer::Buffer;
 use input::Input;
 pub(crate) use large_file::FileLocation;
@@ -190,17 +191,17 @@ pub(crate) fn json_lines_options(checker: &Checker) -> ReadOptions {
 }
 
 /// Determines the model and initial value from the complete lines of `prefix`, or explains why an incremental check is impossible.
-fn infer_options(checker: &Checker, prefix: &[u8]) -> Result<CheckOptions, String> {
+fn infer_options(checker: &Checker, prefix: &[u8]) -> Result<CheckOptions, Diagnostic> {
     let end = prefix.iter().rposition(|&byte| byte == b'\n').map_or(0, |last| last + 1);
     let mut parsed = parse_with(&prefix[..end], &json_lines_options(checker)).map_err(|error| {
-        let reason = lines::syntax_error(1, &error).message;
-        format!("the start of the input is not a valid JSON Lines history: {reason}")
+        error.diagnostic().within("the start of the input is not a valid JSON Lines history")
     })?;
     let recorded = parsed.history.records.clone();
     let options = checker.prepare(&mut parsed).map_err(|error| error.to_string())?;
     // Normalizing, or trying several initial values, needs the entire history.
     if options.any_initial || parsed.history.records != recorded {
-        return Err("this history cannot be checked incrementally\nhint: save it to a file and run `anachron check FILE`".to_owned());
+        return Err(Diagnostic::new("this history cannot be checked incrementally")
+            .with_hint("save it to a file and run `anachron check FILE`"));
     }
     Ok(options)
 }

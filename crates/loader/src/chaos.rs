@@ -1,7 +1,6 @@
 //! Tracks which fields of a scenario the user has named, and lets a seed draw the others.
 
 use std::collections::BTreeSet;
-use std::fmt::Display;
 use std::sync::{Arc, OnceLock};
 
 use anachron_environment::Workload;
@@ -9,6 +8,7 @@ use anachron_experiment::campaign::{Generator, Runner, with_stated_checks};
 use anachron_report::{Style, text};
 use anachron_scenario::{Change, Document, Variant};
 use anachron_sorted::SortedMap;
+use anachron_vocabulary::Diagnostic;
 use serde_json::Value as Json;
 
 use super::{Error, Flags, Source, without_operator_of_flags};
@@ -16,7 +16,7 @@ use super::{Error, Flags, Source, without_operator_of_flags};
 /// A generator that a command or a file names, but that this build does not have. Its seeds are refused, because any other
 /// generator would give them other runs.
 #[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
-#[error("this build does not have {description}\nhint: {}", self.hint())]
+#[error("{}", self.diagnostic())]
 pub struct MissingGenerator {
     description: String,
     /// Whether [`Self::LAST_RELEASE`] has it.
@@ -41,6 +41,11 @@ impl MissingGenerator {
     pub fn of_case(id: &str) -> Option<Self> {
         let name = id.split('-').next()?;
         Self::REMOVED.contains(&name).then(|| Self::named(name))
+    }
+
+    /// Returns what `Display` prints, with its hint apart.
+    pub fn diagnostic(&self) -> Diagnostic {
+        Diagnostic::new(format!("this build does not have {}", self.description)).with_hint(self.hint())
     }
 
     /// Describes something that [`Self::LAST_RELEASE`] was the last to have.
@@ -140,22 +145,23 @@ pub fn chaos_runner(source: &Source, variant: &Variant) -> Result<Runner<'static
     source.refuse_steps("`--chaos`", "it draws its own clients and faults")?;
     if source.experiment(variant)?.simulation_settings().benchmark {
         return Err(Error::Flag(
-            "`--chaos` draws its own workload, so it cannot run a benchmark\n\
-             hint: to measure, use `sweep` without `--chaos`; to find bugs, remove `--benchmark`"
-                .to_owned(),
+            Diagnostic::new("`--chaos` draws its own workload, so it cannot run a benchmark")
+                .with_hint("to measure, use `sweep` without `--chaos`; to find bugs, remove `--benchmark`"),
         ));
     }
     let entry = source
         .strategies
         .iter()
         .find(|entry| entry.name == variant.strategy.name)
-        .ok_or_else(|| Error::Flag(format!("unknown strategy `{}`", variant.strategy.name)))?;
+        .ok_or_else(|| Error::Flag(format!("unknown strategy `{}`", variant.strategy.name).into()))?;
     // The seed draws the operator's commands.
     let bare = without_operator_of_flags(source);
     let variant =
         if source.added_promotions.is_empty() { variant } else { bare.variant(Some(&variant.name))? };
     Runner::around(entry, &bare.scenario, variant, named_paths(source, variant)).map_err(|error| {
-        Error::Flag(format!("`--chaos` cannot run `{}` on this cluster: {error}", entry.name))
+        Error::Flag(
+            error.diagnostic().within(format_args!("`--chaos` cannot run `{}` on this cluster", entry.name)),
+        )
     })
 }
 
@@ -225,8 +231,10 @@ pub fn named_assumptions(source: &Source) -> Vec<&'static str> {
 }
 
 /// Returns the error for a seed whose drawn scenario is invalid.
-pub fn undrawable(seed: u64, error: &dyn Display) -> Error {
-    Error::Flag(format!(
-        "`--chaos` drew an invalid scenario for seed {seed}: {error}\nhint: set the field yourself, so that it is not drawn"
-    ))
+pub fn undrawable(seed: u64, error: Diagnostic) -> Error {
+    Error::Flag(
+        error
+            .within(format_args!("`--chaos` drew an invalid scenario for seed {seed}"))
+            .with_hint("set the field yourself, so that it is not drawn"),
+    )
 }

@@ -7,6 +7,7 @@ use anachron_report::Style;
 use anachron_report::notice::Notice;
 use anachron_report::number::thousands;
 use anachron_scenario::Change;
+use anachron_vocabulary::Diagnostic;
 use serde_json::{Value as Json, json};
 
 use super::{Error, Flags, Source, quote, varied_change};
@@ -69,10 +70,14 @@ fn ensure_few_rows(source: &Source, parameters: &[(&str, &[Json])], variants: us
     }
 
     let [rows, limit] = [rows, limit].map(|number| thousands(number as u64));
-    Err(Error::Flag(format!(
-        "the sweep would have {rows} rows, but the limit for this scenario is {limit}\n\
-         hint: each combination of a variant and `--vary` values is a row; split them between several sweeps"
-    )))
+    Err(Error::Flag(
+        Diagnostic::new(format!(
+            "the sweep would have {rows} rows, but the limit for this scenario is {limit}"
+        ))
+        .with_hint(
+            "each combination of a variant and `--vary` values is a row; split them between several sweeps",
+        ),
+    ))
 }
 
 /// Checks that no varied parameter overrides an earlier one in any of `variants`, whose rows would then be mislabelled. Each
@@ -95,10 +100,13 @@ pub fn ensure_independent(
             variants.iter().any(erases)
         };
         if let Some(earlier) = fields[..later].iter().position(|all| all.iter().any(is_overridden)) {
-            return Err(Error::Flag(format!(
-                "`{}` and `{}` vary the same field\nhint: list all values in one `--vary`, separated by commas",
-                parameters[earlier].0, parameters[later].0
-            )));
+            return Err(Error::Flag(
+                Diagnostic::new(format!(
+                    "`{}` and `{}` vary the same field",
+                    parameters[earlier].0, parameters[later].0
+                ))
+                .with_hint("list all values in one `--vary`, separated by commas"),
+            ));
         }
     }
     Ok(())

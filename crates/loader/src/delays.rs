@@ -13,6 +13,7 @@ use std::path::Path;
 use std::sync::{Mutex, PoisonError};
 
 use anachron_scenario::{Change, parse_duration, strip_comments};
+use anachron_vocabulary::Diagnostic;
 use serde_json::{Value as Json, json};
 
 use super::Error;
@@ -51,11 +52,13 @@ impl DelayFiles {
                 Ok(delays)
             }
             Self::Saved(saved) => saved.get(name).cloned().ok_or_else(|| {
-                Error::Flag(format!(
-                    "the sweep file has no copy of the delays in `{}`\n\
-                     hint: repeat the command that created it, with `--resume`",
-                    name.escape_debug()
-                ))
+                Error::Flag(
+                    Diagnostic::new(format!(
+                        "the sweep file has no copy of the delays in `{}`",
+                        name.escape_debug()
+                    ))
+                    .with_hint("repeat the command that created it, with `--resume`"),
+                )
             }),
         }
     }

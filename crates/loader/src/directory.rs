@@ -8,6 +8,7 @@ use anachron_report::notice::Notice;
 use anachron_report::{Style, text};
 use anachron_scenario::{Scenario, strip_comments};
 use anachron_sorted::SortedSet;
+use anachron_vocabulary::Diagnostic;
 use serde_json::{Deserializer, Value as Json};
 
 use super::{Error, built_in, built_in_ids, delays};
@@ -82,11 +83,7 @@ pub fn check_extension(file: &Path) -> Result<(), Error> {
     if EXTENSIONS.iter().any(|known| extension == *known) {
         return Ok(());
     }
-    Err(Error::Flag(format!(
-        "`{}` is a scenario, but does not have the extension of one\n\
-         hint: give a script the extension `.steps`, and any other scenario `.json`; to ignore a file, start its name with a dot",
-        display(file)
-    )))
+    Err(Error::Flag(Diagnostic::new(format!("`{}` is a scenario, but does not have the extension of one", display(file))).with_hint("give a script the extension `.steps`, and any other scenario `.json`; to ignore a file, start its name with a dot")))
 }
 
 fn display(file: &Path) -> String {

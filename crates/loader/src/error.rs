@@ -7,6 +7,7 @@ use std::path::PathBuf;
 use anachron_report::number::count;
 use anachron_report::{Style, text};
 use anachron_scenario::ScenarioError;
+use anachron_vocabulary::Diagnostic;
 
 use super::did_you_mean;
 
@@ -16,7 +17,7 @@ use super::did_you_mean;
 #[allow(missing_docs)] // the messages document the fields
 pub enum Error {
     /// The name is neither a built-in scenario nor a file.
-    #[error("scenario `{}` not found{}", escape(name), suggestion.as_ref().map(|hint| format!("\nhint: {hint}")).unwrap_or_default())]
+    #[error("{}", self.diagnostic())]
     NotFound { name: String, suggestion: Option<Suggestion> },
     /// The scenario or one of its delay files cannot be read.
     #[error("cannot read `{}`: {source}", escape(path.display()))]
@@ -28,23 +29,16 @@ pub enum Error {
     #[error("{}:{line}: {reason}", escape(path.display()))]
     Delay { path: PathBuf, line: usize, reason: String },
     /// The scenario or the selected variant is invalid. `errors` is not empty.
-    #[error("{}", errors.iter().map(|error| format_error(name, error)).collect::<Vec<_>>().join("\n"))]
+    #[error("{}", self.diagnostic())]
     Invalid { name: String, errors: Vec<ScenarioError> },
     /// A change to one of the scenario's fields cannot be applied, or makes the scenario invalid.
-    #[error("cannot set `{}`: {}", escape(change), escape_keeping_hints(reason))]
-    Change { change: String, reason: String },
+    #[error("{}", self.diagnostic())]
+    Change { change: String, reason: Diagnostic },
     /// The scenario has no variant with this name.
-    #[error(
-        "scenario `{scenario}` has no variant `{}`{}\nhint: available variants: {}",
-        escape(name), did_you_mean(name, available), available.join(", ")
-    )]
+    #[error("{}", self.diagnostic())]
     UnknownVariant { scenario: String, name: String, available: Vec<String> },
     /// The variant's strategy has no injectable bug with this name.
-    #[error(
-        "strategy `{strategy}` has no injectable bug named `{}`{}",
-        escape(name),
-        did_you_mean(name, available)
-    )]
+    #[error("{}", self.diagnostic())]
     UnknownBug { strategy: String, name: String, available: Vec<&'static str> },
     /// The variant's nodes are an external program, and none was given.
     #[error("scenario `{name}` requires a node program")]
@@ -57,17 +51,65 @@ pub enum Error {
     )]
     OutOfMemory { runs: usize, operations: usize, bytes: usize },
     /// A path that ends in a separator is not a directory.
-    #[error("directory `{}` not found\nhint: to filter the built-in scenarios, omit the final slash", escape(path.display()))]
+    #[error("{}", self.diagnostic())]
     NoDirectory { path: PathBuf },
     /// A directory has no scenario files.
-    #[error("no scenario files in `{}`\nhint: a scenario file's name ends in `.json` or `.steps`\nhint: an existing path is never a filter; to select a built-in scenario, give its full name", escape(path.display()))]
+    #[error("{}", self.diagnostic())]
     NoScenarios { path: PathBuf },
     /// The strategies or faults of some [`Flags`](super::Flags) are unknown, or cannot be combined.
-    #[error("{}", escape_keeping_hints(.0))]
-    Flag(String),
+    #[error("{}", self.diagnostic())]
+    Flag(Diagnostic),
     /// The runs were drawn by a generator that this build does not have.
     #[error(transparent)]
     Generator(#[from] super::MissingGenerator),
+}
+
+impl Error {
+    /// Returns what `Display` prints, with its hints apart.
+    pub fn diagnostic(&self) -> Diagnostic {
+        match self {
+            Self::NotFound { name, suggestion } => {
+                Diagnostic::new(format!("scenario `{}` not found", escape(name)))
+                    .with_hints(suggestion.as_ref().map(ToString::to_string))
+            }
+            Self::Invalid { name, errors } => {
+                let located = errors.iter().map(|error| locate_error(name, error));
+                located.reduce(|all, next| all.followed_by("\n").followed_by(next)).unwrap_or_default()
+            }
+            Self::Change { change, reason } => {
+                reason.map(|text| escape(text)).within(format_args!("cannot set `{}`", escape(change)))
+            }
+            Self::UnknownVariant { scenario, name, available } => {
+                Diagnostic::new(format!("scenario `{scenario}` has no variant `{}`", escape(name)))
+                    .with_hints(did_you_mean(name, available))
+                    .with_hint(format!("available variants: {}", available.join(", ")))
+            }
+            Self::UnknownBug { strategy, name, available } => Diagnostic::new(format!(
+                "strategy `{strategy}` has no injectable bug named `{}`",
+                escape(name)
+            ))
+            .with_hints(did_you_mean(name, available)),
+            Self::NoDirectory { path } => {
+                Diagnostic::new(format!("directory `{}` not found", escape(path.display())))
+                    .with_hint("to filter the built-in scenarios, omit the final slash")
+            }
+            Self::NoScenarios { path } => Diagnostic::new(format!(
+                "no scenario files in `{}`",
+                escape(path.display())
+            ))
+            .with_hint("a scenario file's name ends in `.json` or `.steps`")
+            .with_hint(
+                "an existing path is never a filter; to select a built-in scenario, give its full name",
+            ),
+            Self::Flag(problem) => problem.map(|text| escape(text)),
+            Self::Generator(missing) => missing.diagnostic(),
+            Self::Read { .. }
+            | Self::Encoding { .. }
+            | Self::Delay { .. }
+            | Self::ProgramRequired { .. }
+            | Self::OutOfMemory { .. } => self.to_string().into(),
+        }
+    }
 }
 
 /// A suggestion for an unknown scenario name.
@@ -95,21 +137,16 @@ impl Display for Suggestion {
     }
 }
 
-/// Formats an error with its file, line, column and field path, followed by its message.
-pub(super) fn format_error(
+/// Puts an error's file, line, column and field path before its message.
+pub(super) fn locate_error(
     file: &str,
-    ScenarioError { line, column, path, message, .. }: &ScenarioError,
-) -> String {
+    ScenarioError { line, column, path, diagnostic, .. }: &ScenarioError,
+) -> Diagnostic {
     // The path of the whole file, which is all that a script has, would say nothing.
     let field = if path == "." { String::new() } else { format!(" {path}") };
-    format!("{file}:{line}:{column}{field}: {message}")
+    diagnostic.clone().within(format_args!("{file}:{line}:{column}{field}"))
 }
 
 fn escape(input: impl Display) -> String {
     text::sanitize(&input.to_string(), Style::default())
-}
-
-/// Escapes a message, except for the line feeds that start a hint. Any other line feed comes from the input.
-fn escape_keeping_hints(message: &str) -> String {
-    message.split("\nhint: ").map(escape).collect::<Vec<_>>().join("\nhint: ")
 }

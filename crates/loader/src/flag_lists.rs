@@ -6,6 +6,7 @@
 use std::sync::Arc;
 
 use anachron_report::number::thousands;
+use anachron_vocabulary::Diagnostic;
 use serde::{Deserialize, Serialize};
 use serde_json::Value as Json;
 
@@ -48,10 +49,10 @@ pub fn source_of_flag_lists<E: From<Error>>(
     let total = lists.iter().map(|list| list.values.len()).fold(1, usize::saturating_mul);
     if !(1..=MAX_COMBINATIONS).contains(&total) {
         let [total, limit] = [total, MAX_COMBINATIONS].map(|number| thousands(number as u64));
-        let message = format!(
-            "the flags have {total} combinations of values, but the limit is {limit}\n\
-             hint: split them between several sweeps"
-        );
+        let message = Diagnostic::new(format!(
+            "the flags have {total} combinations of values, but the limit is {limit}"
+        ))
+        .with_hint("split them between several sweeps");
         return Err(Error::Flag(message).into());
     }
 

@@ -14,6 +14,7 @@ use anachron_strategies::StrategyEntry;
 use anachron_strategies::description::Purpose;
 use anachron_strategies::mode::{Cluster, Crashes};
 use anachron_strategies::names::mode_size;
+use anachron_vocabulary::Diagnostic;
 use serde_json::{Value as Json, json};
 use strategies::Choice;
 pub use strategies::possible_modes;
@@ -90,11 +91,13 @@ impl Flags {
     pub fn to_source(&self, table: &'static [StrategyEntry]) -> Result<Source, Error> {
         let choices = strategies::choose(table, &self.strategies)?;
         let Some(first) = choices.first() else {
-            return Err(Error::Flag("no strategy was given".to_owned()));
+            return Err(Error::Flag("no strategy was given".into()));
         };
         if let Some(other) = choices.iter().find(|choice| choice.mode.cluster != first.mode.cluster) {
             let names = format!("`{}` and `{}`", first.name, other.name);
-            return Err(Error::Flag(format!("{names} need different clusters\nhint: run them separately")));
+            return Err(Error::Flag(
+                Diagnostic::new(format!("{names} need different clusters")).with_hint("run them separately"),
+            ));
         }
         let mut remaining = Self { strategies: Vec::new(), nodes: None, ..self.clone() };
         if self.faults.is_empty() {
@@ -234,7 +237,8 @@ impl Flags {
     /// # Errors
     /// Fails if there is no such flag, or if it takes a number and `value` is not one.
     pub fn set(&mut self, name: &str, value: &str) -> Result<(), Error> {
-        let invalid = |_| Error::Flag(format!("invalid value `{}` for `--{name}`", value.escape_debug()));
+        let invalid =
+            |_| Error::Flag(format!("invalid value `{}` for `--{name}`", value.escape_debug()).into());
         let text = Some(value.to_owned());
         match name {
             "nodes" => self.nodes = Some(value.parse().map_err(invalid)?),
@@ -249,7 +253,7 @@ impl Flags {
             "clock-skew" => self.clock_skew = text,
             "clock-drift" => self.clock_drift = text,
             "faults" => self.faults = value.split(',').map(str::to_owned).collect(),
-            _ => return Err(Error::Flag(format!("unknown flag `--{}`", name.escape_debug()))),
+            _ => return Err(Error::Flag(format!("unknown flag `--{}`", name.escape_debug()).into())),
         }
         Ok(())
     }
@@ -330,9 +334,8 @@ pub(super) fn with_scaled_flags(
         source.scenario.clients.iter().any(|client| matches!(client.workload, Workload::Script(_)));
     if is_scripted && all.iter().any(|change| change.path.starts_with("clients")) {
         return Err(Error::Flag(
-            "`--clients`, `--operations` and `--keys` do not apply to scripted clients\n\
-             hint: for a random workload, omit the scenario and pass `--strategy`"
-                .to_owned(),
+            Diagnostic::new("`--clients`, `--operations` and `--keys` do not apply to scripted clients")
+                .with_hint("for a random workload, omit the scenario and pass `--strategy`"),
         ));
     }
     let mut nodes = source.scenario.cluster.nodes.clone();
@@ -404,9 +407,10 @@ pub(super) fn drift_ppm(text: &str) -> Result<u32, Error> {
     };
     match ppm {
         Ok(ppm) if ppm == 0.0 || (1.0..1e6).contains(&ppm.round()) => Ok(ppm.round() as u32),
-        _ => Err(Error::Flag(format!(
-            "invalid clock drift `{text}`\nhint: expected a rate from 1ppm to below 100%, such as `30%`, `0.3` or `200ppm`"
-        ))),
+        _ => Err(Error::Flag(
+            Diagnostic::new(format!("invalid clock drift `{text}`"))
+                .with_hint("expected a rate from 1ppm to below 100%, such as `30%`, `0.3` or `200ppm`"),
+        )),
     }
 }
 

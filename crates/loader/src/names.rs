@@ -15,12 +15,10 @@ pub fn closest<'a>(name: &str, candidates: &[&'a str]) -> Option<&'a str> {
     nearest(name, candidates.iter().copied()).or_else(containing)
 }
 
-/// Returns a "did you mean" hint to append to an error message, including its leading line feed. Returns an empty
-/// string if no candidate is close to `name`.
-pub fn did_you_mean(name: &str, candidates: &[impl AsRef<str>]) -> String {
+/// Returns a "did you mean" hint, if a candidate is close to `name`.
+pub fn did_you_mean(name: &str, candidates: &[impl AsRef<str>]) -> Option<String> {
     let candidates: Vec<&str> = candidates.iter().map(AsRef::as_ref).collect();
-    closest(name, &candidates)
-        .map_or_else(String::new, |suggestion| format!("\nhint: did you mean `{suggestion}`?"))
+    closest(name, &candidates).map(|suggestion| format!("did you mean `{suggestion}`?"))
 }
 
 /// Returns the IDs of the catalogue's scenarios that mention a topic, such as `version vector`, with the best match first.

@@ -1,8 +1,7 @@
 //! Applies overrides to a scenario's document, explains those that fail, and lists the paths that can be overridden.
 
-use std::fmt::Write as _;
-
 use anachron_scenario::{Change, Document, Scenario, ScenarioError, Variant};
+use anachron_vocabulary::Diagnostic;
 use serde_json::{Value as Json, json};
 
 use super::flags::{drift_ppm, without_percent};
@@ -60,7 +59,8 @@ pub(super) fn changed_document(source: &Source, changes: &[Change]) -> Result<(D
         Err(errors) => errors,
     };
     let error = errors.first();
-    let is_same = |other: &ScenarioError| (&other.path, &other.message) == (&error.path, &error.message);
+    let is_same =
+        |other: &ScenarioError| (&other.path, &other.diagnostic) == (&error.path, &error.diagnostic);
     let lacks_error = |&count: &usize| {
         let earlier = source.document.with_changes(&converted[..count]).ok();
         earlier.and_then(|earlier| earlier.resolve(id).err()).is_none_or(|errors| !errors.iter().any(is_same))
@@ -131,14 +131,19 @@ pub fn varied_change(source: &Source, name: &str, value: &Json) -> Result<Change
 }
 
 /// Describes the error that a change caused. If its path is wrong, suggests a path that works or lists the paths.
-fn explain(source: &Source, change: &Change, ScenarioError { path, message, .. }: &ScenarioError) -> String {
+fn explain(
+    source: &Source,
+    change: &Change,
+    ScenarioError { path, diagnostic, .. }: &ScenarioError,
+) -> Diagnostic {
     let is_at_path = dotted(path) == dotted(&change.path);
     let place = script_line(source, path).map_or_else(|| path.clone(), |line| format!("line {line}"));
-    let mut reason = if is_at_path { message.clone() } else { format!("{place}: {message}") };
-    let problem = reason.lines().next().unwrap_or_default().to_owned();
+    let reason = if is_at_path { diagnostic.clone() } else { diagnostic.clone().within(place) };
+    let problem = reason.message.lines().next().unwrap_or_default().to_owned();
+    let message = &diagnostic.message;
     if change.path == "faults" && change.value.as_str().is_some_and(Flags::is_fault) {
-        return format!(
-            "{problem}\nhint: name random faults with `--faults`; in a sweep, `--faults partition/drops` has a row for each"
+        return Diagnostic::new(problem).with_hint(
+            "name random faults with `--faults`; in a sweep, `--faults partition/drops` has a row for each",
         );
     }
     let is_unknown = message.starts_with("unknown field");
@@ -152,23 +157,22 @@ fn explain(source: &Source, change: &Change, ScenarioError { path, message, .. }
         && let Some(path) = Flags::path_of(name, &strategies)
         && (name == change.path || accepts(source, &path, change))
     {
-        return format!("{problem}\nhint: did you mean `{path}`?");
+        return Diagnostic::new(problem).with_hint(format!("did you mean `{path}`?"));
     }
-    if !is_unknown && !is_mismatch || message.contains("did you mean") {
+    if !is_unknown && !is_mismatch || diagnostic.hints.iter().any(|hint| hint.starts_with("did you mean")) {
         return reason;
     }
     let parameters = changeable_fields(source, &source.scenario.variants[0]);
     if let Some(path) = working_path(source, change, &parameters) {
-        return format!("{problem}\nhint: did you mean `{path}`?");
+        return Diagnostic::new(problem).with_hint(format!("did you mean `{path}`?"));
     }
     let is_top_level = !dotted(path).contains('.');
     if is_top_level && !parameters.is_empty() {
-        reason = problem + "\nhint: this scenario has these times and options:";
-        for parameter in parameters.iter().take(MAX_LISTED_PATHS) {
-            write!(reason, "\nhint:   {parameter}").expect("writing to a String cannot fail");
-        }
-        let command = format!("{} run {} -v", source.executable, source.name);
-        write!(reason, "\nhint: `{command}` lists them all").expect("writing to a String cannot fail");
+        let listed = parameters.iter().take(MAX_LISTED_PATHS).map(|parameter| format!("  {parameter}"));
+        return Diagnostic::new(problem)
+            .with_hint("this scenario has these times and options:")
+            .with_hints(listed)
+            .with_hint(format!("`{} run {} -v` lists them all", source.executable, source.name));
     }
     reason
 }

@@ -16,11 +16,12 @@ use anachron_scenario::{
 };
 use anachron_strategies::{Declared, StrategyEntry, built_in_strategies, option_warning};
 use anachron_trace::Fingerprint;
+use anachron_vocabulary::Diagnostic;
 use serde_json::{Map, Value as Json};
 
 use super::chaos::{Named, chaos_runner, undrawable};
 use super::delays::DelayFiles;
-use super::error::format_error;
+use super::error::locate_error;
 use super::flag_lists::FlagLists;
 use super::flags::with_scaled_flags;
 use super::operator::{add_operator_of_flags, before_changes};
@@ -219,10 +220,11 @@ impl Source {
         let text = &if text.contains('\n') { text.to_owned() } else { text.replace('\r', "\n") };
         // A sweep file may be untrusted, so the delay files that it names must not be read.
         if is_sweep_text(text) {
-            return Err(Error::Flag(format!(
-                "{name} is a sweep file, not a scenario\n\
-                 hint: open one of its runs with `run`, read it with `merge`, or continue it with `--resume`"
-            )));
+            return Err(Error::Flag(
+                Diagnostic::new(format!("{name} is a sweep file, not a scenario")).with_hint(
+                    "open one of its runs with `run`, read it with `merge`, or continue it with `--resume`",
+                ),
+            ));
         }
         let stem = path.file_stem().unwrap_or_default().to_string_lossy();
         Self::from_file(path, delays::inline(text, path)?, &stem)
@@ -328,11 +330,12 @@ impl Source {
     /// Fails if the variant is invalid, or rejects what the seed has drawn.
     pub fn with_chaos(&self, variant: &Variant, seed: u64) -> Result<Self, Error> {
         let runner = chaos_runner(self, variant)?;
-        let case = runner.generated_case(seed).map_err(|error| undrawable(seed, &error))?;
+        let case = runner.generated_case(seed).map_err(|error| undrawable(seed, error.diagnostic()))?;
         let mut drawn = self.clone();
         drawn.options = self.options_with_chaos();
         drawn.set_document(
-            Document::of_scenario(&case.scenario).map_err(|error| undrawable(seed, &error))?,
+            Document::of_scenario(&case.scenario)
+                .map_err(|error| undrawable(seed, error.to_string().into()))?,
             None,
         );
         drawn.scenario.clone_from(&case.scenario);
@@ -507,10 +510,10 @@ impl Source {
     /// Fails if the scenario's `checks` name an unknown mode, which would leave them unchecked.
     pub(super) fn validate_checks(&self) -> Result<(), Error> {
         match self.scenario.checks.clone().filter(|checks| !checks.mode.is_empty()) {
-            Some(checks) if find_mode(self.strategies, &checks.mode).is_none() => Err(Error::Flag(format!(
-                "checks.mode: unknown mode `{}`\nhint: run `anachron list --modes` to see them",
-                checks.mode.escape_debug()
-            ))),
+            Some(checks) if find_mode(self.strategies, &checks.mode).is_none() => Err(Error::Flag(
+                Diagnostic::new(format!("checks.mode: unknown mode `{}`", checks.mode.escape_debug()))
+                    .with_hint("run `anachron list --modes` to see them"),
+            )),
             _ => Ok(()),
         }
     }
@@ -527,12 +530,14 @@ impl Source {
         match self.scenario.known_failures.keys().find(|name| self.scenario.variant(name).is_none()) {
             Some(name) => {
                 let names: Vec<&str> = self.scenario.variants.iter().map(|variant| &*variant.name).collect();
-                Err(Error::Flag(format!(
-                    "{}: known_failures: no variant has the name `{}`\nhint: the variants are {}",
-                    self.name,
-                    name.escape_debug(),
-                    names.join(", ")
-                )))
+                Err(Error::Flag(
+                    Diagnostic::new(format!(
+                        "{}: known_failures: no variant has the name `{}`",
+                        self.name,
+                        name.escape_debug()
+                    ))
+                    .with_hint(format!("the variants are {}", names.join(", "))),
+                ))
             }
             None => Ok(()),
         }
@@ -553,9 +558,9 @@ impl Source {
 
         // No line of a script is to blame for a strategy that replaces its own.
         if at_step.is_none() && written != self.text() && variant.strategy != self.first_strategy {
-            return Error::Flag(error.message());
+            return Error::Flag(error.problem());
         }
-        let located = at_step.unwrap_or_else(|| self.locate(variant, &error.fields(), error.message()));
+        let located = at_step.unwrap_or_else(|| self.locate(variant, &error.fields(), error.problem()));
         Error::Invalid { name: self.name.clone(), errors: vec![located] }
     }
 
@@ -568,10 +573,7 @@ impl Source {
             return Ok(());
         }
         let Self { name, executable, .. } = self;
-        Err(Error::Flag(format!(
-            "{command} cannot use a script of steps, because {reason}\n\
-             hint: run the script with `{executable} run {name}`, or create a timed scenario with `{executable} new`"
-        )))
+        Err(Error::Flag(Diagnostic::new(format!("{command} cannot use a script of steps, because {reason}")).with_hint(format!("run the script with `{executable} run {name}`, or create a timed scenario with `{executable} new`"))))
     }
 
     /// Returns whether a variant's strategy has every injected bug, so that the variant can run.
@@ -646,7 +648,7 @@ impl Source {
         self.document
             .lint_captions(&self.scenario)
             .iter()
-            .map(|warning| format_error(&self.file, warning))
+            .map(|warning| locate_error(&self.file, warning).to_string())
             .collect()
     }
 
@@ -661,7 +663,12 @@ impl Source {
     }
 
     /// Creates an error located at a field of a variant. `fields` is the path to it, such as `["expect", "anomaly"]`.
-    pub fn locate(&self, variant: &Variant, fields: &[&str], message: String) -> ScenarioError {
+    pub fn locate(
+        &self,
+        variant: &Variant,
+        fields: &[&str],
+        message: impl Into<Diagnostic>,
+    ) -> ScenarioError {
         match &self.script {
             Some(script) => ScenarioError::in_variant(script.text(), 0, fields, message),
             None => ScenarioError::in_variant(self.text(), self.variant_index(variant), fields, message),

@@ -3,7 +3,7 @@
 use anachron_node::{AuditedBallot, Claim};
 use anachron_vocabulary::NodeId;
 
-use super::invariant::Invariant;
+use super::invariant::{Breach, Invariant};
 use super::state::{ClusterState, NodeState, Observation, ObservationKind};
 
 pub(super) const INVARIANTS: &[Invariant] = &[
@@ -57,7 +57,7 @@ pub(super) fn is_majority(count: usize, total: usize) -> bool {
     count * 2 > total
 }
 
-fn check_ballot_monotonicity(cluster: &ClusterState, observation: &Observation<'_>) -> Option<String> {
+fn check_ballot_monotonicity(cluster: &ClusterState, observation: &Observation<'_>) -> Option<Breach> {
     let Observation::Claim { node, claim } = *observation else { return None };
     let (ballot, verb) = match *claim {
         Claim::Promises { ballot } => (ballot, "promises"),
@@ -66,26 +66,33 @@ fn check_ballot_monotonicity(cluster: &ClusterState, observation: &Observation<'
     };
     let highest = cluster.node(node).highest_ballot.filter(|highest| ballot < *highest)?;
     let format_ballot = |(round, node)| format!("{round}.{}", cluster.name(node));
-    Some(format!(
-        "{} {verb} ballot {} after the higher ballot {}",
-        cluster.name(node),
-        format_ballot(ballot),
-        format_ballot(highest)
+    Some(Breach::new(
+        node,
+        format!(
+            "{} {verb} ballot {} after the higher ballot {}",
+            cluster.name(node),
+            format_ballot(ballot),
+            format_ballot(highest)
+        ),
     ))
 }
 
-fn check_one_value_per_ballot(cluster: &ClusterState, observation: &Observation<'_>) -> Option<String> {
+fn check_one_value_per_ballot(cluster: &ClusterState, observation: &Observation<'_>) -> Option<Breach> {
     let Observation::Claim { node, claim: &Claim::Proposes { ballot, place: slot, value, .. } } =
         *observation
     else {
         return None;
     };
     let first = *cluster.proposed.get(&(slot, ballot))?;
-    (first != value)
-        .then(|| format!("{} proposes two values for slot {slot} in ballot {}", cluster.name(node), ballot.0))
+    (first != value).then(|| {
+        Breach::new(
+            node,
+            format!("{} proposes two values for slot {slot} in ballot {}", cluster.name(node), ballot.0),
+        )
+    })
 }
 
-fn check_chosen_value_preserved(cluster: &ClusterState, observation: &Observation<'_>) -> Option<String> {
+fn check_chosen_value_preserved(cluster: &ClusterState, observation: &Observation<'_>) -> Option<Breach> {
     let Observation::Claim { node, claim: &Claim::Proposes { ballot, place: slot, value, acceptors } } =
         *observation
     else {
@@ -100,15 +107,18 @@ fn check_chosen_value_preserved(cluster: &ClusterState, observation: &Observatio
     };
     let ((_, chosen_ballot), _) =
         earlier.find(|(proposal, proposed)| **proposed != value && is_chosen(proposal))?;
-    Some(format!(
-        "{} proposes a value for slot {slot} in ballot {} that differs from the value accepted by a majority in ballot {}",
-        cluster.name(node),
-        ballot.0,
-        chosen_ballot.0
+    Some(Breach::new(
+        node,
+        format!(
+            "{} proposes a value for slot {slot} in ballot {} that differs from the value accepted by a majority in ballot {}",
+            cluster.name(node),
+            ballot.0,
+            chosen_ballot.0
+        ),
     ))
 }
 
-fn check_single_ballot_quorum(cluster: &ClusterState, observation: &Observation<'_>) -> Option<String> {
+fn check_single_ballot_quorum(cluster: &ClusterState, observation: &Observation<'_>) -> Option<Breach> {
     let (node, slot, value, acceptors) = match *observation {
         Observation::Claim { node, claim: &Claim::Chosen { place: slot, value, acceptors } } => {
             (node, slot, value, acceptors)
@@ -121,11 +131,14 @@ fn check_single_ballot_quorum(cluster: &ClusterState, observation: &Observation<
                 .get(&(slot, ballot))
                 .is_some_and(|accepted_by| accepted_by.contains(&acceptor));
             return (!has_accepted).then(|| {
-                let [node, acceptor] = [node, acceptor].map(|node| cluster.name(node));
-                format!(
-                    "{node} counts {acceptor} towards the quorum for slot {slot} in ballot {}, but \
+                let [name, acceptor] = [node, acceptor].map(|node| cluster.name(node));
+                Breach::new(
+                    node,
+                    format!(
+                        "{name} counts {acceptor} towards the quorum for slot {slot} in ballot {}, but \
                     {acceptor} has not accepted that proposal",
-                    ballot.0
+                        ballot.0
+                    ),
                 )
             });
         }
@@ -144,23 +157,25 @@ fn check_single_ballot_quorum(cluster: &ClusterState, observation: &Observation<
         .max();
     let accept_count = accept_count.unwrap_or(0);
     (!is_majority(accept_count, acceptors)).then(|| {
-        format!(
+        Breach::new(node, format!(
             "{} considers a value chosen for slot {slot}, but only {accept_count} of {acceptors} acceptors \
              accepted it in the same ballot",
             cluster.name(node)
-        )
+        ))
     })
 }
 
-fn check_one_value_per_slot(cluster: &ClusterState, observation: &Observation<'_>) -> Option<String> {
+fn check_one_value_per_slot(cluster: &ClusterState, observation: &Observation<'_>) -> Option<Breach> {
     let Observation::Claim { node, claim: &Claim::Chosen { place: slot, value, .. } } = *observation else {
         return None;
     };
     let first = *cluster.chosen.get(&slot)?;
-    (first != value).then(|| format!("{} reports a second chosen value for slot {slot}", cluster.name(node)))
+    (first != value).then(|| {
+        Breach::new(node, format!("{} reports a second chosen value for slot {slot}", cluster.name(node)))
+    })
 }
 
-fn check_commit_quorum(cluster: &ClusterState, observation: &Observation<'_>) -> Option<String> {
+fn check_commit_quorum(cluster: &ClusterState, observation: &Observation<'_>) -> Option<Breach> {
     let Observation::Claim { node, claim: &Claim::Commits { term, up_to, holders: replica_count } } =
         *observation
     else {
@@ -181,9 +196,9 @@ fn check_commit_quorum(cluster: &ClusterState, observation: &Observation<'_>) ->
         .flat_map(|(_, state)| state.acknowledged.keys().copied().filter(|view| *view <= term));
     let ack_count = views.map(acks_in_view).max().unwrap_or(1);
     (!is_majority(ack_count, replica_count)).then(|| {
-        format!(
+        Breach::new(node, format!(
             "{} commits up to operation {up_to} in view {term}, but only {ack_count} of {replica_count} replicas have acknowledged it",
             cluster.name(node)
-        )
+        ))
     })
 }

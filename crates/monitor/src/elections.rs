@@ -4,7 +4,7 @@ use anachron_node::Claim;
 use anachron_vocabulary::NodeId;
 
 use super::ballots::is_majority;
-use super::invariant::Invariant;
+use super::invariant::{Breach, Invariant};
 use super::state::{ClusterState, Observation, ObservationKind};
 
 pub(super) const INVARIANTS: &[Invariant] = &[
@@ -38,13 +38,16 @@ pub(super) const INVARIANTS: &[Invariant] = &[
     },
 ];
 
-fn check_election_safety(cluster: &ClusterState, observation: &Observation<'_>) -> Option<String> {
+fn check_election_safety(cluster: &ClusterState, observation: &Observation<'_>) -> Option<Breach> {
     let Observation::Leader { node, role, term } = *observation else { return None };
     let first = *cluster.leaders.get(&(role, term)).filter(|first| **first != node)?;
-    Some(format!("{} and {} both became {role} in term {term}", cluster.name(first), cluster.name(node)))
+    Some(Breach::new(
+        first,
+        format!("{} and {} both became {role} in term {term}", cluster.name(first), cluster.name(node)),
+    ))
 }
 
-fn check_one_vote_per_term(cluster: &ClusterState, observation: &Observation<'_>) -> Option<String> {
+fn check_one_vote_per_term(cluster: &ClusterState, observation: &Observation<'_>) -> Option<Breach> {
     let Observation::Claim { node, claim } = *observation else { return None };
     let (term, candidate) = match *claim {
         Claim::Votes { term, candidate } => (term, candidate),
@@ -53,10 +56,10 @@ fn check_one_vote_per_term(cluster: &ClusterState, observation: &Observation<'_>
     };
     let first = *cluster.votes.get(&(node, term)).filter(|first| **first != candidate)?;
     let [voter, first, candidate] = [node, first, candidate].map(|node| cluster.name(node));
-    Some(format!("{voter} votes for {candidate} in term {term} after voting for {first}"))
+    Some(Breach::new(node, format!("{voter} votes for {candidate} in term {term} after voting for {first}")))
 }
 
-fn check_election_quorum(cluster: &ClusterState, observation: &Observation<'_>) -> Option<String> {
+fn check_election_quorum(cluster: &ClusterState, observation: &Observation<'_>) -> Option<Breach> {
     match *observation {
         // Skip strategies that do not report votes. Check only at the start of a leadership, because the
         // membership may change later.
@@ -70,9 +73,12 @@ fn check_election_quorum(cluster: &ClusterState, observation: &Observation<'_>) 
             let set = cluster.node(node).log.voters().iter().find(lacks_majority)?;
             let supporters: Vec<NodeId> = set.iter().filter(voted).copied().collect();
             let [supporters, set] = [&supporters, set].map(|nodes| cluster.format_names(nodes));
-            Some(format!(
-                "{} becomes leader of term {term} without a majority (votes: {supporters}; voters: {set})",
-                cluster.name(node)
+            Some(Breach::new(
+                node,
+                format!(
+                    "{} becomes leader of term {term} without a majority (votes: {supporters}; voters: {set})",
+                    cluster.name(node)
+                ),
             ))
         }
         Observation::Claim { node, claim: &Claim::Proposes { ballot, acceptors, .. } } => {
@@ -80,11 +86,14 @@ fn check_election_quorum(cluster: &ClusterState, observation: &Observation<'_>) 
             let promised = cluster.promised.get(&ballot)?;
             let others = promised.iter().filter(|other| **other != node).count();
             (!is_majority(others + 1, acceptors)).then(|| {
-                format!(
-                    "{} proposes in ballot {} with promises from only {} of {acceptors} acceptors",
-                    cluster.name(node),
-                    ballot.0,
-                    others + 1
+                Breach::new(
+                    node,
+                    format!(
+                        "{} proposes in ballot {} with promises from only {} of {acceptors} acceptors",
+                        cluster.name(node),
+                        ballot.0,
+                        others + 1
+                    ),
                 )
             })
         }
@@ -92,15 +101,16 @@ fn check_election_quorum(cluster: &ClusterState, observation: &Observation<'_>) 
     }
 }
 
-fn check_leader_completeness(cluster: &ClusterState, observation: &Observation<'_>) -> Option<String> {
-    let check_has_entry = |node, index, term| {
-        (!cluster.node(node).log.contains(index, term)).then(|| {
-            format!(
+fn check_leader_completeness(cluster: &ClusterState, observation: &Observation<'_>) -> Option<Breach> {
+    let check_has_entry =
+        |node, index, term| {
+            (!cluster.node(node).log.contains(index, term)).then(|| {
+            Breach::new(node, format!(
                 "{} is leader, but its log is missing the committed entry at index {index} (term {term})",
                 cluster.name(node)
-            )
+            ))
         })
-    };
+        };
     match *observation {
         Observation::Leader { node, term, .. } => {
             let committed = cluster.last_committed.filter(|committed| committed.commit_term < term)?;

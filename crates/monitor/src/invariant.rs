@@ -3,7 +3,7 @@
 use std::fmt;
 use std::sync::LazyLock;
 
-use anachron_vocabulary::VirtualTime;
+use anachron_vocabulary::{NodeId, VirtualTime};
 
 use super::state::{ClusterState, Observation, ObservationKind};
 use super::{ballots, elections, leases, logs, state_machine};
@@ -20,7 +20,20 @@ pub struct Invariant {
     /// The kinds of observation that it applies to. `check` must return `None` for all others.
     pub(super) applies_to: &'static [ObservationKind],
     /// Checks an observation against the state before it, and describes the violation if there is one.
-    pub(super) check: fn(&ClusterState, &Observation<'_>) -> Option<String>,
+    pub(super) check: fn(&ClusterState, &Observation<'_>) -> Option<Breach>,
+}
+
+/// What an invariant's check has found.
+pub(super) struct Breach {
+    /// The node that the text is about.
+    pub(super) node: NodeId,
+    pub(super) text: String,
+}
+
+impl Breach {
+    pub(super) fn new(node: NodeId, text: String) -> Self {
+        Self { node, text }
+    }
 }
 
 impl Invariant {
@@ -71,6 +84,8 @@ pub struct InvariantViolation {
     pub invariant: &'static str,
     /// The time of the first violation.
     pub at: VirtualTime,
+    /// The node that the first violation is about, if it is known.
+    pub node: Option<NodeId>,
     /// A description of the first violation.
     pub text: String,
     /// The source position as `file:line:column`, if the first violation is a panic.
@@ -182,6 +197,7 @@ mod tests {
         let once = InvariantViolation {
             invariant: "One vote a term",
             at: VirtualTime(30_000_000),
+            node: None,
             text,
             location: None,
             times: 1,

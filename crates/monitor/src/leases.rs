@@ -2,7 +2,7 @@
 
 use anachron_node::Claim;
 
-use super::invariant::Invariant;
+use super::invariant::{Breach, Invariant};
 use super::state::{ClusterState, Observation, ObservationKind};
 
 pub(super) const INVARIANTS: &[Invariant] = &[
@@ -29,28 +29,36 @@ pub(super) const INVARIANTS: &[Invariant] = &[
     },
 ];
 
-fn check_lease_exclusivity(cluster: &ClusterState, observation: &Observation<'_>) -> Option<String> {
+fn check_lease_exclusivity(cluster: &ClusterState, observation: &Observation<'_>) -> Option<Breach> {
     let Observation::HoldsLease { node, term } = *observation else { return None };
     let (later, leader) = cluster.latest_leader.filter(|(later, leader)| *later > term && *leader != node)?;
+    let subject = node;
     let [node, leader] = [node, leader].map(|node| cluster.name(node));
-    Some(format!("{node} holds a lease in term {term} while {leader} is the leader of term {later}"))
+    Some(Breach::new(
+        subject,
+        format!("{node} holds a lease in term {term} while {leader} is the leader of term {later}"),
+    ))
 }
 
-fn check_token_uniqueness(cluster: &ClusterState, observation: &Observation<'_>) -> Option<String> {
+fn check_token_uniqueness(cluster: &ClusterState, observation: &Observation<'_>) -> Option<Breach> {
     let Observation::Claim { node, claim: &Claim::Locks { lock, token, client } } = *observation else {
         return None;
     };
     let (holder, _) = *cluster.token_holders.get(&(lock, token)).filter(|first| **first != (node, client))?;
+    let subject = holder;
     let [holder, node] = [holder, node].map(|node| cluster.name(node));
     Some(if holder == node {
-        format!("{node} uses fencing token {token} for two different clients")
+        Breach::new(subject, format!("{node} uses fencing token {token} for two different clients"))
     } else {
-        format!("{holder} and {node} both hold fencing token {token}")
+        Breach::new(subject, format!("{holder} and {node} both hold fencing token {token}"))
     })
 }
 
-fn check_token_monotonicity(cluster: &ClusterState, observation: &Observation<'_>) -> Option<String> {
+fn check_token_monotonicity(cluster: &ClusterState, observation: &Observation<'_>) -> Option<Breach> {
     let Observation::Claim { node, claim: &Claim::Admits { key, token } } = *observation else { return None };
     let highest = *cluster.highest_tokens.get(&key).filter(|highest| token < **highest)?;
-    Some(format!("{} accepts fencing token {token} after the higher token {highest}", cluster.name(node)))
+    Some(Breach::new(
+        node,
+        format!("{} accepts fencing token {token} after the higher token {highest}", cluster.name(node)),
+    ))
 }

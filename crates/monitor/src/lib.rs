@@ -37,6 +37,7 @@ use std::hash::{Hash as _, Hasher};
 use anachron_node::Claim;
 use anachron_trace::{Audit, Clue, Event, EventKind, Observer, TraceLevel};
 use anachron_vocabulary::{NodeId, VirtualTime};
+use invariant::Breach;
 
 pub use invariant::{
     INVARIANT_TITLES, INVARIANTS, Invariant, InvariantViolation, invariant_title, violation_label,
@@ -105,7 +106,7 @@ impl InvariantMonitor {
         &mut self,
         invariant: &'static str,
         at: VirtualTime,
-        text: String,
+        Breach { node, text }: Breach,
         location: Option<String>,
         observation: Option<&Observation<'_>>,
     ) {
@@ -115,7 +116,7 @@ impl InvariantMonitor {
         }
         let clues = observation.map(|observation| investigator::clues(&self.cluster, observation));
         self.clues.push((invariant, clues.unwrap_or_default()));
-        let violation = InvariantViolation { invariant, at, text, location, times: 1 };
+        let violation = InvariantViolation { invariant, at, node: Some(node), text, location, times: 1 };
         let messages = if invariant == COMMIT_MONOTONICITY { &mut self.went_back } else { &mut self.broken };
         if !promises::is_promise(invariant) {
             messages.push(violation.to_string());
@@ -128,8 +129,8 @@ impl InvariantMonitor {
     #[allow(clippy::inline_always)] // Each caller passes one variant, so inlining leaves one match arm.
     fn check(&mut self, time: VirtualTime, observation: Observation<'_>) {
         for invariant in invariant::applicable_to(&self.cluster, &observation) {
-            if let Some(text) = (invariant.check)(&self.cluster, &observation) {
-                self.record_violation(invariant.name, time, text, None, Some(&observation));
+            if let Some(breach) = (invariant.check)(&self.cluster, &observation) {
+                self.record_violation(invariant.name, time, breach, None, Some(&observation));
             }
         }
         self.cluster.record(time, observation);
@@ -160,7 +161,7 @@ impl InvariantMonitor {
             }
             EventKind::Broken { node, invariant, text, location } => {
                 let text = format!("{} {text}", self.cluster.name(*node));
-                self.record_violation(invariant, time, text, location.clone(), None);
+                self.record_violation(invariant, time, Breach::new(*node, text), location.clone(), None);
             }
             _ => {}
         }

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use anachron_vocabulary::NodeId;
 
 use super::ballots::is_majority;
-use super::invariant::Invariant;
+use super::invariant::{Breach, Invariant};
 use super::state::{ClusterState, Observation, ObservationKind};
 
 pub(super) const INVARIANTS: &[Invariant] = &[
@@ -57,9 +57,11 @@ pub(super) const INVARIANTS: &[Invariant] = &[
     },
 ];
 
-fn check_snapshot(cluster: &ClusterState, observation: &Observation<'_>) -> Option<String> {
+fn check_snapshot(cluster: &ClusterState, observation: &Observation<'_>) -> Option<Breach> {
     let Observation::Snapshot { node, index, term, voters } = *observation else { return None };
-    let describe = |detail: &str| format!("{}'s snapshot at index {index} {detail}", cluster.name(node));
+    let describe = |detail: &str| {
+        Breach::new(node, format!("{}'s snapshot at index {index} {detail}", cluster.name(node)))
+    };
     // The node may have committed entries in this step. Commit durability checks those.
     let committed = cluster.last_committed.map_or(0, |last| last.index).max(cluster.node(node).commit_index);
     if index > committed {
@@ -83,7 +85,7 @@ fn check_snapshot(cluster: &ClusterState, observation: &Observation<'_>) -> Opti
     None
 }
 
-fn check_log_matching(cluster: &ClusterState, observation: &Observation<'_>) -> Option<String> {
+fn check_log_matching(cluster: &ClusterState, observation: &Observation<'_>) -> Option<Breach> {
     let Observation::Appended { node, index, entry } = *observation else { return None };
     let (first, holder, since) = cluster.entries.get(&(index, entry.term))?;
     let entries_differ = first.digest != entry.digest;
@@ -91,27 +93,41 @@ fn check_log_matching(cluster: &ClusterState, observation: &Observation<'_>) -> 
         return None;
     }
     let is_same_node = *holder == node;
+    let subject = *holder;
     let [holder, node] = [*holder, node].map(|node| cluster.name(node));
     Some(if is_same_node {
         let difference = if entries_differ { "another entry there" } else { "different entries before it" };
-        format!(
-            "{node} stored an entry at index {index} in term {} at {since}, and now has {difference}",
-            entry.term
+        Breach::new(
+            subject,
+            format!(
+                "{node} stored an entry at index {index} in term {} at {since}, and now has {difference}",
+                entry.term
+            ),
         )
     } else if entries_differ {
-        format!("{holder} and {node} have different entries at index {index} in term {}", entry.term)
+        Breach::new(
+            subject,
+            format!("{holder} and {node} have different entries at index {index} in term {}", entry.term),
+        )
     } else {
-        format!(
-            "{holder} and {node} have the same entry at index {index} (term {}), but their logs differ before it",
-            entry.term
+        Breach::new(
+            subject,
+            format!(
+                "{holder} and {node} have the same entry at index {index} (term {}), but their logs differ before it",
+                entry.term
+            ),
         )
     })
 }
 
-fn check_match_index(cluster: &ClusterState, observation: &Observation<'_>) -> Option<String> {
+fn check_match_index(cluster: &ClusterState, observation: &Observation<'_>) -> Option<Breach> {
     let describe = |leader: NodeId, follower: NodeId, index: u64, detail: &str| {
+        let subject = leader;
         let [leader, follower] = [leader, follower].map(|node| cluster.name(node));
-        Some(format!("{leader}'s matchIndex for {follower} is {index}, but {follower}{detail}"))
+        Some(Breach::new(
+            subject,
+            format!("{leader}'s matchIndex for {follower} is {index}, but {follower}{detail}"),
+        ))
     };
     match *observation {
         // A follower that has moved to a later term need not keep the old leader's entries.
@@ -152,7 +168,7 @@ fn check_match_index(cluster: &ClusterState, observation: &Observation<'_>) -> O
     }
 }
 
-fn check_commit_durability(cluster: &ClusterState, observation: &Observation<'_>) -> Option<String> {
+fn check_commit_durability(cluster: &ClusterState, observation: &Observation<'_>) -> Option<Breach> {
     let Observation::Committed { node, index } = *observation else { return None };
     if cluster.last_committed.is_some_and(|last| last.index >= index) {
         return None;
@@ -172,14 +188,17 @@ fn check_commit_durability(cluster: &ClusterState, observation: &Observation<'_>
     }
     let holders: Vec<NodeId> = voters.iter().copied().filter(|voter| is_durable_on(voter)).collect();
     let durable_on = if holders.is_empty() { "none".to_owned() } else { cluster.format_names(&holders) };
-    Some(format!(
-        "{} commits index {index} before a majority has stored it (durable on: {durable_on}; voters: {})",
-        cluster.name(node),
-        cluster.format_names(&voters)
+    Some(Breach::new(
+        node,
+        format!(
+            "{} commits index {index} before a majority has stored it (durable on: {durable_on}; voters: {})",
+            cluster.name(node),
+            cluster.format_names(&voters)
+        ),
     ))
 }
 
-fn check_one_change_at_a_time(cluster: &ClusterState, observation: &Observation<'_>) -> Option<String> {
+fn check_one_change_at_a_time(cluster: &ClusterState, observation: &Observation<'_>) -> Option<Breach> {
     let Observation::Appended { node, index, entry } = *observation else { return None };
     let leader = cluster.node(node);
     if entry.voters.is_none() || !leader.is_leader || entry.term != leader.term {
@@ -188,8 +207,11 @@ fn check_one_change_at_a_time(cluster: &ClusterState, observation: &Observation<
     let previous = leader.log.previous_configuration_index(index);
     let name = cluster.name(node);
     if previous > leader.commit_index {
-        return Some(format!(
-            "{name} appends a membership change at index {index} before the change at index {previous} is committed"
+        return Some(Breach::new(
+            node,
+            format!(
+                "{name} appends a membership change at index {index} before the change at index {previous} is committed"
+            ),
         ));
     }
     // The commit index may refer to an entry that was appended in this step and is not in the shadow log yet.
@@ -197,22 +219,31 @@ fn check_one_change_at_a_time(cluster: &ClusterState, observation: &Observation<
     let is_commit_from_earlier_term =
         leader.log.term(leader.commit_index).is_some_and(|term| term != leader.term);
     is_commit_from_earlier_term.then(|| {
-        format!("{name} starts a membership change before it has committed an entry in term {}", leader.term)
+        Breach::new(
+            node,
+            format!(
+                "{name} starts a membership change before it has committed an entry in term {}",
+                leader.term
+            ),
+        )
     })
 }
 
-fn check_latest_configuration(cluster: &ClusterState, observation: &Observation<'_>) -> Option<String> {
+fn check_latest_configuration(cluster: &ClusterState, observation: &Observation<'_>) -> Option<Breach> {
     let Observation::Reconfigured { node, in_use } = *observation else { return None };
     let latest = cluster.node(node).log.voters();
     let describe = |voters: &[Vec<NodeId>]| {
         voters.iter().map(|set| cluster.format_names(set)).collect::<Vec<_>>().join(" joint with ")
     };
     (latest != in_use).then(|| {
-        format!(
-            "{} uses the configuration {}, but the latest configuration in its log is {}",
-            cluster.name(node),
-            describe(in_use),
-            describe(latest)
+        Breach::new(
+            node,
+            format!(
+                "{} uses the configuration {}, but the latest configuration in its log is {}",
+                cluster.name(node),
+                describe(in_use),
+                describe(latest)
+            ),
         )
     })
 }

@@ -4,7 +4,7 @@
 
 use anachron_node::Claim;
 
-use super::invariant::Invariant;
+use super::invariant::{Breach, Invariant};
 use super::state::{ClusterState, Observation, ObservationKind};
 
 /// The role of a node that is asking its peers for the state that it has lost, and takes no part in the protocol.
@@ -41,18 +41,21 @@ pub(super) fn promised_term(claim: &Claim) -> Option<u64> {
     }
 }
 
-fn check_promise_durability(cluster: &ClusterState, observation: &Observation<'_>) -> Option<String> {
+fn check_promise_durability(cluster: &ClusterState, observation: &Observation<'_>) -> Option<Breach> {
     let Observation::Term { node, term } = *observation else { return None };
     let promised = cluster.node(node).promised_before_crash;
     (term < promised).then(|| {
-        format!(
-            "{} is in term {term} after a restart, but had made a promise in term {promised}",
-            cluster.name(node)
+        Breach::new(
+            node,
+            format!(
+                "{} is in term {term} after a restart, but had made a promise in term {promised}",
+                cluster.name(node)
+            ),
         )
     })
 }
 
-fn check_takeover_completeness(cluster: &ClusterState, observation: &Observation<'_>) -> Option<String> {
+fn check_takeover_completeness(cluster: &ClusterState, observation: &Observation<'_>) -> Option<Breach> {
     let Observation::Claim { node, claim: &Claim::Holds { term, up_to } } = *observation else { return None };
     let leader = cluster.node(node);
     if !leader.is_leader || leader.term != term {
@@ -60,9 +63,12 @@ fn check_takeover_completeness(cluster: &ClusterState, observation: &Observation
     }
     let mut commits = cluster.commits_by_term.iter();
     let (earlier, committed) = commits.find(|&(&earlier, &committed)| earlier < term && committed > up_to)?;
-    Some(format!(
-        "{} leads term {term} with a log that ends at index {up_to}, but index {committed} was committed in term {earlier}",
-        cluster.name(node)
+    Some(Breach::new(
+        node,
+        format!(
+            "{} leads term {term} with a log that ends at index {up_to}, but index {committed} was committed in term {earlier}",
+            cluster.name(node)
+        ),
     ))
 }
 

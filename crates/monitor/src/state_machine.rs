@@ -2,7 +2,7 @@
 
 use anachron_node::Claim;
 
-use super::invariant::Invariant;
+use super::invariant::{Breach, Invariant};
 use super::promises;
 use super::state::{ClusterState, Observation, ObservationKind};
 
@@ -38,26 +38,33 @@ pub(super) const INVARIANTS: &[Invariant] = &[
     promises::INVARIANTS[1],
 ];
 
-fn check_state_machine_safety(cluster: &ClusterState, observation: &Observation<'_>) -> Option<String> {
+fn check_state_machine_safety(cluster: &ClusterState, observation: &Observation<'_>) -> Option<Breach> {
     let Observation::Applied { node, update_count: count, digest } = *observation else { return None };
     let (first_digest, first) = *cluster.applied.get(&count)?;
     (first_digest != digest).then(|| {
         let is_same_node = first == node;
         let when =
             if count <= cluster.node(node).applied_before_crash { "before a restart" } else { "earlier" };
+        let subject = first;
         let [first, node] = [first, node].map(|node| cluster.name(node));
         match count {
-            1 if is_same_node => format!("{node} has applied another first update than it did {when}"),
-            _ if is_same_node => {
-                format!("{node} has applied another sequence of {count} updates than it did {when}")
+            1 if is_same_node => {
+                Breach::new(subject, format!("{node} has applied another first update than it did {when}"))
             }
-            1 => format!("{first} and {node} have applied different first updates"),
-            _ => format!("{first} and {node} have applied different sequences of {count} updates"),
+            _ if is_same_node => Breach::new(
+                subject,
+                format!("{node} has applied another sequence of {count} updates than it did {when}"),
+            ),
+            1 => Breach::new(subject, format!("{first} and {node} have applied different first updates")),
+            _ => Breach::new(
+                subject,
+                format!("{first} and {node} have applied different sequences of {count} updates"),
+            ),
         }
     })
 }
 
-fn check_version_uniqueness(cluster: &ClusterState, observation: &Observation<'_>) -> Option<String> {
+fn check_version_uniqueness(cluster: &ClusterState, observation: &Observation<'_>) -> Option<Breach> {
     let Observation::Claim { node, claim: &Claim::Names { name: version, what: digest } } = *observation
     else {
         return None;
@@ -65,13 +72,24 @@ fn check_version_uniqueness(cluster: &ClusterState, observation: &Observation<'_
     let (_, first) = *cluster.versions.get(&version).filter(|(first_digest, _)| *first_digest != digest)?;
     let [first_name, node_name] = [first, node].map(|node| cluster.name(node));
     Some(if first == node {
-        format!("{node_name} reports two different values for the same version, slot or instance")
+        Breach::new(
+            first,
+            format!("{node_name} reports two different values for the same version, slot or instance"),
+        )
     } else {
-        format!("{first_name} and {node_name} report different values for the same version, slot or instance")
+        Breach::new(
+            first,
+            format!(
+                "{first_name} and {node_name} report different values for the same version, slot or instance"
+            ),
+        )
     })
 }
 
-fn check_commit_monotonicity(cluster: &ClusterState, observation: &Observation<'_>) -> Option<String> {
+fn check_commit_monotonicity(cluster: &ClusterState, observation: &Observation<'_>) -> Option<Breach> {
     let Observation::CommitDecreased { node, before, commit } = *observation else { return None };
-    Some(format!("{}'s commit index decreases from {before} to {commit}", cluster.name(node)))
+    Some(Breach::new(
+        node,
+        format!("{}'s commit index decreases from {before} to {commit}", cluster.name(node)),
+    ))
 }

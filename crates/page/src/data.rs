@@ -115,7 +115,7 @@ fn subheading(summary: &str, input: &ReportInput<'_>) -> String {
     if input.explanation.is_some() {
         return summary.to_owned();
     }
-    let failures = input.run_failures().iter().map(|failure| format!(" {failure}."));
+    let failures = input.run_failures.iter().map(|failure| format!(" {failure}."));
     std::iter::once(summary.to_owned()).chain(failures).collect::<String>().trim_start().to_owned()
 }
 
@@ -484,14 +484,12 @@ pub fn violation_headline(explanation: &anachron_checker::explain::Explanation) 
 
 /// Summarizes the responses of a run. The run's own summary leaves out final reads and expiries, which the timeline shows.
 fn response_summary(input: &ReportInput<'_>) -> Option<String> {
-    let summary = input.response_summary()?;
     let records = &input.history.records;
-    if summary.starts_with(&format!("{} operation", records.len())) {
-        return Some(summary.to_owned());
+    if input.responses?.called == records.len() {
+        return input.response_summary();
     }
     let succeeded = records.iter().filter(|record| matches!(record.outcome, Outcome::Ok(_))).count();
-    let silence =
-        summary.split_once(", none after").map(|(_, time)| format!(", none of the workload's after{time}"));
+    let silence = input.responses_stopped_at().map(|time| format!(", none of the workload's after {time}"));
     let total = count(records.len() as u64, "operation");
     Some(format!("{total}, {} succeeded{}", thousands(succeeded as u64), silence.unwrap_or_default()))
 }
@@ -542,7 +540,7 @@ fn cause(input: &ReportInput<'_>, content: &ReportContent, coverage: &Coverage) 
             cause.omit_absence_of_faults();
         }
         let replays = cause.replays.iter();
-        lines.extend(replays.chain(input.run_failures()).map(|text| json!({ "at": null, "text": text })));
+        lines.extend(replays.chain(input.run_failures).map(|text| json!({ "at": null, "text": text })));
     }
     lines
 }

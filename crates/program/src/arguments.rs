@@ -12,6 +12,7 @@ use std::ffi::OsString;
 
 use anachron_loader::{Change, Number};
 use anachron_strategies::OptionError;
+use anachron_vocabulary::Diagnostic;
 use serde_json::{Map, Value as Json};
 
 use super::Program;
@@ -64,28 +65,28 @@ pub(super) fn apply(
     let mut changed: Vec<Option<OsString>> = arguments.iter().cloned().map(Some).collect();
     for Named { name, value, position } in named(arguments) {
         let Some(option) = options.get(name) else { continue };
-        let error = |message| Err(OptionError { option: name.to_owned(), message });
+        let error = |diagnostic| Err(OptionError { option: name.to_owned(), diagnostic });
         let is_trusted = trusted.iter().any(|(other, value)| other == name && value == option);
         let Some(old) = value else {
             match option {
                 Json::Bool(true) => {}
                 Json::Bool(false) if is_trusted => changed[position] = None,
                 Json::Bool(false) => {
-                    return error(format!(
-                        "a file cannot remove a program's argument\n\
-                         hint: delete this option, and omit `--{name}` from the command"
-                    ));
+                    return error(
+                        Diagnostic::new("a file cannot remove a program's argument")
+                            .with_hint(format!("delete this option, and omit `--{name}` from the command")),
+                    );
                 }
-                _ => return error(format!("expected true or false for `--{name}`, found {option}")),
+                _ => return error(format!("expected true or false for `--{name}`, found {option}").into()),
             }
             continue;
         };
         let new = option.as_str().map_or_else(|| option.to_string(), str::to_owned);
         if !(is_trusted || new == old || is_number(old) && is_number(&new)) {
-            return error(format!(
-                "a file can change only the numbers among a program's arguments\n\
-                 hint: to accept {option}, write it in the program's argument `{name}`"
-            ));
+            return error(
+                Diagnostic::new("a file can change only the numbers among a program's arguments")
+                    .with_hint(format!("to accept {option}, write it in the program's argument `{name}`")),
+            );
         }
         let argument = arguments[position].to_string_lossy();
         changed[position] = Some(format!("{}{new}", &argument[..argument.len() - old.len()]).into());

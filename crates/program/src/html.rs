@@ -67,7 +67,7 @@ impl TestRun<'_> {
             let mut view = report.view(command);
             view.ruling = property_verdict;
             // The notes on a strategy's run define liveness differently from the test.
-            view.telling.beside = &view.telling.beside[..1];
+            view.telling.run_failures = &[];
             view.summary.clear();
             if let Verdict::ConsistencyViolation(Some(ViolatedModel {
                 explanation: Some(explanation), ..

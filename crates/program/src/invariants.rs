@@ -122,11 +122,12 @@ impl Evidence<'_> {
             })
         };
         match self.shared_state.with_log(check) {
-            Some(Ok(Some(Breach { rule: (invariant, _), at, summary, details }))) => {
+            Some(Ok(Some(Breach { rule: (invariant, _), at, node, summary, details }))) => {
                 let text = format!("{summary}, which violates {invariant}.\n{}", details.join("\n"));
                 let violation = InvariantViolation {
                     invariant,
                     at,
+                    node,
                     text: text.trim_end().to_owned(),
                     location: None,
                     times: 1,

@@ -52,6 +52,7 @@ use std::path::PathBuf;
 
 pub use anachron_experiment::campaign::Generator;
 use anachron_files::display_path;
+use anachron_vocabulary::Diagnostic;
 pub use anachron_vocabulary::Ratio;
 pub use consistency::ConsistencyModel;
 pub use program::Program;
@@ -74,24 +75,24 @@ pub enum Error {
     #[error("cannot run `{}`: it is a directory", display_path(.0))]
     Directory(PathBuf),
     /// The program cannot be started.
-    #[error("cannot run `{}`: {reason}", display_path(path))]
+    #[error("{}", self.diagnostic())]
     Start {
         /// The path as it was given.
         path: PathBuf,
         /// The cause, which may be followed by a hint.
-        reason: String,
+        reason: Diagnostic,
     },
     /// The program needs the supervisor, which is unavailable or was not selected.
-    #[error("cannot run `{}`: {reason}", display_path(path))]
+    #[error("{}", self.diagnostic())]
     Unsupported {
         /// The path as it was given.
         path: PathBuf,
         /// The cause, followed by a hint.
-        reason: String,
+        reason: Diagnostic,
     },
     /// The settings or the scenario cannot be used with this program or workload.
     #[error("{0}")]
-    Invalid(String),
+    Invalid(Diagnostic),
     /// A live test has clock or pause faults.
     #[error("clock and pause faults require virtual time, so a live test cannot inject them")]
     NeedsVirtualTime,
@@ -101,4 +102,17 @@ pub enum Error {
     /// The interrupt flag was set.
     #[error("interrupted")]
     Interrupted,
+}
+
+impl Error {
+    /// Returns what `Display` prints, with its hints apart.
+    pub fn diagnostic(&self) -> Diagnostic {
+        match self {
+            Self::Start { path, reason } | Self::Unsupported { path, reason } => {
+                reason.clone().within(format_args!("cannot run `{}`", display_path(path)))
+            }
+            Self::Invalid(problem) => problem.clone(),
+            _ => self.to_string().into(),
+        }
+    }
 }

@@ -68,7 +68,14 @@ impl Evidence<'_> {
             let node = &self.config.nodes[first.node.index()];
             let text = format!("{node} reported {description}:\n{}", first.lines.join("\n"));
             let times = 1 + reports.count() as u64;
-            violations.push(InvariantViolation { invariant, at: first.time, text, location: None, times });
+            violations.push(InvariantViolation {
+                invariant,
+                at: first.time,
+                node: Some(first.node),
+                text,
+                location: None,
+                times,
+            });
         }
         violations
     }

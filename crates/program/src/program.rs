@@ -12,6 +12,7 @@ use anachron_run::Report;
 use anachron_scenario::{Change, Scenario};
 use anachron_sorted::SortedMap;
 use anachron_strategies::OptionDoc;
+use anachron_vocabulary::Diagnostic;
 use serde_json::Value as Json;
 
 use super::timing::{Measurements, StartupTime};
@@ -53,20 +54,21 @@ impl Program {
     /// Fails if the program does not exist or is not an executable file.
     pub fn new(name: impl Into<PathBuf>) -> Result<Self, Error> {
         let name = name.into();
-        let cannot_start = |reason: &str| Error::Start { path: name.clone(), reason: reason.to_owned() };
+        let cannot_start = |reason: Diagnostic| Error::Start { path: name.clone(), reason };
         let path = if name.is_dir() {
             return Err(Error::Directory(name));
         } else if name.exists() {
             if !is_executable(&name) {
                 return Err(cannot_start(
-                    "permission denied\nhint: make the file executable with `chmod +x`",
+                    Diagnostic::new("permission denied")
+                        .with_hint("make the file executable with `chmod +x`"),
                 ));
             }
-            path::absolute(&name).map_err(|error| cannot_start(&error.to_string()))?
+            path::absolute(&name).map_err(|error| cannot_start(error.to_string().into()))?
         } else if name.components().count() > 1 {
             return Err(Error::NotFound(name));
         } else if is_missing_from_path(&name) {
-            return Err(cannot_start("program not found"));
+            return Err(cannot_start("program not found".into()));
         } else {
             name.clone()
         };
@@ -175,7 +177,7 @@ impl Program {
         }
         let cause = match check_support().err()? {
             StartError::NoCell(cause) => cause,
-            error => error.to_string(),
+            error => error.diagnostic(),
         };
         Some(Notice::note(
             "lockstep",
@@ -215,7 +217,7 @@ impl Program {
             .invariant_violations()
             .find(|violation| violation.invariant == START_INVARIANT);
         failure.map_or(Ok(()), |failure| {
-            Err(Error::Start { path: self.name.clone(), reason: failure.text.clone() })
+            Err(Error::Start { path: self.name.clone(), reason: failure.text.clone().into() })
         })
     }
 

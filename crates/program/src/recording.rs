@@ -207,7 +207,7 @@ impl TestRun<'_> {
         let source = self.source();
         let variant = &source.scenario.variants[0];
         let experiment = Experiment::with_strategy(Box::new(replay), &source.scenario, variant)
-            .map_err(|error| Error::Invalid(error.to_string()))?;
+            .map_err(|error| Error::Invalid(error.diagnostic()))?;
         let runner = Runner::with_experiment(&source, variant, experiment).limits(limits);
         runner.run(self.interrupt).map(render).map_err(|_| Error::Interrupted)
     }

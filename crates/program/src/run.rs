@@ -209,7 +209,7 @@ impl<'a> TestRun<'a> {
         )?;
         let experiment =
             Experiment::with_strategy(Box::new(strategy.clone()), &scenario, &scenario.variants[0])
-                .map_err(|error| Error::Invalid(error.to_string()))?;
+                .map_err(|error| Error::Invalid(error.diagnostic()))?;
         let mut environment = experiment.environment(scenario.variants[0].seed);
         // A test checks the states that its programs report, and no obligations of replicas.
         environment.settings.check_obligations = false;

@@ -162,7 +162,7 @@ impl Test {
             self.program.files().map(|path| sha256(&fs::read(path).unwrap_or_default())).collect();
         let scenario = self.scenario.clone().map(|scenario| to_file_form(self.workload, scenario).to_json());
         let scenario = scenario.transpose().map_err(|error| {
-            sweeps::Error::Syntax(format!("cannot save a search of this scenario: {error}"))
+            sweeps::Error::Syntax(format!("cannot save a search of this scenario: {error}").into())
         })?;
         let models: Vec<&str> = self.models.iter().map(|model| model.name()).collect();
 

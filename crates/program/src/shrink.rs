@@ -41,7 +41,7 @@ impl TestRun<'_> {
         let (test, interrupt, original) = (self.test, self.interrupt, &self.assessment);
         if test.is_live {
             return Err(ShrinkError::Experiment(ExperimentError::World(
-                "a live run cannot be shrunk".to_owned(),
+                "a live run cannot be shrunk".into(),
             )));
         }
         let failure = original.findings().first().ok_or(ShrinkError::Sound)?;
@@ -58,7 +58,7 @@ impl TestRun<'_> {
         let scope = if is_timeless { Scope::Everything } else { Scope::Elements };
         let prepare = |scenario: &Scenario, variant: &Variant| {
             let strategy = test.program.strategy(scenario, variant, test.workload, test.topology, None);
-            let strategy = strategy.map_err(|error| ExperimentError::World(error.to_string()))?;
+            let strategy = strategy.map_err(|error| ExperimentError::World(error.diagnostic()))?;
             Experiment::with_strategy(Box::new(strategy), scenario, variant)
         };
         let source = self.source();

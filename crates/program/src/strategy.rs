@@ -10,7 +10,9 @@ use anachron_experiment::watch::InvariantViolation;
 use anachron_sim::{Environment, Run};
 use anachron_strategies::{Declared, OptionDoc, OptionError, Options, Strategy};
 use anachron_trace::{Event, EventKind, Observer, TraceLevel};
-use anachron_vocabulary::{NodeId, Operation, Outcome, Reply, Value, VirtualDuration, VirtualTime};
+use anachron_vocabulary::{
+    Diagnostic, NodeId, Operation, Outcome, Reply, Value, VirtualDuration, VirtualTime,
+};
 
 use super::invariants::Evidence;
 use super::progress::Position;
@@ -98,7 +100,8 @@ impl ProgramStrategy {
         let limit = options.duration(WARM_UP, VirtualDuration::ZERO)?.0 / u64::from(clock_speed);
         let leader = options.node(INITIAL_LEADER)?;
         if leader.is_some() && !options.values().contains_key(WARM_UP) {
-            let message = "a program elects its initial leader in a warm-up\nhint: also set `warm_up`, for example to \"5s\"";
+            let message = Diagnostic::new("a program elects its initial leader in a warm-up")
+                .with_hint("also set `warm_up`, for example to \"5s\"");
             return Err(options.error(INITIAL_LEADER, message));
         }
         if program.is_live && (limit > 0 || clock_speed > 1) {
@@ -174,8 +177,7 @@ impl ProgramStrategy {
     /// Converts a violation to an event, whose text must follow the name of a node.
     fn violation_event(&self, violation: &InvariantViolation, step: u64) -> Event {
         let names = &self.config.nodes;
-        let mut words = violation.text.split([' ', '\'', ',', ':']);
-        let index = words.find_map(|word| names.iter().position(|name| name == word)).unwrap_or(0);
+        let index = violation.node.map_or(0, NodeId::index);
         let text = match violation.text.strip_prefix(&format!("{} ", names[index])) {
             Some(rest) => rest.to_owned(),
             None => format!("and its peers report that {}", violation.text),

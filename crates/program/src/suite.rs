@@ -31,6 +31,7 @@ use anachron_files::display_path;
 use anachron_loader::did_you_mean;
 use anachron_report::number::count;
 use anachron_report::{Style, verdict};
+use anachron_vocabulary::Diagnostic;
 pub use grader::{Grader, Grading};
 pub use grades::{Grade, Grades};
 
@@ -52,7 +53,7 @@ pub enum SuiteError {
     #[error("{}", .0.join("\n"))]
     Invalid(Vec<String>),
     /// The suite has no case with this name.
-    #[error("the suite has no case `{}`{}\nhint: its cases are {}", name.escape_debug(), did_you_mean(name, available), available.join(", "))]
+    #[error("{}", unknown_case(name, available))]
     UnknownCase {
         /// The name as it was given.
         name: String,
@@ -62,6 +63,12 @@ pub enum SuiteError {
     /// The program needs the supervisor, which is unavailable or was not selected.
     #[error("{0}")]
     Unsupported(String),
+}
+
+fn unknown_case(name: &str, available: &[String]) -> Diagnostic {
+    Diagnostic::new(format!("the suite has no case `{}`", name.escape_debug()))
+        .with_hints(did_you_mean(name, available))
+        .with_hint(format!("its cases are {}", available.join(", ")))
 }
 
 /// A list of tests, each worth some points.

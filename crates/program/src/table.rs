@@ -7,7 +7,7 @@ use anachron_scenario::{Model, Scenario, Variant};
 use anachron_strategies::mode::{Convergence, Retries};
 use anachron_strategies::{Configure, Mode, OptionDoc, OptionError, Options, Strategy, StrategyEntry};
 use anachron_studies::Evaluator;
-use anachron_vocabulary::Operation;
+use anachron_vocabulary::{Diagnostic, Operation};
 use serde_json::{Value as Json, json};
 
 use super::caveats::scripted;
@@ -41,10 +41,11 @@ impl Program {
     fn install(&self, source: &mut Source, keeps_variants: bool, style: Style) -> Result<(), Error> {
         source
             .refuse_steps("a node program", "its timers and its start take time that no step gives it")
-            .map_err(|error| Error::Invalid(error.to_string()))?;
-        let invalid = |reason| Error::Invalid(format!("{}: {reason}", source.name));
+            .map_err(|error| Error::Invalid(error.diagnostic()))?;
+        let invalid = |reason: Diagnostic| Error::Invalid(reason.within(&source.name));
         let workload = workload_of(&source.scenario).map_err(invalid)?;
-        self.node_config(&source.scenario, workload, Topology::Grid, None).map_err(invalid)?;
+        self.node_config(&source.scenario, workload, Topology::Grid, None)
+            .map_err(|problem| invalid(problem.into()))?;
         let startup = match self.saved_trial(source) {
             Some(search) => Measurements::of_search(search),
             None => self.measurements(workload)?,
@@ -69,7 +70,7 @@ impl Program {
             None if keeps_variants => variants.push(variant),
             None => variants = vec![variant],
         }
-        source.replace_variants(variants).map_err(|error| Error::Invalid(error.to_string()))
+        source.replace_variants(variants).map_err(|error| Error::Invalid(error.diagnostic()))
     }
 
     /// Returns whether a scenario needs the results of a trial. A drawn or shrunk case has them already.
@@ -113,9 +114,11 @@ impl Program {
             // A campaign tries every model on a custom strategy, but a program implements one workload, which cannot delete keys.
             let is_register = matches!(scenario.model, Model::Register | Model::CasRegister);
             if scenario.checked_against() == anachron_scenario::Against::Mode && !is_register {
-                return Err(error("a campaign tests a program only on registers".to_owned()));
+                return Err(error("a campaign tests a program only on registers".into()));
             }
-            let config = program.node_config(scenario, workload, Topology::Grid, None).map_err(error)?;
+            let config = program
+                .node_config(scenario, workload, Topology::Grid, None)
+                .map_err(|problem| error(problem.into()))?;
             Ok(Box::new(ProgramStrategy::new(&program, config, options)?))
         };
         // Maelstrom's protocol requires neither deduplication nor that every node has a copy.
@@ -160,14 +163,16 @@ impl Program {
         topology: Topology,
         recording: Option<Recording>,
     ) -> Result<ProgramStrategy, Error> {
-        let config = self.node_config(scenario, workload, topology, recording).map_err(Error::Invalid)?;
+        let config = self
+            .node_config(scenario, workload, topology, recording)
+            .map_err(|problem| Error::Invalid(problem.into()))?;
         let entry = StrategyEntry {
             options: self.options(),
             ..StrategyEntry::new(PROGRAM_STRATEGY, |_| unreachable!("this entry only validates options"))
         };
         Options::new(&entry, scenario, &variant.strategy)
             .and_then(|options| ProgramStrategy::new(self, config, &options))
-            .map_err(|error| Error::Invalid(error.to_string()))
+            .map_err(|error| Error::Invalid(error.diagnostic()))
     }
 
     pub(super) fn info(&self, style: Style) -> ProgramInfo {
@@ -189,15 +194,13 @@ impl Program {
 }
 
 /// Returns the workload whose requests express a scenario's operations.
-fn workload_of(scenario: &Scenario) -> Result<Workload, String> {
+fn workload_of(scenario: &Scenario) -> Result<Workload, Diagnostic> {
     match scenario.model {
         Model::Transactions if scripted(scenario).any(|scripted| matches!(scripted.operation, Operation::Interactive(_))) => Err(
-            "this scenario's transactions are interactive, but a node program receives a transaction in one request\n\
-             hint: set `one_shot` in each transaction, or generate some with `anachron test -w txn-rw-register`"
-                .to_owned(),
+            Diagnostic::new("this scenario's transactions are interactive, but a node program receives a transaction in one request").with_hint("set `one_shot` in each transaction, or generate some with `anachron test -w txn-rw-register`"),
         ),
         model => Workload::for_model(model).ok_or_else(|| {
-            format!("node programs do not support the `{model}` model: Maelstrom's protocol has no workload for it")
+            format!("node programs do not support the `{model}` model: Maelstrom's protocol has no workload for it").into()
         }),
     }
 }

@@ -268,7 +268,9 @@ impl Test {
     /// Fails if the workload cannot run or check the scenario's operations.
     pub fn scenario(self, scenario: Scenario) -> Result<Self, Error> {
         let scenario = from_file_form(self.workload, scenario).map_err(Error::Invalid)?;
-        self.program.node_config(&scenario, self.workload, self.topology, None).map_err(Error::Invalid)?;
+        self.program
+            .node_config(&scenario, self.workload, self.topology, None)
+            .map_err(|problem| Error::Invalid(problem.into()))?;
         Ok(Self { scenario: Some(scenario), ..self })
     }
 
@@ -307,7 +309,7 @@ impl Test {
             return Err(Error::NeedsVirtualTime);
         }
         if self.models.is_empty() {
-            return Err(Error::Invalid("at least one consistency model is required".to_owned()));
+            return Err(Error::Invalid("at least one consistency model is required".into()));
         }
         if let Some(scenario) = &self.scenario {
             return TestRun::of_scenario(

@@ -13,7 +13,7 @@ use anachron_scenario::{Scenario, Variant, parse_duration};
 use anachron_sim::Workload as ClientWorkload;
 use anachron_strategies::find;
 use anachron_trace::{Event, EventKind, Observer, TraceLevel};
-use anachron_vocabulary::{Outcome, Reply, Value, VirtualDuration, VirtualTime};
+use anachron_vocabulary::{Diagnostic, Outcome, Reply, Value, VirtualDuration, VirtualTime};
 use serde_json::{Map, Value as Json, json};
 
 use super::strategy::{CLOCK_SPEED, INITIAL_LEADER, INTEGERS, MAX_CLOCK_SPEED, RETRY_UNAVAILABLE, WARM_UP};
@@ -73,9 +73,10 @@ impl Program {
     /// Fails if the text is not such a list of results.
     pub fn with_trial(mut self, text: &str) -> Result<Self, Error> {
         let invalid = |problem| {
-            Error::Invalid(format!(
-                "invalid `--trial`: {problem}\nhint: omit the option to run the trial again"
-            ))
+            Error::Invalid(
+                Diagnostic::new(format!("invalid `--trial`: {problem}"))
+                    .with_hint("omit the option to run the trial again"),
+            )
         };
         let (first, rest) = text.split_once(',').map_or((text, None), |(first, rest)| (first, Some(rest)));
         let startup = first.strip_prefix("startup=").and_then(|time| parse_duration(time).ok());
@@ -124,7 +125,7 @@ impl Program {
             }
             let prepare = |scenario: &Scenario, variant: &Variant| {
                 let strategy = self.strategy(scenario, variant, workload, Topology::Grid, None);
-                let strategy = strategy.map_err(|error| ExperimentError::World(error.to_string()))?;
+                let strategy = strategy.map_err(|error| ExperimentError::World(error.diagnostic()))?;
                 Experiment::with_strategy(Box::new(strategy), scenario, variant)
             };
             measured.search =
@@ -184,10 +185,9 @@ impl Program {
             return Ok(());
         }
         Err(Error::Invalid(
-            "this search needs a node of the workload `lin-kv`, but the program did not answer `read` and `write` like one, so no \
-             seed was run\nhint: `anachron test -w lin-kv` shows its responses\nhint: to search another workload, use `anachron test` \
-             with `-w` and `--seeds`"
-                .to_owned(),
+            Diagnostic::new("this search needs a node of the workload `lin-kv`, but the program did not answer `read` and `write` like one, so no \
+             seed was run").with_hint("`anachron test -w lin-kv` shows its responses").with_hint("to search another workload, use `anachron test` \
+             with `-w` and `--seeds`"),
         ))
     }
 

@@ -32,7 +32,7 @@
 use std::collections::BTreeSet;
 
 use anachron_environment::{Fault, FaultEffect, RandomEntry, Scope};
-use anachron_vocabulary::VirtualDuration;
+use anachron_vocabulary::{Diagnostic, VirtualDuration};
 
 use super::{Error, Nemesis, Test};
 use crate::runtime::Test as TestGenerator;
@@ -49,7 +49,7 @@ impl Test {
             None if names.is_empty() => "at least one operation is required".to_owned(),
             None => return Ok(names.iter().map(String::as_str).collect()),
         };
-        Err(Error::Invalid(format!("{problem}\nhint: choose from {}", known.join(", "))))
+        Err(Error::Invalid(Diagnostic::new(problem).with_hint(format!("choose from {}", known.join(", ")))))
     }
 
     /// Validates the settings, and returns the scenario generator that they describe.
@@ -74,9 +74,9 @@ impl Test {
             ),
         ];
         if let Some((_, message)) = requirements.iter().find(|(is_met, _)| !is_met) {
-            return Err(Error::Invalid((*message).to_owned()));
+            return Err(Error::Invalid((*message).into()));
         }
-        validate_node_names(nodes).map_err(Error::Invalid)?;
+        validate_node_names(nodes).map_err(|problem| Error::Invalid(problem.into()))?;
         #[allow(clippy::cast_possible_truncation, clippy::cast_sign_loss)] // positive, and the cast saturates
         let pause = (self.rate > 0.0).then(|| VirtualDuration((1.0 / self.rate * 1e9) as u64));
         Ok(TestGenerator { clients, pause, ..self.scenario_generator.clone() })

@@ -9,7 +9,6 @@ use anachron_vocabulary::Outcome;
 
 use crate::contradiction::Tone;
 use crate::text::{format_value, truncate};
-use crate::verdict::Headline;
 use crate::walkthrough::{Walkthrough, build_walkthrough};
 use crate::{CauseLine, ReportInput, Style};
 
@@ -89,19 +88,18 @@ fn headline(input: &ReportInput<'_>, style: Style) -> Vec<Span> {
             let show = |raw| truncate(&format_value(raw, style), MAX_VALUE_WIDTH, style);
             let values = [(contradiction.got, Tone::Got), (contradiction.due, contradiction.expected_tone())];
             let values = values.map(|(value, tone)| (value.map(show).unwrap_or_default(), tone));
-            violation_headline(&explanation.headline, &values)
+            violation_headline(explanation.summary(), &values)
         }
     }
 }
 
-/// Shortens a headline by removing the anomaly's name and a leading "client" (unless the client's name starts
+/// Shortens a violation's summary by removing a leading "client" (unless the client's name starts
 /// with a digit), then highlights `values` in it: `C read X=5 after X=10 had been written`.
-fn violation_headline(headline: &str, values: &[(String, Tone); 2]) -> Vec<Span> {
-    let sentence = Headline::new(headline).summary;
-    let sentence = sentence
+fn violation_headline(summary: &str, values: &[(String, Tone); 2]) -> Vec<Span> {
+    let sentence = summary
         .strip_prefix("client ")
         .filter(|rest| !rest.starts_with(|c: char| c.is_ascii_digit()))
-        .unwrap_or(sentence);
+        .unwrap_or(summary);
     let mut highlights: Vec<(usize, usize, Tone)> = Vec::new();
     for (value, tone) in values {
         highlights

@@ -11,15 +11,15 @@
 
 use anachron_checker::explain::Explanation;
 use anachron_checker::{CheckOptions, Counterexample, Extent, HistoryVerdict, SubhistoryVerdict, Verdict};
-use anachron_history::{History, Timestamp};
+use anachron_history::{History, ResponseStats, Timestamp};
 use anachron_trace::Event;
-use anachron_vocabulary::{CaptionSegment, OperationId};
+use anachron_vocabulary::{CaptionSegment, OperationId, VirtualTime};
 
 use crate::caption::fill_caption;
 use crate::cause::{Detail, cause_lines};
 use crate::describe::{format_relative_time, origin};
 use crate::number::{count, thousands};
-use crate::verdict::{Headline, ObjectLinearization, quote_leading_name};
+use crate::verdict::{ObjectLinearization, quote_leading_name, summary_sentence};
 use crate::{Cause, CauseLine, Contradiction, Marks, NodeName, ReportContent, Style, TimelineInput, Window};
 
 /// The maximum length of a linearization whose operations are numbered.
@@ -40,9 +40,10 @@ pub struct ReportInput<'a> {
     pub judgement: &'a HistoryVerdict,
     /// The explanation of the violation, if there is one.
     pub explanation: Option<&'a Explanation>,
-    /// Notes on a run: a summary of the responses, followed by any run failures. Empty for a recorded
-    /// history.
-    pub beside: &'a [String],
+    /// How many of a run's operations received a response. It is `None` for a recorded history.
+    pub responses: Option<ResponseStats>,
+    /// A line for each of a run's invariant violations, whether expected or not, and for each of its other failures.
+    pub run_failures: &'a [String],
 }
 
 impl<'a> ReportInput<'a> {
@@ -156,14 +157,22 @@ impl<'a> ReportInput<'a> {
     }
 
     /// Returns a summary of how many operations received a response, and when responses stopped.
-    pub fn response_summary(&self) -> Option<&'a str> {
-        self.beside.first().map(String::as_str)
+    pub fn response_summary(&self) -> Option<String> {
+        let ResponseStats { called, answered, .. } = self.responses?;
+        let operations = if called == 1 { "1 operation".to_owned() } else { format!("{called} operations") };
+        let completed = match answered {
+            0 => "none".to_owned(),
+            _ if answered == called => "all".to_owned(),
+            _ => answered.to_string(),
+        };
+        let silence = self.responses_stopped_at().map(|time| format!(", none after {time}"));
+        Some(format!("{operations}, {completed} completed{}", silence.unwrap_or_default()))
     }
 
-    /// Returns the lines that describe the run's invariant violations, whether expected or not, and its other
-    /// failures, such as liveness failures.
-    pub fn run_failures(&self) -> &'a [String] {
-        self.beside.get(1..).unwrap_or_default()
+    /// Returns the time of a run's last response, if clients went on sending requests.
+    pub fn responses_stopped_at(&self) -> Option<VirtualTime> {
+        let since = self.responses.filter(|responses| responses.answered > 0)?.none_since?;
+        Some(VirtualTime(u64::try_from(since.0).unwrap_or(0)))
     }
 
     /// Fills in a caption's placeholders with this run's results and times.
@@ -185,14 +194,14 @@ impl<'a> ReportInput<'a> {
         sentences.chain(self.back_in_time(Style::default())).collect()
     }
 
-    /// Like [`headline`](Self::headline), in the words of the run's script if it has one.
-    pub(crate) fn worded_headline(&self) -> String {
+    /// Returns the [headline](Self::headline) without its title, in the words of the run's script if it has one.
+    pub(crate) fn worded_summary(&self) -> String {
         self.worded_explanation()
-            .map_or_else(|| self.headline().to_owned(), |explanation| explanation.headline.clone())
+            .map_or_else(|| self.headline().to_owned(), |explanation| explanation.summary().to_owned())
     }
 
     /// Returns the sentence that follows the title of a violation, such as `Client B read X=5 after the write of X=10 had completed.`
     pub fn violation_sentence(&self) -> String {
-        Headline::new(&quote_leading_name(&self.worded_headline(), &self.worded_history())).sentence()
+        summary_sentence(&quote_leading_name(&self.worded_summary(), &self.worded_history()))
     }
 }

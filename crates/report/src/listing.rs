@@ -54,7 +54,8 @@ impl ReportInput<'_> {
             object: self.counted_object(),
         };
         let violation = Violation {
-            headline: &quote_leading_name(&self.worded_headline(), history),
+            title: self.explanation.map(|explanation| explanation.title()),
+            summary: &quote_leading_name(&self.worded_summary(), history),
             sentences,
             core: operations.len() - listing.unlisted,
             operations: subhistory.operations,

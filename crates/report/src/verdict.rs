@@ -11,7 +11,6 @@
 //! The verdict always comes first. A blank line separates it from the evidence, so a caller can [`split`] the
 //! text there and insert a timeline. The length of the text is bounded, whatever the size of the history.
 
-use anachron_checker::explain::Explanation;
 use anachron_history::{History, Timestamp};
 use anachron_vocabulary::{Key, OperationId, Outcome, VirtualTime};
 
@@ -44,8 +43,10 @@ const MAX_SENTENCE_WIDTH: usize = 480;
 /// A violation to report. The explanation comes from the checker, which has verified it.
 #[derive(Clone, Copy, Debug)]
 pub struct Violation<'a> {
-    /// A one-line summary: `Stale read: client c3 read x=1 after x=2 had been written`.
-    pub headline: &'a str,
+    /// The name of the anomaly, such as `Stale read`.
+    pub title: Option<&'a str>,
+    /// What happened, in one line: `client c3 read x=1 after x=2 had been written`.
+    pub summary: &'a str,
     /// The steps of the explanation.
     pub sentences: &'a [String],
     /// The number of operations in the counterexample.
@@ -58,22 +59,9 @@ pub struct Violation<'a> {
     pub cause: &'a [CauseLine],
 }
 
-/// The two parts of a headline.
-pub(crate) struct Headline<'a> {
-    /// The name of the anomaly, such as `Stale read`.
-    title: Option<&'a str>,
-    pub(crate) summary: &'a str,
-}
-
-impl<'a> Headline<'a> {
-    pub(crate) fn new(headline: &'a str) -> Self {
-        let (title, summary) = Explanation::split_headline(headline);
-        Self { title, summary }
-    }
-
-    pub(crate) fn sentence(&self) -> String {
-        format!("{}.", capitalize_word(self.summary.trim_end_matches('.')))
-    }
+/// Turns the summary of a violation into a sentence.
+pub(crate) fn summary_sentence(summary: &str) -> String {
+    format!("{}.", capitalize_word(summary.trim_end_matches('.')))
 }
 
 /// Splits the text of a verdict into the verdict itself and its evidence, which may be empty.
@@ -83,9 +71,7 @@ pub fn split(text: &str) -> (&str, &str) {
 
 /// Puts backticks around the name that opens a headline's summary if it could be mistaken for a word, so that
 /// [`violation`] does not capitalize it. A `client` before such a name is dropped.
-pub(crate) fn quote_leading_name(headline: &str, history: &History) -> String {
-    let Headline { title, summary } = Headline::new(headline);
-    let title = title.map(|title| format!("{title}: ")).unwrap_or_default();
+pub(crate) fn quote_leading_name(summary: &str, history: &History) -> String {
     let quote = |sentence: &str| {
         let (word, rest) = sentence.split_at(sentence.find([' ', '\''])?);
         let is_word = word.len() > 1 && word.chars().all(|c| c.is_ascii_lowercase());
@@ -95,13 +81,13 @@ pub(crate) fn quote_leading_name(headline: &str, history: &History) -> String {
                 history.client_name(record.client) == word || history.key_name(record.key) == word
             })
         };
-        (is_word && is_name()).then(|| format!("{title}`{word}`{rest}"))
+        (is_word && is_name()).then(|| format!("`{word}`{rest}"))
     };
     match summary.strip_prefix("client ") {
         Some(rest) => quote(rest),
         None => quote(summary),
     }
-    .unwrap_or_else(|| headline.to_owned())
+    .unwrap_or_else(|| summary.to_owned())
 }
 
 /// Formats a violation: the verdict, the counterexample and the cause.
@@ -113,11 +99,17 @@ pub fn violation(details: &Violation<'_>, style: Style) -> String {
 pub(crate) fn violation_with_listing(details: &Violation<'_>, listing: &Listing, style: Style) -> String {
     let glyphs = style.glyphs();
     let badge = style.paint(Ink::Violation, &format!("{} {NOT_LINEARIZABLE}", glyphs.fail));
-    let headline = truncate(&sanitize(details.headline, style), MAX_SENTENCE_WIDTH, style);
-    let headline = Headline::new(&headline);
-    let anomaly = headline.title.map(|title| format!(": {}", uncapitalized(title)));
-    let mut out = vec![badge + &anomaly.unwrap_or_default()];
-    push_paragraph(&mut out, &headline.sentence(), Ink::Plain, style);
+    let anomaly = details
+        .title
+        .map_or_else(String::new, |title| format!(": {}", uncapitalized(&sanitize(title, style))));
+    // The title counts towards the width of the summary.
+    let summary = truncate(
+        &sanitize(details.summary, style),
+        MAX_SENTENCE_WIDTH.saturating_sub(width(&anomaly)),
+        style,
+    );
+    let mut out = vec![badge + &anomaly];
+    push_paragraph(&mut out, &summary_sentence(&summary), Ink::Plain, style);
     out.push(String::new());
     out.extend(counterexample_heading(
         details.core,
@@ -498,7 +490,8 @@ mod tests {
         let render = |number: usize| {
             let sentences: Vec<String> = (1..=number).map(|n| format!("Fact {n}.")).collect();
             let details = Violation {
-                headline: "Cycle",
+                title: None,
+                summary: "Cycle",
                 sentences: &sentences,
                 core: 30,
                 operations: 40,

@@ -36,7 +36,7 @@ pub fn statistics_text(run: &Run<'_>, statistics: &Statistics, style: Style) -> 
     } else {
         (messages_until_last_response(run), "up to the last response")
     };
-    let responses = run.input.response_summary().unwrap_or_default().to_owned();
+    let responses = run.input.response_summary().unwrap_or_default();
     let messages = format!("{} {period}, {} lost", count(sent, "message"), thousands(lost));
     let mut text = verdict::footer(&[responses, messages], style);
 

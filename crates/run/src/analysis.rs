@@ -223,7 +223,7 @@ fn failures(report: &Report<'_>) -> Failures {
 fn failure_descriptions(report: &Report<'_>) -> Vec<String> {
     let result = &report.run.trial;
     let Some(script) = &report.experiment().simulation_settings().script else {
-        return report.report_input().run_failures().to_vec();
+        return report.report_input().run_failures.to_vec();
     };
 
     let violations = result.invariant_violations().map(|violation| {

@@ -11,11 +11,13 @@
 
 use std::ops::Range;
 
-use anachron_vocabulary::{CaptionSegment, ClientId, NodeId, OperationFact, Placeholder, VirtualTime};
+use anachron_vocabulary::{
+    CaptionSegment, ClientId, Diagnostic, NodeId, OperationFact, Placeholder, VirtualTime,
+};
 
 use crate::json::excerpt;
 use crate::path::Path;
-use crate::suggest::{join_or, suggestion_or_all};
+use crate::suggest::{choice_hint, join_or};
 use crate::{Scenario, parse_duration};
 
 impl Scenario {
@@ -32,7 +34,7 @@ impl Scenario {
 }
 
 /// A byte range of a caption, and either the segment parsed from it or an error message.
-pub(crate) type ParsedSegment = (Range<usize>, Result<CaptionSegment, String>);
+pub(crate) type ParsedSegment = (Range<usize>, Result<CaptionSegment, Diagnostic>);
 
 /// Splits a caption into literal text and placeholders, in order.
 pub(crate) fn split_caption(text: &str, scenario: &Scenario) -> Vec<ParsedSegment> {
@@ -48,7 +50,9 @@ pub(crate) fn split_caption(text: &str, scenario: &Scenario) -> Vec<ParsedSegmen
         }
         let (end, placeholder) = match end {
             Some(end) => (end + 1, parse_placeholder(inner, scenario)),
-            None => (text.len(), Err("unterminated placeholder\nhint: close it with `}`".to_owned())),
+            None => {
+                (text.len(), Err(Diagnostic::new("unterminated placeholder").with_hint("close it with `}`")))
+            }
         };
         if consumed < open {
             segments.push((consumed..open, Ok(CaptionSegment::Text(text[consumed..open].to_owned()))));
@@ -70,7 +74,7 @@ fn is_placeholder(inner: &str) -> bool {
         || inner.split_once(" at ").is_some_and(|(_, time)| time.starts_with(|c: char| c.is_ascii_digit()))
 }
 
-fn parse_placeholder(inner: &str, scenario: &Scenario) -> Result<Placeholder, String> {
+fn parse_placeholder(inner: &str, scenario: &Scenario) -> Result<Placeholder, Diagnostic> {
     if let Some((subject, time)) = inner.split_once(" at ") {
         let at = VirtualTime(parse_duration(time.trim())?.0);
         return match subject.trim() {
@@ -81,13 +85,15 @@ fn parse_placeholder(inner: &str, scenario: &Scenario) -> Result<Placeholder, St
     let mut words = inner.split_whitespace();
     let (name, number) = words.next().and_then(|first| first.split_once('#')).unwrap_or_default();
     let Some(client) = scenario.clients.iter().position(|client| client.name == name) else {
-        let hint = suggestion_or_all(name, scenario.clients.iter().map(|client| &*client.name));
-        return Err(format!("unknown client `{}`{hint}", excerpt(name)));
+        let hint = choice_hint(name, scenario.clients.iter().map(|client| &*client.name));
+        return Err(Diagnostic::new(format!("unknown client `{}`", excerpt(name))).with_hints(hint));
     };
     let operation_count = scenario.clients[client].workload.operations();
-    let number = number.parse().ok().filter(|number| (1..=operation_count).contains(number)).ok_or_else(|| {
-        format!("invalid operation number for client `{name}`\nhint: use a number from 1 to {operation_count}, as in `{{{name}#1}}`")
-    })?;
+    let number =
+        number.parse().ok().filter(|number| (1..=operation_count).contains(number)).ok_or_else(|| {
+            Diagnostic::new(format!("invalid operation number for client `{name}`"))
+                .with_hint(format!("use a number from 1 to {operation_count}, as in `{{{name}#1}}`"))
+        })?;
     let fact = match words.next() {
         None => OperationFact::Answer,
         Some(word) => {
@@ -95,7 +101,8 @@ fn parse_placeholder(inner: &str, scenario: &Scenario) -> Result<Placeholder, St
             let (Some((_, fact)), None) = (known, words.next()) else {
                 let attributes = join_or(OperationFact::WORDS.map(|(word, _)| word));
                 let hint = format!("`{name}#{number}` can be followed by {attributes}");
-                return Err(format!("unknown placeholder attribute `{}`\nhint: {hint}", excerpt(word)));
+                return Err(Diagnostic::new(format!("unknown placeholder attribute `{}`", excerpt(word)))
+                    .with_hint(hint));
             };
             fact
         }
@@ -103,10 +110,10 @@ fn parse_placeholder(inner: &str, scenario: &Scenario) -> Result<Placeholder, St
     Ok(Placeholder::Operation { client: ClientId::from_index(client), number, fact })
 }
 
-fn resolve_node(name: &str, scenario: &Scenario) -> Result<NodeId, String> {
+fn resolve_node(name: &str, scenario: &Scenario) -> Result<NodeId, Diagnostic> {
     let index = scenario.cluster.nodes.iter().position(|node| node == name);
     index.map(NodeId::from_index).ok_or_else(|| {
         let known = scenario.cluster.nodes.iter().map(|node| &**node).chain(["leader"]);
-        format!("unknown node `{}`{}", excerpt(name), suggestion_or_all(name, known))
+        Diagnostic::new(format!("unknown node `{}`", excerpt(name))).with_hints(choice_hint(name, known))
     })
 }

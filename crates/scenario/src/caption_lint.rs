@@ -9,7 +9,7 @@ use std::ops::Range;
 
 use anachron_environment::Workload;
 use anachron_sorted::SortedSet;
-use anachron_vocabulary::{CaptionSegment, Value};
+use anachron_vocabulary::{CaptionSegment, Diagnostic, Value};
 use serde_json::Value as Json;
 
 use crate::caption::split_caption;
@@ -86,7 +86,7 @@ impl Linter {
         Some(Self { durations, keys: scenario.keys.clone(), strings: strings.collect() })
     }
 
-    fn lint_text(&self, text: &str) -> Vec<(Range<usize>, String)> {
+    fn lint_text(&self, text: &str) -> Vec<(Range<usize>, Diagnostic)> {
         let words: Vec<Range<usize>> = word_ranges(text);
         let mut errors = Vec::new();
         // Whether a verb such as `reads` has occurred earlier in the current sentence.
@@ -98,23 +98,18 @@ impl Linter {
             if let Some(nanoseconds) = parse_time(bare, words.get(index + 1).map(|next| &text[next.clone()]))
             {
                 if !self.durations.contains(&nanoseconds) {
-                    let message = format!(
-                        "the text mentions {}, which is not a time set in this file\n\
-                         hint: for a time that depends on the run, use a placeholder such as `{{A#1 when}}` or `{{A#1 took}}`",
-                        anachron_vocabulary::VirtualDuration(nanoseconds)
-                    );
+                    let message = Diagnostic::new(format!("the text mentions {}, which is not a time set in this file", anachron_vocabulary::VirtualDuration(nanoseconds))).with_hint("for a time that depends on the run, use a placeholder such as `{A#1 when}` or `{A#1 took}`");
                     errors.push((range.clone(), message));
                 }
                 expects_value = false;
             } else if is_timestamp(word) {
-                let message = "the text hard-codes a timestamp that depends on the run\n\
-                     hint: use a placeholder such as `{A#1 stamp}`, the timestamp of client A's first operation";
-                errors.push((range.clone(), message.to_owned()));
+                let message = Diagnostic::new("the text hard-codes a timestamp that depends on the run").with_hint("use a placeholder such as `{A#1 stamp}`, the timestamp of client A's first operation");
+                errors.push((range.clone(), message));
             } else if expects_value && self.is_value(word) {
-                let message = format!(
-                    "the text hard-codes the result `{bare}`, which depends on the run\n\
-                     hint: use a placeholder such as `{{A#1}}`, the result of client A's first operation"
-                );
+                let message = Diagnostic::new(format!(
+                    "the text hard-codes the result `{bare}`, which depends on the run"
+                ))
+                .with_hint("use a placeholder such as `{A#1}`, the result of client A's first operation");
                 errors.push((range.clone(), message));
             }
             let is_verb = RESULT_VERBS.contains(&bare);

@@ -20,6 +20,7 @@
 
 use std::fmt;
 
+use anachron_vocabulary::Diagnostic;
 use serde_json::{Map, Value as Json};
 
 use crate::canonical::{canonical_form, canonicalize_path};
@@ -51,23 +52,21 @@ impl Change {
     ///
     /// # Errors
     /// Returns a message if the path or setting cannot be resolved.
-    pub fn apply(&self, scenario: &mut Json) -> Result<(), String> {
+    pub fn apply(&self, scenario: &mut Json) -> Result<(), Diagnostic> {
         let group = scenario.get("settings").and_then(|groups| groups.get(&self.path)).cloned();
         let Some(Json::Object(settings)) = group else { return self.set_field(scenario) };
         let chosen = self.value.as_str().and_then(|name| settings.get(name)).and_then(Json::as_object);
         let Some(changes) = chosen else {
             let known = join_or(settings.keys().map(String::as_str));
-            return Err(format!(
-                "unknown setting {} for `{}`\nhint: expected {known}",
-                self.value, self.path
-            ));
+            return Err(Diagnostic::new(format!("unknown setting {} for `{}`", self.value, self.path))
+                .with_hint(format!("expected {known}")));
         };
         changes.iter().try_for_each(|(path, value)| {
             Self { path: path.clone(), value: value.clone() }.set_field(scenario)
         })
     }
 
-    fn set_field(&self, scenario: &mut Json) -> Result<(), String> {
+    fn set_field(&self, scenario: &mut Json) -> Result<(), Diagnostic> {
         if let Some(canonical) = canonical_form(scenario) {
             *scenario = canonical;
         }
@@ -78,14 +77,12 @@ impl Change {
     ///
     /// # Errors
     /// Returns a message if the path cannot be resolved.
-    pub fn apply_to_canonical(&self, scenario: &mut Json) -> Result<(), String> {
+    pub fn apply_to_canonical(&self, scenario: &mut Json) -> Result<(), Diagnostic> {
         let dotted = self.path.replace('[', ".").replace(']', "");
         let mut segments: Vec<&str> = dotted.split('.').collect();
         if segments.iter().any(|segment| segment.is_empty()) {
-            return Err(format!(
-                "invalid path `{}`\nhint: separate field names with dots, as in `cluster.network.latency`",
-                excerpt(&self.path)
-            ));
+            return Err(Diagnostic::new(format!("invalid path `{}`", excerpt(&self.path)))
+                .with_hint("separate field names with dots, as in `cluster.network.latency`"));
         }
         canonicalize_path(&mut segments);
         set(scenario, &segments, &self.value)
@@ -105,7 +102,7 @@ impl fmt::Display for Change {
     }
 }
 
-fn set(target: &mut Json, segments: &[&str], value: &Json) -> Result<(), String> {
+fn set(target: &mut Json, segments: &[&str], value: &Json) -> Result<(), Diagnostic> {
     let Some((&segment, rest)) = segments.split_first() else {
         *target = value.clone();
         return Ok(());
@@ -133,9 +130,9 @@ fn set(target: &mut Json, segments: &[&str], value: &Json) -> Result<(), String>
                 (true, 0) => "the array is empty".to_owned(),
                 (true, length) => format!("expected an index below {length}, or `*` for all"),
             };
-            Err(format!("array element `{}` not found\nhint: {hint}", excerpt(segment)))
+            Err(Diagnostic::new(format!("array element `{}` not found", excerpt(segment))).with_hint(hint))
         }
-        other => Err(format!("cannot set field `{}`: {other} is not an object", excerpt(segment))),
+        other => Err(format!("cannot set field `{}`: {other} is not an object", excerpt(segment)).into()),
     }
 }
 
@@ -151,7 +148,7 @@ mod tests {
 
     fn applied(scenario: &str, path: &str, value: &str) -> Result<String, String> {
         let mut file: Json = serde_json::from_str(scenario).expect("JSON");
-        Change::new(path, value).apply(&mut file)?;
+        Change::new(path, value).apply(&mut file).map_err(|error| error.to_string())?;
         Ok(file.to_string())
     }
 

@@ -1,10 +1,11 @@
 //! Machine-checkable claims about which variants fix a scenario's anomaly and which faults cause it.
 
+use anachron_vocabulary::Diagnostic;
 use serde::Deserialize;
 
 use crate::json::{self, excerpt};
 use crate::path::Path;
-use crate::suggest::suggestion_or_all;
+use crate::suggest::choice_hint;
 use crate::{Document, Scenario, ScenarioError};
 
 /// The variants that a scenario presents as fixes, and the faults that it presents as causes.
@@ -44,8 +45,8 @@ pub(crate) fn find_unknown_names(document: &Document, scenario: &Scenario) -> Ve
     ] {
         for (index, name) in names.iter().enumerate().filter(|(_, name)| !known.contains(&name.as_str())) {
             let path = Path::default().field("claims").field(field).index(index);
-            let hint = suggestion_or_all(name, known.iter().copied());
-            unknown.push((path, format!("{problem} `{}`{hint}", excerpt(name))));
+            let hint = choice_hint(name, known.iter().copied());
+            unknown.push((path, Diagnostic::new(format!("{problem} `{}`", excerpt(name))).with_hints(hint)));
         }
     }
     if unknown.is_empty() {

@@ -20,6 +20,7 @@
 
 use std::sync::OnceLock;
 
+use anachron_vocabulary::Diagnostic;
 use serde::Deserialize as _;
 use serde_json::Value as Json;
 
@@ -85,7 +86,7 @@ impl Document {
     ///
     /// # Errors
     /// Returns the index of a change whose path or setting cannot be resolved, and the reason.
-    pub fn with_changes(&self, changes: &[Change]) -> Result<Self, (usize, String)> {
+    pub fn with_changes(&self, changes: &[Change]) -> Result<Self, (usize, Diagnostic)> {
         let mut written = self.written.clone();
         for (index, change) in changes.iter().enumerate() {
             change.apply(&mut written).map_err(|reason| (index, reason))?;

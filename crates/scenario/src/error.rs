@@ -1,5 +1,7 @@
 //! Scenario errors and their source locations.
 
+use anachron_vocabulary::Diagnostic;
+
 use crate::path::Path;
 
 /// The number of errors that are reported. Each holds a copy of its line, which may be the whole file.
@@ -7,7 +9,7 @@ pub(crate) const MAX_ERRORS: usize = 20;
 
 /// An error in a scenario file.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug, thiserror::Error)]
-#[error("{line}:{column} {path}: {message}")]
+#[error("{line}:{column} {path}: {diagnostic}")]
 pub struct ScenarioError {
     /// The line number, starting at 1.
     pub line: usize,
@@ -15,8 +17,8 @@ pub struct ScenarioError {
     pub column: usize,
     /// The path of the offending value, such as `variants[1].strategy.name`, or `.` for the root.
     pub path: String,
-    /// The problem, followed by any advice on lines that start with `hint: `.
-    pub message: String,
+    /// The problem, and any advice.
+    pub diagnostic: Diagnostic,
     /// The text of the line.
     pub source_line: String,
 }
@@ -26,7 +28,7 @@ impl ScenarioError {
     ///
     /// `text` is a file that [`Scenario::parse`](crate::Scenario::parse) has accepted, and `subpath` is
     /// relative to the variant. If the field is absent, the error points to the closest enclosing value.
-    pub fn in_variant(text: &str, variant: usize, subpath: &[&str], message: String) -> Self {
+    pub fn in_variant(text: &str, variant: usize, subpath: &[&str], message: impl Into<Diagnostic>) -> Self {
         let variant = Path::default().field("variants").index(variant);
         let path = subpath.iter().fold(variant, |path, field| path.field(field));
         let Ok(mut tree) = crate::json::parse(text) else { return Self::at(text, 0, &path, message) };
@@ -36,16 +38,16 @@ impl ScenarioError {
     }
 
     /// Creates an error at a byte offset of `text`.
-    pub(crate) fn at(text: &str, offset: usize, path: &Path, message: String) -> Self {
+    pub(crate) fn at(text: &str, offset: usize, path: &Path, message: impl Into<Diagnostic>) -> Self {
         let (line, column) = line_and_column(text, offset);
         let source_line = text.lines().nth(line - 1).unwrap_or_default().to_owned();
-        Self { line, column, path: path.to_string(), message, source_line }
+        Self { line, column, path: path.to_string(), diagnostic: message.into(), source_line }
     }
 }
 
 /// The errors in a scenario file, in source order. Never empty. If there are very many, the last has a hint that others are omitted.
 #[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
-#[error("{}", .0.iter().map(ToString::to_string).collect::<Vec<_>>().join("\n"))]
+#[error("{}", self.diagnostic())]
 pub struct ScenarioErrors(Vec<ScenarioError>);
 
 impl ScenarioErrors {
@@ -59,7 +61,7 @@ impl ScenarioErrors {
         errors.dedup();
         if errors.len() > MAX_ERRORS {
             errors.truncate(MAX_ERRORS);
-            errors[MAX_ERRORS - 1].message += "\nhint: further errors are not shown";
+            errors[MAX_ERRORS - 1].diagnostic.hints.push("further errors are not shown".to_owned());
         }
         Self(errors)
     }
@@ -67,6 +69,14 @@ impl ScenarioErrors {
     /// Iterates over the errors in source order.
     pub fn iter(&self) -> impl Iterator<Item = &ScenarioError> {
         self.0.iter()
+    }
+
+    /// Returns all errors with their positions, each of which starts a line.
+    pub fn diagnostic(&self) -> Diagnostic {
+        let located = self.iter().map(|ScenarioError { line, column, path, diagnostic, .. }| {
+            diagnostic.clone().within(format_args!("{line}:{column} {path}"))
+        });
+        located.reduce(|all, next| all.followed_by("\n").followed_by(next)).unwrap_or_default()
     }
 
     /// Returns the first error.

@@ -4,7 +4,7 @@ use std::fmt;
 use std::marker::PhantomData;
 use std::str::FromStr;
 
-use anachron_vocabulary::{Ratio, VirtualDuration};
+use anachron_vocabulary::{Diagnostic, Ratio, VirtualDuration};
 use serde::de::{self, Deserialize, Deserializer, Visitor};
 
 use crate::json::excerpt;
@@ -144,9 +144,9 @@ impl FromStr for SignedDurationText {
 }
 
 impl FromStr for RatioText {
-    type Err = String;
-    fn from_str(text: &str) -> Result<Self, String> {
-        text.parse().map(Self).map_err(|error: anachron_vocabulary::RatioError| error.to_string())
+    type Err = anachron_vocabulary::RatioError;
+    fn from_str(text: &str) -> Result<Self, Self::Err> {
+        text.parse().map(Self)
     }
 }
 
@@ -210,13 +210,13 @@ impl<'de> Deserialize<'de> for Fraction {
 }
 
 /// Parses a quantity from a string, or from the decimal form of a JSON number.
-pub(crate) fn number_or_string<'de, T: FromStr<Err = String>, D: Deserializer<'de>>(
+pub(crate) fn number_or_string<'de, T: FromStr<Err: Into<Diagnostic>>, D: Deserializer<'de>>(
     deserializer: D,
     expected: &'static str,
 ) -> Result<T, D::Error> {
     struct NumberVisitor<T>(&'static str, PhantomData<T>);
 
-    impl<T: FromStr<Err = String>> Visitor<'_> for NumberVisitor<T> {
+    impl<T: FromStr<Err: Into<Diagnostic>>> Visitor<'_> for NumberVisitor<T> {
         type Value = T;
 
         fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -224,7 +224,7 @@ pub(crate) fn number_or_string<'de, T: FromStr<Err = String>, D: Deserializer<'d
         }
 
         fn visit_str<E: de::Error>(self, text: &str) -> Result<T, E> {
-            text.parse().map_err(E::custom)
+            text.parse().map_err(crate::json::reject)
         }
 
         fn visit_i64<E: de::Error>(self, number: i64) -> Result<T, E> {

@@ -1,5 +1,7 @@
 //! "Did you mean …?" hints for error messages.
 
+use anachron_vocabulary::Diagnostic;
+
 use crate::json::excerpt;
 
 /// Returns the candidate that is most similar to a mistyped word, ignoring case and the choice of `-`, `_` or a space.
@@ -37,16 +39,6 @@ pub(crate) fn join<'a>(words: impl IntoIterator<Item = &'a str>, conjunction: &s
     }
 }
 
-/// Returns a `did you mean` hint to append to a message, or an empty string.
-pub(crate) fn suggestion<'a>(word: &str, candidates: impl IntoIterator<Item = &'a str>) -> String {
-    similar_hint(word, candidates).as_deref().map(hint_line).unwrap_or_default()
-}
-
-/// Like [`suggestion`], but lists all candidates if none is similar and there are only a few.
-pub(crate) fn suggestion_or_all<'a>(word: &str, candidates: impl Iterator<Item = &'a str> + Clone) -> String {
-    choice_hint(word, candidates).as_deref().map(hint_line).unwrap_or_default()
-}
-
 /// Names the candidate that is similar to a word, if one is.
 pub(crate) fn similar_hint<'a>(word: &str, candidates: impl IntoIterator<Item = &'a str>) -> Option<String> {
     nearest(word, candidates).map(|near| format!("did you mean `{near}`?"))
@@ -62,21 +54,17 @@ pub(crate) fn choice_hint<'a>(
         .or_else(|| are_few.then(|| format!("expected {}", join_or(candidates))))
 }
 
-/// Formats a hint as a further line of a message.
-pub(crate) fn hint_line(hint: &str) -> String {
-    format!("\nhint: {hint}")
-}
-
-/// Returns the message for a field that is not one of `known`.
-pub(crate) fn unknown_field(name: &str, known: &[&str]) -> String {
+/// Describes a field that is not one of `known`.
+pub(crate) fn unknown_field(name: &str, known: &[&str]) -> Diagnostic {
     let similar = match name {
         "log" | "logs" => {
-            "\nhint: a run starts from given logs if its `steps` have lines such as `log n1 1 1 2`".to_owned()
+            Some("a run starts from given logs if its `steps` have lines such as `log n1 1 1 2`".to_owned())
         }
-        _ => suggestion(name, known.iter().copied()),
+        _ => similar_hint(name, known.iter().copied()),
     };
-    let known = join(known.iter().copied(), "and");
-    format!("unknown field `{}`{similar}\nhint: valid fields are {known}", excerpt(name))
+    Diagnostic::new(format!("unknown field `{}`", excerpt(name)))
+        .with_hints(similar)
+        .with_hint(format!("valid fields are {}", join(known.iter().copied(), "and")))
 }
 
 #[cfg(test)]

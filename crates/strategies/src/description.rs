@@ -30,7 +30,7 @@ use std::fmt;
 
 use anachron_scenario::{Change, Model};
 pub use anachron_sim::{CausalContext, DeliveryOrder, Duties, Precision, Repair, Supersession, VersionRules};
-use anachron_vocabulary::{Key, NodeId};
+use anachron_vocabulary::{Diagnostic, Key, NodeId};
 
 pub use super::draw::Range;
 pub use super::drill::Drill;
@@ -87,7 +87,7 @@ pub struct Description {
     pub alternative: Option<&'static str>,
     pub has_short_leases: bool,
     pub replica_of: Option<fn(Key, usize) -> NodeId>,
-    pub explore_error: fn(Subject<'_>) -> Option<&'static str>,
+    pub explore_error: fn(Subject<'_>) -> Option<Diagnostic>,
 }
 
 impl Description {
@@ -223,7 +223,7 @@ impl Description {
 
     /// Gives the reason why the model checker must refuse a configuration, if there is one.
     #[must_use]
-    pub const fn explore_error(self, explore_error: fn(Subject<'_>) -> Option<&'static str>) -> Self {
+    pub const fn explore_error(self, explore_error: fn(Subject<'_>) -> Option<Diagnostic>) -> Self {
         Self { explore_error, ..self }
     }
 

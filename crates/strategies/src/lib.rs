@@ -61,7 +61,7 @@ use anachron_scenario::Scenario;
 use anachron_sim::{Control, Environment, Run, simulate};
 use anachron_simulators::Simulated;
 use anachron_trace::{Event, EventKind, Observer, Recorder, TraceLevel};
-use anachron_vocabulary::Initial;
+use anachron_vocabulary::{Diagnostic, Initial};
 use built_in::ENTRIES;
 pub use declared::{Declared, ManualFailover, starting_from_null};
 pub use description::Purpose;
@@ -340,18 +340,18 @@ pub fn configure(
 ) -> Result<Box<dyn Strategy>, OptionError> {
     let Some(entry) = table.iter().find(|entry| entry.name == spec.name) else {
         if spec.name == "program" {
-            let message = "the strategy `program` starts processes, which a browser or a scenario alone cannot do\n\
-                           hint: use `anachron run` with `--bin`";
-            return Err(OptionError { option: "name".to_owned(), message: message.to_owned() });
+            let message = Diagnostic::new(
+                "the strategy `program` starts processes, which a browser or a scenario alone cannot do",
+            )
+            .with_hint("use `anachron run` with `--bin`");
+            return Err(OptionError { option: "name".to_owned(), diagnostic: message });
         }
         let names: Vec<&str> = table.iter().map(|entry| entry.name).collect();
         let suggestion = did_you_mean(&spec.name, names.iter().copied());
-        let message = format!(
-            "unknown strategy `{}`{suggestion}\nhint: the available strategies are {}",
-            spec.name,
-            names.join(", ")
-        );
-        return Err(OptionError { option: "name".to_owned(), message });
+        let message = Diagnostic::new(format!("unknown strategy `{}`", spec.name))
+            .with_hints(suggestion)
+            .with_hint(format!("the available strategies are {}", names.join(", ")));
+        return Err(OptionError { option: "name".to_owned(), diagnostic: message });
     };
     let options = Options::new(entry, scenario, spec)?;
     let strategy = entry.configure.call(&options)?;

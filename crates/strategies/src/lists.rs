@@ -4,12 +4,12 @@
 
 use anachron_scenario::{Model, Scenario, ScenarioError};
 use anachron_sim::{OperationKind, Workload};
-use anachron_vocabulary::{Operation, Value, VirtualTime};
+use anachron_vocabulary::{Diagnostic, Operation, Value, VirtualTime};
 
 use super::Declared;
 
 /// Fails if a list may start with a string, so that a read would return a string instead of a list.
-pub fn validate(declared: Declared, scenario: &Scenario) -> Result<(), String> {
+pub fn validate(declared: Declared, scenario: &Scenario) -> Result<(), Diagnostic> {
     match refusal(scenario) {
         Some((_, message)) if declared.built_in_name().is_some() => Err(message),
         _ => Ok(()),
@@ -26,7 +26,7 @@ impl Declared {
 }
 
 /// Returns the time of an append that may start a list with a string, and the error that describes it.
-fn refusal(scenario: &Scenario) -> Option<(VirtualTime, String)> {
+fn refusal(scenario: &Scenario) -> Option<(VirtualTime, Diagnostic)> {
     if scenario.model != Model::List {
         return None;
     }
@@ -57,11 +57,11 @@ fn refusal(scenario: &Scenario) -> Option<(VirtualTime, String)> {
                 } else {
                     "set `model` to `key-value`"
                 };
-                let message = format!(
-                    "{} appends {text}, but the built-in strategies cannot start a list with a string\n\
-                     hint: append integers, or {remedy} to concatenate strings",
+                let message = Diagnostic::new(format!(
+                    "{} appends {text}, but the built-in strategies cannot start a list with a string",
                     client.name
-                );
+                ))
+                .with_hint(format!("append integers, or {remedy} to concatenate strings"));
                 return Some((step.at, message));
             }
         }

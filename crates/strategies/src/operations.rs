@@ -1,6 +1,7 @@
 //! The operations that a configuration supports.
 
 use anachron_scenario::{Scenario, Strategy};
+use anachron_vocabulary::Diagnostic;
 
 use super::prerequisites::needs::operation_names;
 use super::{Declared, OptionError, built_in_strategies};
@@ -72,12 +73,15 @@ pub(super) fn ensure_supported(
     let others = built_in_strategies()
         .iter()
         .filter(|entry| entry.declared().data_type(&Strategy::named(entry.name)).is_some_and(supports_all));
-    let mut message = format!(
-        "strategy `{}` does not support `{}`, so every update would fail\nhint: use one of these strategies: {}",
+    let mut message = Diagnostic::new(format!(
+        "strategy `{}` does not support `{}`, so every update would fail",
         spec.name,
-        updates.join("` or `"),
+        updates.join("` or `")
+    ))
+    .with_hint(format!(
+        "use one of these strategies: {}",
         others.map(|entry| entry.name).collect::<Vec<_>>().join(", ")
-    );
+    ));
 
     // Another value of one of its own options may select a suitable data type.
     let entry = &description.entry;
@@ -89,11 +93,11 @@ pub(super) fn ensure_supported(
         supports_all((description.data_type)(&changed))
     });
     if let Some((option, word)) = remedy {
-        message = format!("{message}\nhint: or set its option `{option}` to \"{word}\"");
+        message = message.with_hint(format!("or set its option `{option}` to \"{word}\""));
     } else if let Some(alternative) = description.alternative
         && supports_all(DataType::StateMachine)
     {
-        message = format!("{message}\nhint: {alternative}");
+        message = message.with_hint(alternative);
     }
-    Err(OptionError { option: "name".to_owned(), message })
+    Err(OptionError { option: "name".to_owned(), diagnostic: message })
 }

@@ -3,7 +3,7 @@
 use std::sync::PoisonError;
 
 use anachron_scenario::{Scenario, nearest, parse_duration};
-use anachron_vocabulary::{Initial, NodeId, Value, VirtualDuration};
+use anachron_vocabulary::{Diagnostic, Initial, NodeId, Value, VirtualDuration};
 use serde_json::Value as Json;
 
 use super::StrategyEntry;
@@ -25,15 +25,20 @@ pub struct OptionDoc {
 
 /// An error in a strategy's options.
 #[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
-#[error("{option}: {message}")]
+#[error("{option}: {diagnostic}")]
 pub struct OptionError {
     /// The name of the option, or a field of the variant's `strategy`: `name`, `weakenings` or `options`.
     pub option: String,
     /// A description of the problem and of what was expected.
-    pub message: String,
+    pub diagnostic: Diagnostic,
 }
 
 impl OptionError {
+    /// Returns what `Display` prints, with its hints apart.
+    pub fn diagnostic(&self) -> Diagnostic {
+        self.diagnostic.clone().within(&self.option)
+    }
+
     /// Returns the path to the invalid field, relative to the variant's `strategy`.
     pub fn fields(&self) -> Vec<&str> {
         match self.option.as_str() {
@@ -43,25 +48,25 @@ impl OptionError {
     }
 }
 
-/// Returns a hint line that suggests the candidate closest to `name` or, failing that, one that starts with
-/// `name`. Returns an empty string if there is nothing to suggest.
-pub fn did_you_mean<'a>(name: &str, mut candidates: impl Iterator<Item = &'a str> + Clone) -> String {
+/// Returns a hint that suggests the candidate closest to `name` or, failing that, one that starts with
+/// `name`. Returns `None` if there is nothing to suggest.
+pub fn did_you_mean<'a>(name: &str, mut candidates: impl Iterator<Item = &'a str> + Clone) -> Option<String> {
     nearest(name, candidates.clone())
         .or_else(|| candidates.find(|candidate| name.len() >= 3 && candidate.starts_with(name)))
-        .map_or(String::new(), |suggestion| format!("\nhint: did you mean `{suggestion}`?"))
+        .map(|suggestion| format!("did you mean `{suggestion}`?"))
 }
 
-/// Returns the hint lines for `name`, which is not among a strategy's `valid` options or bugs.
-fn name_hints(entry: &StrategyEntry, name: &str, valid: &[&str]) -> String {
-    let suggestion = did_you_mean(name, valid.iter().copied());
-    if valid.is_empty() {
-        "\nhint: remove it; this strategy has none".to_owned()
+/// Returns the hints for `name`, which is not among a strategy's `valid` options or bugs.
+fn name_hints(entry: &StrategyEntry, name: &str, valid: &[&str]) -> Vec<String> {
+    let choices = if valid.is_empty() {
+        "remove it; this strategy has none".to_owned()
     } else if super::is_built_in(entry.name) {
-        format!("{suggestion}\nhint: run `anachron list --strategies {}` to see them all", entry.name)
+        format!("run `anachron list --strategies {}` to see them all", entry.name)
     } else {
         // `anachron list` does not know about custom strategies.
-        format!("{suggestion}\nhint: valid names are {}", valid.join(", "))
-    }
+        format!("valid names are {}", valid.join(", "))
+    };
+    did_you_mean(name, valid.iter().copied()).into_iter().chain([choices]).collect()
 }
 
 /// The strategy options of one variant. Each accessor takes the option's name and includes it in any error.
@@ -89,15 +94,19 @@ impl<'s> Options<'s> {
         if let Some(option) = spec.options.keys().find(|name| !is_known(name)) {
             let options: Vec<&str> = entry.options.iter().map(|option| option.name).collect();
             let hints = name_hints(entry, option, &options);
-            let message = format!("strategy `{}` has no option named `{option}`{hints}", entry.name);
-            return Err(OptionError { option: option.clone(), message });
+            let diagnostic =
+                Diagnostic::new(format!("strategy `{}` has no option named `{option}`", entry.name))
+                    .with_hints(hints);
+            return Err(OptionError { option: option.clone(), diagnostic });
         }
         let bugs = entry.injectable_bugs();
         if let Some(unknown) = spec.weakenings.iter().find(|name| bugs.iter().all(|bug| bug.name != *name)) {
             let names: Vec<&str> = bugs.iter().map(|bug| bug.name).collect();
             let hints = name_hints(entry, unknown, &names);
-            let message = format!("strategy `{}` has no injectable bug named `{unknown}`{hints}", entry.name);
-            return Err(OptionError { option: "injected_bugs".to_owned(), message });
+            let diagnostic =
+                Diagnostic::new(format!("strategy `{}` has no injectable bug named `{unknown}`", entry.name))
+                    .with_hints(hints);
+            return Err(OptionError { option: "injected_bugs".to_owned(), diagnostic });
         }
         Ok(Self { entry, scenario, spec, rows: &[], parsed: None })
     }
@@ -171,9 +180,16 @@ impl<'s> Options<'s> {
         self.spec.options.get(name).is_some_and(|json| json == value)
     }
 
-    /// Creates an error for the option `name`.
-    pub fn error(&self, name: &str, message: impl Into<String>) -> OptionError {
-        OptionError { option: name.to_owned(), message: message.into() }
+    /// Creates an error for the option `name`, from a [`Diagnostic`] or from text.
+    ///
+    /// In the text of a custom strategy, a line that starts with `hint: ` is a hint.
+    pub fn error(&self, name: &str, problem: impl Into<Diagnostic>) -> OptionError {
+        let mut diagnostic = problem.into();
+        if diagnostic.hints.is_empty() && !super::is_built_in(self.entry.name) {
+            let mut parts = diagnostic.message.split("\nhint: ").map(str::to_owned);
+            diagnostic = Diagnostic::new(parts.next().unwrap_or_default()).with_hints(parts);
+        }
+        OptionError { option: name.to_owned(), diagnostic }
     }
 
     fn unexpected(&self, name: &'static str, actual: &Json, expected: &str) -> OptionError {

@@ -40,6 +40,7 @@ pub use anachron_report::notice::markdown;
 use anachron_report::{Style, text};
 use anachron_strategies::{StrategyEntry, built_in_strategies, modes_in};
 pub use anachron_sweep::{StrategyMode, is_custom};
+use anachron_vocabulary::Diagnostic;
 pub use campaign::{CampaignOptions, CampaignResults};
 pub use catalogue::{Baseline, CatalogueResults, Selection, UnmetExpectation};
 pub use evaluator::{Evaluator, Event, Render};
@@ -100,25 +101,19 @@ impl PartialOrd for Status {
 #[allow(missing_docs)] // the messages document the fields
 pub enum Error {
     /// A custom strategy or mode has a name that is already in use. `kind` is `strategy` or `mode`.
-    #[error(
-        "duplicate {kind} name `{name}`\nhint: rename the custom {kind}; it must differ from all others, including built-in ones"
-    )]
+    #[error("{}", self.diagnostic())]
     DuplicateName { kind: &'static str, name: &'static str },
     /// No mode has this name.
-    #[error("unknown mode `{}`{hint}", escape(name))]
-    UnknownMode { name: String, hint: String },
+    #[error("{}", self.diagnostic())]
+    UnknownMode { name: String, hints: Vec<String> },
     /// No strategy has this name.
-    #[error("strategy `{}` not found{}", escape(name), did_you_mean(name, available))]
+    #[error("{}", self.diagnostic())]
     UnknownStrategy { name: String, available: Vec<&'static str> },
     /// None of the selected modes has an injectable bug with this name.
-    #[error(
-        "none of the selected modes has an injectable bug named `{}`{}",
-        escape(name),
-        did_you_mean(name, available)
-    )]
+    #[error("{}", self.diagnostic())]
     UnknownBug { name: String, available: Vec<&'static str> },
     /// The name is neither an injectable bug nor a strategy that has one.
-    #[error("unknown bug or strategy `{}`{}", escape(name), did_you_mean(name, available))]
+    #[error("{}", self.diagnostic())]
     UnknownMutant { name: String, available: Vec<&'static str> },
     /// The study cannot run this mode, for example because the strategy rejects its cluster size.
     #[error("cannot test mode `{mode}`: {reason}")]
@@ -138,6 +133,37 @@ pub enum Error {
     /// The file for a campaign's results cannot be used.
     #[error(transparent)]
     Sweep(Box<anachron_sweep::Error>),
+}
+
+impl Error {
+    /// Returns what `Display` prints, with its hints apart.
+    pub fn diagnostic(&self) -> Diagnostic {
+        match self {
+            Self::DuplicateName { kind, name } => Diagnostic::new(format!("duplicate {kind} name `{name}`"))
+                .with_hint(format!(
+                    "rename the custom {kind}; it must differ from all others, including built-in ones"
+                )),
+            Self::UnknownMode { name, hints } => {
+                Diagnostic::new(format!("unknown mode `{}`", escape(name))).with_hints(hints.clone())
+            }
+            Self::UnknownStrategy { name, available } => {
+                Diagnostic::new(format!("strategy `{}` not found", escape(name)))
+                    .with_hints(did_you_mean(name, available))
+            }
+            Self::UnknownBug { name, available } => Diagnostic::new(format!(
+                "none of the selected modes has an injectable bug named `{}`",
+                escape(name)
+            ))
+            .with_hints(did_you_mean(name, available)),
+            Self::UnknownMutant { name, available } => {
+                Diagnostic::new(format!("unknown bug or strategy `{}`", escape(name)))
+                    .with_hints(did_you_mean(name, available))
+            }
+            Self::Scenario(error) => error.diagnostic(),
+            Self::Sweep(error) => error.diagnostic(),
+            _ => self.to_string().into(),
+        }
+    }
 }
 
 fn escape(input: &str) -> String {
@@ -186,16 +212,17 @@ impl Evaluator<'_> {
 
     fn unknown_mode(&self, name: &str) -> Error {
         let names = |table| modes_in(table).map(|(_, mode)| mode.name).collect::<Vec<_>>();
-        let hint = match self.strategies.iter().find(|entry| entry.name == name) {
+        let hints = match self.strategies.iter().find(|entry| entry.name == name) {
             Some(entry) => {
                 let modes = names(std::slice::from_ref(entry)).join(", ");
-                format!(
-                    "\nhint: `{name}` is a strategy; choose from its modes: {modes}\nhint: or add `--chaos` to a campaign, which draws its options"
-                )
+                vec![
+                    format!("`{name}` is a strategy; choose from its modes: {modes}"),
+                    "or add `--chaos` to a campaign, which draws its options".to_owned(),
+                ]
             }
-            None => did_you_mean(name, &names(self.strategies)),
+            None => Vec::from_iter(did_you_mean(name, &names(self.strategies))),
         };
-        Error::UnknownMode { name: name.to_owned(), hint }
+        Error::UnknownMode { name: name.to_owned(), hints }
     }
 
     /// Loads a scenario whose replay commands use this evaluator's executable.

@@ -67,6 +67,8 @@ use std::process::{Command, ExitStatus};
 use std::sync::OnceLock;
 use std::{fmt, io};
 
+use anachron_vocabulary::Diagnostic;
+
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 mod linux;
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
@@ -238,23 +240,34 @@ pub enum PolicyViolation {
 #[derive(Debug)]
 pub enum StartError {
     /// Supervision is unavailable on this machine, for the given reason.
-    NoCell(String),
+    NoCell(Diagnostic),
     /// The layout of this kernel's vDSO is not recognized, so its clock functions cannot be replaced.
     Clocks,
     /// The program could not be executed.
     Program(io::Error),
 }
 
+impl StartError {
+    /// Returns what `Display` prints, with its hints apart.
+    pub fn diagnostic(&self) -> Diagnostic {
+        match self {
+            Self::NoCell(reason) => reason.clone().within("programs can't run in virtual time here"),
+            Self::Clocks => Diagnostic::new("cannot replace the clock functions in this kernel's vDSO")
+                .with_hint("this is a bug in Anachron; please report it with the output of `uname -r`"),
+            // The error of a thread that cannot start has a hint.
+            Self::Program(error) => {
+                match error.get_ref().and_then(|inner| inner.downcast_ref::<Diagnostic>()) {
+                    Some(problem) => problem.clone().within("cannot start the program"),
+                    None => format!("cannot start the program: {error}").into(),
+                }
+            }
+        }
+    }
+}
+
 impl fmt::Display for StartError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::NoCell(reason) => write!(f, "programs can't run in virtual time here: {reason}"),
-            Self::Clocks => f.write_str(
-                "cannot replace the clock functions in this kernel's vDSO\n\
-                 hint: this is a bug in Anachron; please report it with the output of `uname -r`",
-            ),
-            Self::Program(error) => write!(f, "cannot start the program: {error}"),
-        }
+        self.diagnostic().fmt(f)
     }
 }
 

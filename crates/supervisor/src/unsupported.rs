@@ -3,6 +3,8 @@
 use std::convert::Infallible;
 use std::process::Command;
 
+use anachron_vocabulary::Diagnostic;
+
 use crate::{Clocks, DiskUse, PolicyViolation, RunStatus, StartError};
 
 /// Runs a program in virtual time. Not supported on this platform.
@@ -20,7 +22,7 @@ impl Supervisor {
         } else {
             "use a Linux container or virtual machine"
         };
-        Err(StartError::NoCell(format!("this requires Linux on x86-64\nhint: {hint}")))
+        Err(StartError::NoCell(Diagnostic::new("this requires Linux on x86-64").with_hint(hint)))
     }
 
     pub fn set_cpu_limit(&mut self, _: u64) {

@@ -41,7 +41,7 @@ pub(super) fn parse_expectation(text: &str) -> Result<Expectation, Error> {
     let verdict = verdicts.into_iter().find(|verdict| verdict.name() == text);
     let verdict = verdict.or(anomaly.map(|_| VerdictKind::NotLinearizable));
     Ok(Expectation {
-        verdict: verdict.ok_or_else(|| Error::Syntax(format!("unknown verdict `{text}`")))?,
+        verdict: verdict.ok_or_else(|| Error::Syntax(format!("unknown verdict `{text}`").into()))?,
         anomaly,
     })
 }

@@ -115,7 +115,7 @@ impl DrawnRow {
         }
         self.runner
             .generated_case(seed)
-            .map_err(|error| self.error.get_or_init(|| undrawable(seed, &error)))
+            .map_err(|error| self.error.get_or_init(|| undrawable(seed, error.diagnostic())))
             .ok()
     }
 

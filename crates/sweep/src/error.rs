@@ -8,6 +8,7 @@ use anachron_files as output;
 use anachron_files::display_path;
 use anachron_loader as scenarios;
 use anachron_loader::did_you_mean;
+use anachron_vocabulary::Diagnostic;
 
 /// An error from planning, running, reading or merging a sweep.
 #[derive(Debug, thiserror::Error)]
@@ -24,23 +25,20 @@ pub enum Error {
     #[error("`{0}` is varied more than once")]
     DuplicateParameter(String),
     /// A parameter without values does not name one of the scenario's lists of settings.
-    #[error("the scenario's `settings` field has no list named `{name}`{}", did_you_mean(name, available))]
+    #[error("{}", self.diagnostic())]
     UnknownSettings { name: String, available: Vec<String> },
     /// The scenario has no metric with this name.
-    #[error("this scenario has no metric named `{name}`{}", did_you_mean(name, available))]
+    #[error("{}", self.diagnostic())]
     UnknownMetric { name: String, available: Vec<String> },
     /// A saved sweep has no metric with this name.
-    #[error(
-        "the sweep did not collect `{}`{}\nhint: it has {}",
-        display_path(name.as_ref()), did_you_mean(name, available), list_metrics(available)
-    )]
+    #[error("{}", self.diagnostic())]
     MetricNotCollected { name: String, available: Vec<String> },
     /// No strategy has a mode with this name.
-    #[error("unknown mode `{}`{}", display_path(name.as_ref()), did_you_mean(name, available))]
+    #[error("{}", self.diagnostic())]
     UnknownMode { name: String, available: Vec<&'static str> },
     /// A custom metric or the expected verdict cannot be parsed.
     #[error("{0}")]
-    Syntax(String),
+    Syntax(Diagnostic),
     /// The baseline selects a value of a field that is not varied.
     #[error("the baseline `{baseline}` refers to a field that is not varied")]
     BaselineNotVaried { baseline: String, path: String },
@@ -61,20 +59,17 @@ pub enum Error {
     #[error("the sweep file `{}` is missing or empty", display_path(.0))]
     NotFound(PathBuf),
     /// The file's extension is not that of a sweep file.
-    #[error("unsupported extension for the sweep file `{}`\nhint: use a name that ends in .jsonl or .csv", display_path(.0))]
+    #[error("{}", self.diagnostic())]
     Extension(PathBuf),
     /// A CSV file has no state file next to it.
-    #[error(
-        "`{}` is not a sweep file, or its state file `{}` is missing\nhint: keep a sweep's CSV file and its state file together",
-        display_path(.0), display_path(&output::sweep_state_path(.0))
-    )]
+    #[error("{}", self.diagnostic())]
     StateMissing(PathBuf),
     /// The file does not start with the header of a sweep.
     #[error("{}: not a sweep file", display_path(.0))]
     NotASweep(PathBuf),
     /// The file is corrupted, inconsistent, or from a later release.
-    #[error("{}: {reason}", display_path(path))]
-    Invalid { path: PathBuf, reason: String },
+    #[error("{}", self.diagnostic())]
+    Invalid { path: PathBuf, reason: Diagnostic },
 
     /// The file to resume is from a different sweep.
     #[error("cannot resume `{}`: {mismatch}", display_path(path))]
@@ -99,16 +94,13 @@ pub enum Error {
     #[error("cannot merge `{}`: {problem}", display_path(path))]
     Merge { path: PathBuf, first: PathBuf, problem: MergeProblem },
     /// The files to merge leave a gap.
-    #[error("seeds {0:?} are missing\nhint: add the file that covers them")]
+    #[error("{}", self.diagnostic())]
     MissingSeeds(Range<u64>),
     /// The list of files to merge is empty.
     #[error("no files to merge")]
     NothingToMerge,
     /// Merging cannot convert CSV to JSON Lines.
-    #[error(
-        "the output file `{}` has a different format from the input files\nhint: give it the same extension as the input files",
-        display_path(.0)
-    )]
+    #[error("{}", self.diagnostic())]
     OutputFormat(PathBuf),
 
     /// An output file cannot be written.
@@ -118,15 +110,10 @@ pub enum Error {
     #[error(transparent)]
     Resumable(output::Error),
     /// The file's extension is not that of a supported image format.
-    #[error("unsupported image format for `{}`\nhint: use the extension .svg, .pdf or .png", display_path(.0))]
+    #[error("{}", self.diagnostic())]
     ImageFormat(PathBuf),
     /// The SVG converter is not installed.
-    #[error(
-        "cannot write `{}`: PDF and PNG output requires `rsvg-convert`\n\
-         hint: install librsvg2-bin (Debian) or librsvg (Homebrew, conda-forge)\n\
-         hint: SVG output needs no other tools; use the extension .svg",
-        display_path(.0)
-    )]
+    #[error("{}", self.diagnostic())]
     ConverterMissing(PathBuf),
     /// The SVG converter failed.
     #[error("`rsvg-convert` failed: {0}")]
@@ -134,6 +121,63 @@ pub enum Error {
     /// A campaign cannot run this mode, for example because the strategy rejects its cluster size.
     #[error("cannot test mode `{mode}`: {reason}")]
     UnsupportedMode { mode: &'static str, reason: String },
+}
+
+impl Error {
+    /// Returns what `Display` prints, with its hints apart.
+    pub fn diagnostic(&self) -> Diagnostic {
+        match self {
+            Self::Scenario(error) => error.diagnostic(),
+            Self::Syntax(problem) => problem.clone(),
+            Self::Invalid { path, reason } => reason.clone().within(display_path(path)),
+            Self::UnknownSettings { name, available } => {
+                Diagnostic::new(format!("the scenario's `settings` field has no list named `{name}`"))
+                    .with_hints(did_you_mean(name, available))
+            }
+            Self::UnknownMetric { name, available } => {
+                Diagnostic::new(format!("this scenario has no metric named `{name}`"))
+                    .with_hints(did_you_mean(name, available))
+            }
+            Self::MetricNotCollected { name, available } => {
+                Diagnostic::new(format!("the sweep did not collect `{}`", display_path(name.as_ref())))
+                    .with_hints(did_you_mean(name, available))
+                    .with_hint(format!("it has {}", list_metrics(available)))
+            }
+            Self::UnknownMode { name, available } => {
+                Diagnostic::new(format!("unknown mode `{}`", display_path(name.as_ref())))
+                    .with_hints(did_you_mean(name, available))
+            }
+            Self::Extension(path) => {
+                Diagnostic::new(format!("unsupported extension for the sweep file `{}`", display_path(path)))
+                    .with_hint("use a name that ends in .jsonl or .csv")
+            }
+            Self::StateMissing(path) => {
+                let (file, state) = (display_path(path), display_path(&output::sweep_state_path(path)));
+                Diagnostic::new(format!(
+                    "`{file}` is not a sweep file, or its state file `{state}` is missing"
+                ))
+                .with_hint("keep a sweep's CSV file and its state file together")
+            }
+            Self::MissingSeeds(seeds) => Diagnostic::new(format!("seeds {seeds:?} are missing"))
+                .with_hint("add the file that covers them"),
+            Self::OutputFormat(path) => Diagnostic::new(format!(
+                "the output file `{}` has a different format from the input files",
+                display_path(path)
+            ))
+            .with_hint("give it the same extension as the input files"),
+            Self::ImageFormat(path) => {
+                Diagnostic::new(format!("unsupported image format for `{}`", display_path(path)))
+                    .with_hint("use the extension .svg, .pdf or .png")
+            }
+            Self::ConverterMissing(path) => Diagnostic::new(format!(
+                "cannot write `{}`: PDF and PNG output requires `rsvg-convert`",
+                display_path(path)
+            ))
+            .with_hint("install librsvg2-bin (Debian) or librsvg (Homebrew, conda-forge)")
+            .with_hint("SVG output needs no other tools; use the extension .svg"),
+            _ => self.to_string().into(),
+        }
+    }
 }
 
 impl From<scenarios::MissingGenerator> for Error {

@@ -12,6 +12,7 @@ use anachron_files::{Outputs, display_path};
 use anachron_loader::{Delays, PROGRAM_STRATEGY, Source, ensure_memory};
 use anachron_report::notice::Notice;
 use anachron_sorted::SortedMap;
+use anachron_vocabulary::Diagnostic;
 
 use super::build_id::build_id;
 use super::criterion::parse_expectation;
@@ -139,9 +140,9 @@ impl Sweep {
         let (anomalies, measured): (Vec<_>, Vec<_>) =
             header.metrics.iter().cloned().partition(|name| !metrics::anomalies::expand(name).is_empty());
         if header.chaos.is_some() && !(measured.is_empty() && header.custom_metrics.is_empty()) {
-            let message = "metrics need the same environment for every seed\n\
-                           hint: remove `--chaos`, or remove the metrics to plot the rate of violations";
-            return Err(Error::Syntax(message.to_owned()));
+            let message = Diagnostic::new("metrics need the same environment for every seed")
+                .with_hint("remove `--chaos`, or remove the metrics to plot the rate of violations");
+            return Err(Error::Syntax(message));
         }
         if header.statistics.is_empty() {
             let experiments: Vec<&Experiment> = rows.iter().map(|row| &row.experiment).collect();
@@ -416,13 +417,15 @@ fn read_finished(path: &Path, header: &Header) -> Result<Option<StoredSweep>, Er
     match (&stored.progress, &stored.corruption) {
         // The file does not record its time, so a longer search would pass on the seeds of a shorter one.
         (Some(progress), _) if progress.is_complete && old.is_unlimited() => {
-            let reason = "it already holds a search that was limited by time\nhint: add seeds with `--resume` and `--time`";
-            Err(Error::Invalid { path, reason: reason.to_owned() })
+            let reason = Diagnostic::new("it already holds a search that was limited by time")
+                .with_hint("add seeds with `--resume` and `--time`");
+            Err(Error::Invalid { path, reason })
         }
         (Some(progress), _) if progress.is_complete => Ok(Some(stored)),
-        (None, Some(reason)) => {
-            Err(Error::Invalid { path, reason: format!("{reason}\nhint: restore the file from a backup") })
-        }
+        (None, Some(reason)) => Err(Error::Invalid {
+            path,
+            reason: Diagnostic::new(reason).with_hint("restore the file from a backup"),
+        }),
         _ => Err(Error::Unfinished(path)),
     }
 }

@@ -171,7 +171,7 @@ impl Results {
     pub fn open_scenario_copy(path: &Path, strategies: &'static [StrategyEntry]) -> Result<Source, Error> {
         let header = StoredSweep::open(path)?.header;
         let Some(Replay { text: Some(text), delays, .. }) = header.replay else {
-            let reason = "it has no copy of a scenario's file".to_owned();
+            let reason = "it has no copy of a scenario's file".into();
             return Err(Error::Invalid { path: path.to_owned(), reason });
         };
 

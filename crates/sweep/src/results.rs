@@ -69,7 +69,7 @@ impl Results {
     pub fn open(path: impl AsRef<Path>) -> Result<Self, Error> {
         let stored = StoredSweep::open(path.as_ref())?;
         match stored.corruption {
-            Some(reason) => Err(Error::Invalid { path: stored.path, reason }),
+            Some(reason) => Err(Error::Invalid { path: stored.path, reason: reason.into() }),
             None => Self::new(stored.header, stored.progress),
         }
     }

@@ -3,6 +3,7 @@
 use anachron_experiment::metrics::Pairs;
 use anachron_loader as scenarios;
 use anachron_loader::{Change, Number};
+use anachron_vocabulary::Diagnostic;
 use serde_json::Value as Json;
 
 use super::criterion::Severities;
@@ -59,7 +60,7 @@ impl Results {
         };
         let kept: Vec<usize> = self.rows().filter(is_selected).map(|row| row.index).collect();
         if kept.is_empty() {
-            return Err(Error::Syntax("no row of the sweep has all the selected values".to_owned()));
+            return Err(Error::Syntax("no row of the sweep has all the selected values".into()));
         }
         self.keeping_rows(&kept, baseline)
     }
@@ -86,12 +87,15 @@ impl Results {
             .map(|path| Selector::Value(path, Change::new(path, value).value));
         selector.filter(|selector| self.rows().any(|row| selector.matches(row))).ok_or_else(|| {
             let labels: Vec<String> = self.rows().take(MAX_LISTED_ROWS).map(Row::label).collect();
-            Error::Syntax(format!(
-                "no row of the sweep has `{}`\nhint: its {}rows are `{}`",
-                text.escape_debug(),
-                if self.rows().len() > labels.len() { "first " } else { "" },
-                labels.join("`, `")
-            ))
+            Error::Syntax(
+                Diagnostic::new(format!("no row of the sweep has `{}`", text.escape_debug())).with_hint(
+                    format!(
+                        "its {}rows are `{}`",
+                        if self.rows().len() > labels.len() { "first " } else { "" },
+                        labels.join("`, `")
+                    ),
+                ),
+            )
         })
     }
 

@@ -3,6 +3,8 @@
 //! Parsers work with byte offsets and return a [`RawError`]. The line and column are computed only when it is
 //! converted to the public [`ParseError`], so parsers need not track line numbers.
 
+use anachron_vocabulary::Diagnostic;
+
 /// The maximum number of characters in an error's excerpt of the offending line.
 const EXCERPT_WIDTH: usize = 100;
 /// The maximum number of characters that an error quotes from a token.
@@ -13,10 +15,7 @@ const TOKEN_WIDTH: usize = 40;
 /// `Display` prints a single line. Use [`excerpt`](Self::excerpt) and [`caret`](Self::caret) to show the
 /// offending line with a caret under the error.
 #[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
-#[error(
-    "line {line}, column {column}: expected {expected}, found {found}{}",
-    .note.as_ref().map_or_else(String::new, |note| format!(" ({note})"))
-)]
+#[error("line {line}, column {column}: expected {expected}, found {found}{}", self.parenthesis())]
 pub struct ParseError {
     /// The line number, starting at 1.
     pub line: usize,
@@ -26,13 +25,27 @@ pub struct ParseError {
     pub expected: String,
     /// A description of the actual input, phrased to follow "found".
     pub found: String,
-    /// An optional hint, such as the location of a conflicting item or a way to fix the error.
-    pub note: Option<String>,
+    /// Hints, such as the location of a conflicting item or a way to fix the error.
+    pub hints: Vec<String>,
     /// About 100 characters of the line around the error, with `…` where it was truncated. Each tab or
     /// control character is replaced by one printable character, so that columns line up.
     pub excerpt: String,
     /// The number of characters in [`excerpt`](Self::excerpt) before the error.
     pub caret: usize,
+}
+
+impl ParseError {
+    /// Returns the problem and its hints, without the position.
+    pub fn diagnostic(&self) -> Diagnostic {
+        Diagnostic::new(format!("expected {}, found {}", self.expected, self.found))
+            .with_hints(self.hints.clone())
+    }
+
+    /// Returns the hints in parentheses, where the first needs no label.
+    fn parenthesis(&self) -> String {
+        let Some((first, others)) = self.hints.split_first() else { return String::new() };
+        format!(" ({})", Diagnostic::new(first).with_hints(others.to_vec()))
+    }
 }
 
 /// The result type of this crate's parsers.
@@ -137,10 +150,10 @@ impl RawError {
             column: text[start..at].chars().count() + 1,
             expected,
             found: found.unwrap_or_else(|| describe(text, at)),
-            note: note.map(|(note, offset)| match offset {
+            hints: Vec::from_iter(note.map(|(note, offset)| match offset {
                 Some(offset) => format!("{note} on line {}", line_number(text, offset)),
                 None => note,
-            }),
+            })),
             excerpt,
             caret,
         }

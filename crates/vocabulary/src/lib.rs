@@ -17,6 +17,7 @@
 pub mod bytes;
 mod caption;
 pub mod command;
+mod diagnostic;
 mod ids;
 mod initial;
 mod operation;
@@ -29,6 +30,7 @@ mod unicode;
 
 pub use bytes::DecodeError;
 pub use caption::{CaptionSegment, OperationFact, Placeholder};
+pub use diagnostic::Diagnostic;
 pub use ids::{ClientId, Endpoint, Key, NodeId, OperationId};
 pub use initial::Initial;
 pub use operation::{End, Operation, Outcome, Reply, Value};

@@ -4,6 +4,8 @@
 use std::fmt;
 use std::str::FromStr;
 
+use crate::Diagnostic;
+
 /// A probability `numerator / denominator` between 0 and 1.
 ///
 /// [`Ratio::new`] ensures that `denominator > 0` and `numerator <= denominator`.
@@ -15,15 +17,21 @@ pub struct Ratio {
 
 /// The error returned for an invalid probability.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub struct RatioError(String);
+pub struct RatioError(Diagnostic);
 
 impl fmt::Display for RatioError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&self.0)
+        self.0.fmt(f)
     }
 }
 
 impl std::error::Error for RatioError {}
+
+impl From<RatioError> for Diagnostic {
+    fn from(error: RatioError) -> Self {
+        error.0
+    }
+}
 
 impl Ratio {
     /// A probability of 0.
@@ -37,9 +45,9 @@ impl Ratio {
     /// Fails if the denominator is zero or the ratio exceeds one.
     pub fn new(numerator: u32, denominator: u32) -> Result<Self, RatioError> {
         if denominator == 0 || numerator > denominator {
-            return Err(RatioError(format!(
-                "expected a probability from 0 to 1, found {numerator}/{denominator}"
-            )));
+            return Err(RatioError(
+                format!("expected a probability from 0 to 1, found {numerator}/{denominator}").into(),
+            ));
         }
         Ok(Self { numerator, denominator })
     }
@@ -48,10 +56,12 @@ impl Ratio {
     fn from_decimal(value: f64, text: &str) -> Result<Self, RatioError> {
         const BILLION: u32 = 1_000_000_000;
         if !(0.0..=1.0).contains(&value) {
-            return Err(RatioError(format!("expected a probability from 0 to 1, found {text}")));
+            return Err(RatioError(format!("expected a probability from 0 to 1, found {text}").into()));
         }
         if value > 0.0 && value < 1e-9 {
-            return Err(RatioError(format!("probability {text} is finer than the resolution of 1e-9")));
+            return Err(RatioError(
+                format!("probability {text} is finer than the resolution of 1e-9").into(),
+            ));
         }
         #[allow(clippy::cast_possible_truncation, clippy::cast_sign_loss)] // the product is at most a billion
         let (mut numerator, mut denominator) = ((value * f64::from(BILLION)).round() as u32, BILLION);
@@ -93,9 +103,10 @@ impl FromStr for Ratio {
     /// Parses a ratio such as `1/100`, or a decimal such as `0.01` or `1e-2`, which is rounded to nine decimal places.
     fn from_str(text: &str) -> Result<Self, RatioError> {
         let invalid = || {
-            RatioError(format!(
-                "invalid probability `{text}`\nhint: use a decimal such as 0.01, or a ratio such as 1/100"
-            ))
+            RatioError(
+                Diagnostic::new(format!("invalid probability `{text}`"))
+                    .with_hint("use a decimal such as 0.01, or a ratio such as 1/100"),
+            )
         };
         let Some((numerator, denominator)) = text.split_once('/') else {
             return Self::from_decimal(text.trim().parse().map_err(|_| invalid())?, text);

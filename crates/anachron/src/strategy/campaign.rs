@@ -229,7 +229,9 @@ impl Campaign {
         let required =
             self.scenario.as_ref().map(|given| given.cluster.nodes.len()).or(self.nodes.map(usize::from));
         if let Some(nodes) = required.filter(|&nodes| nodes != scenario.cluster.nodes.len()) {
-            return Err(ExperimentError::World(format!("the strategy is configured for {nodes} nodes")));
+            return Err(ExperimentError::World(
+                format!("the strategy is configured for {nodes} nodes").into(),
+            ));
         }
         // No strategy stays available under every fault, so liveness is checked only after healing, or if
         // there are no faults.

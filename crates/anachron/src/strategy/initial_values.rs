@@ -1,6 +1,7 @@
 //! Runs a strategy that does not know its scenario's initial values.
 
 use anachron_strategies::starting_from_null;
+use anachron_vocabulary::Diagnostic;
 
 use super::{Model, OptionError, Options, Strategy};
 
@@ -16,9 +17,11 @@ pub(super) fn adapt(
     }
     // The other models compute with their values, so renaming one would change the results.
     if !matches!(model, Model::Register | Model::CasRegister) {
-        let message = format!(
-            "this strategy does not support initial values with the `{model}` model\n\
-             hint: register it with `StrategyEntry::new`, and pass `options.initial_values()` to the replica"
+        let message = Diagnostic::new(format!(
+            "this strategy does not support initial values with the `{model}` model"
+        ))
+        .with_hint(
+            "register it with `StrategyEntry::new`, and pass `options.initial_values()` to the replica",
         );
         return Err(options.error("name", message));
     }

@@ -102,7 +102,7 @@ fn a_line_out_of_order_in_a_large_stream_is_an_error() {
     let Err(Error::Line(error)) = small_buffer().check_stream(Cursor::new(text)).lag(3).finish() else {
         panic!("the line was accepted")
     };
-    assert!(error.line == 23_999 && error.message.contains("increase `.lag(..)`"), "{error}");
+    assert!(error.line == 23_999 && error.to_string().contains("increase `.lag(..)`"), "{error}");
 }
 
 #[test]
@@ -118,7 +118,7 @@ fn a_peek_in_a_large_stream_is_reported_at_its_line() {
     text += &line("peek", "ret", 0, 120_000);
     let stream = small_buffer().model(Model::Queue).check_stream(Cursor::new(text));
     let Err(Error::Line(error)) = stream.lag(3).finish() else { panic!("the line was accepted") };
-    assert!(error.line == 24_001 && error.message.contains("`peek`"), "{error}");
+    assert!(error.line == 24_001 && error.to_string().contains("`peek`"), "{error}");
 }
 
 /// An empty reader that blocks long enough for the preceding lines to be parsed.

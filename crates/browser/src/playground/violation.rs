@@ -49,7 +49,8 @@ pub(super) fn first_violation(
         events: &input.events[..event_count],
         judgement: &verdict,
         explanation: explanation.as_ref(),
-        beside: &[],
+        responses: None,
+        run_failures: &[],
         ..*input
     };
     let mut coverage = Coverage::default();

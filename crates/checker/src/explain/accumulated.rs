@@ -106,13 +106,7 @@ impl Argument {
     fn conclude(self, counterexample: Counterexample, numbered: Vec<OperationId>) -> Explanation {
         let Self { kind, headline, mut sentences, conclusion } = self;
         sentences.push(Sentence { facts: vec![Fact::Verified(counterexample)], text: conclusion });
-        Explanation {
-            kind,
-            headline: format!("{}: {headline}", kind.title()),
-            sentences,
-            numbered,
-            extent: None,
-        }
+        Explanation::new(kind, headline, sentences, numbered)
     }
 }
 

@@ -36,22 +36,22 @@ impl Candidate {
             Some(&[Fact::Did(read)]) if self.kind == AnomalyKind::Phantom => Some(read),
             _ => None,
         };
-        let (headline, sentences) =
-            if let Some(poll) = garbage_read.and_then(|read| PollAnomaly::parse(subject, read)) {
-                (poll.headline(&renderer), poll.sentences(&renderer, self.sentences))
-            } else if let Some(siblings) = garbage_read.and_then(|read| SiblingRead::parse(subject, read)) {
-                (siblings.headline(&renderer), siblings.sentences(&renderer, self.sentences))
-            } else {
-                let step = |facts: Vec<Fact>| Sentence {
-                    text: if subject.needs_text { renderer.describe_step(&facts) } else { String::new() },
-                    facts,
-                };
-                (
-                    format!("{}: {}", self.kind.title(), self.headline),
-                    self.sentences.into_iter().map(step).collect(),
-                )
-            };
-        Explanation { kind: self.kind, headline, sentences, numbered, extent: None }
+        if let Some(poll) = garbage_read.and_then(|read| PollAnomaly::parse(subject, read)) {
+            let (summary, sentences) = (poll.summary(&renderer), poll.sentences(&renderer, self.sentences));
+            return Explanation::new(self.kind, summary, sentences, numbered).with_title(poll.title());
+        }
+        if let Some(siblings) = garbage_read.and_then(|read| SiblingRead::parse(subject, read)) {
+            let (summary, sentences) =
+                (siblings.summary(&renderer), siblings.sentences(&renderer, self.sentences));
+            return Explanation::new(self.kind, summary, sentences, numbered).with_title("Sibling read");
+        }
+
+        let step = |facts: Vec<Fact>| Sentence {
+            text: if subject.needs_text { renderer.describe_step(&facts) } else { String::new() },
+            facts,
+        };
+        let sentences = self.sentences.into_iter().map(step).collect();
+        Explanation::new(self.kind, self.headline, sentences, numbered)
     }
 }
 

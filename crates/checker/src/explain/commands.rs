@@ -74,8 +74,8 @@ fn explain_relaxation(
         }
         sentence.text = reword(&sentence.text);
     }
-    explanation.headline = reword(&explanation.headline);
-    Some(explanation)
+    let summary = reword(explanation.summary());
+    Some(explanation.with_summary(summary))
 }
 
 /// Rewords a sentence about the compare-and-sets that stand for commands.

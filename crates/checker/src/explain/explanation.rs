@@ -33,6 +33,10 @@ pub struct Explanation {
     /// A one-line summary without operation labels: `Stale read: client c3 read x=1 after the write of x=2
     /// had completed`.
     pub headline: String,
+    /// The title, if the history identifies a more specific anomaly than the kind does.
+    own_title: Option<String>,
+    /// The headline without its title.
+    summary: String,
     /// The steps of the argument.
     pub sentences: Vec<Sentence>,
     /// The operations that the sentences refer to, by call time, except that an anomalous read may come last.
@@ -44,6 +48,32 @@ pub struct Explanation {
 }
 
 impl Explanation {
+    /// Creates an explanation under the title of its kind.
+    #[doc(hidden)] // internal, but `anachron` re-exports the type
+    pub fn new(
+        kind: AnomalyKind,
+        summary: String,
+        sentences: Vec<Sentence>,
+        numbered: Vec<OperationId>,
+    ) -> Self {
+        let headline = format!("{}: {summary}", kind.title());
+        Self { kind, headline, own_title: None, summary, sentences, numbered, extent: None }
+    }
+
+    /// Replaces the title of the kind with a more specific one.
+    #[doc(hidden)] // internal, but `anachron` re-exports the type
+    #[must_use]
+    pub fn with_title(self, title: &str) -> Self {
+        Self { headline: format!("{title}: {}", self.summary), own_title: Some(title.to_owned()), ..self }
+    }
+
+    /// Replaces the part of the headline that follows the title.
+    #[doc(hidden)] // internal, but `anachron` re-exports the type
+    #[must_use]
+    pub fn with_summary(self, summary: String) -> Self {
+        Self { headline: format!("{}: {summary}", self.title()), summary, ..self }
+    }
+
     /// Checks every fact again, in order, and returns whether all hold.
     pub fn holds(&self, subject: &Subject<'_>) -> bool {
         all_hold(subject, self.sentences.iter().map(|sentence| &sentence.facts))
@@ -54,13 +84,17 @@ impl Explanation {
     /// This is the [title of the kind](AnomalyKind::title), unless the history identifies a more specific
     /// anomaly, such as a Kafka poll that skips messages.
     pub fn title(&self) -> &str {
-        Self::split_headline(&self.headline).0.unwrap_or(self.kind.title())
+        self.own_title.as_deref().unwrap_or(self.kind.title())
     }
 
-    /// Splits a headline of the form `title: summary` into its title, if it has one, and its summary.
-    #[doc(hidden)] // internal, but `anachron` re-exports the type
-    pub fn split_headline(headline: &str) -> (Option<&str>, &str) {
-        headline.split_once(": ").map_or((None, headline), |(title, summary)| (Some(title), summary))
+    /// Returns the part of the headline that follows the title.
+    pub fn summary(&self) -> &str {
+        &self.summary
+    }
+
+    /// Returns whether the explanation names an anomaly, and does not only say that no order exists.
+    pub fn names_anomaly(&self) -> bool {
+        self.kind != AnomalyKind::NoOrder || self.own_title.is_some()
     }
 
     /// Computes and attaches the [`Extent`] of the violation.

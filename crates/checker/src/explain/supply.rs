@@ -72,9 +72,9 @@ pub(super) fn explain(subject: &Subject<'_>, operations: &[CounterexampleOperati
             "That takes {needed} {written}{besides}, but {possible} can have taken effect at those times{outcomes}."
         ),
     });
-    let headline = format!(
-        "Too few writes: {} of {assignment} would need {needed} {briefly}, but {possible} can have happened in time",
+    let summary = format!(
+        "{} of {assignment} would need {needed} {briefly}, but {possible} can have happened in time",
         count_of(reads.len(), "read")
     );
-    Some(Explanation { kind: AnomalyKind::NoOrder, headline, sentences, numbered, extent: None })
+    Some(Explanation::new(AnomalyKind::NoOrder, summary, sentences, numbered).with_title("Too few writes"))
 }

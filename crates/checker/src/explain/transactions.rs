@@ -55,10 +55,11 @@ pub(super) fn explain(subject: &Subject<'_>, counterexample: &IsolationCounterex
         let unchanged = |&id| CounterexampleOperation { id, kept: OperationForm::AsItWas };
         if counterexample.level() == IsolationLevel::STRICT_SERIALIZABLE
             && numbered.iter().all(|&id| subject.includes(id))
-            && let Some(counted) =
+            && let Some(mut counted) =
                 super::supply::explain(subject, &numbered.iter().map(unchanged).collect::<Vec<_>>())
         {
-            return Explanation { kind: counterexample.kind(), ..counted };
+            counted.kind = counterexample.kind();
+            return counted;
         }
         numbered.truncate(MAX_DESCRIBED);
     }
@@ -118,7 +119,7 @@ pub(super) fn explain(subject: &Subject<'_>, counterexample: &IsolationCounterex
         );
     }
     let (kind, sentences) = (counterexample.kind(), builder.sentences);
-    Explanation { kind, headline: format!("{}: {summary}", kind.title()), sentences, numbered, extent: None }
+    Explanation::new(kind, summary, sentences, numbered)
 }
 
 struct SentenceBuilder<'a> {

@@ -18,8 +18,8 @@ use readings::{Reading, readings};
 /// A longer command line was generated rather than guessed, and each trial of it could plan thousands of rows.
 const MAX_TYPED_BYTES: usize = 1_000;
 
-/// Returns a hint with the command that `arguments`, which follow the program name, probably mean.
-pub(crate) fn suggest(arguments: &[String]) -> Option<String> {
+/// Returns hints, the first of which has the command that `arguments`, which follow the program name, probably mean.
+pub(crate) fn suggest(arguments: &[String]) -> Option<Vec<String>> {
     let (first, rest) = arguments.split_first()?;
     if rest.iter().map(String::len).sum::<usize>() > MAX_TYPED_BYTES {
         return None;
@@ -42,7 +42,7 @@ pub(crate) fn suggest(arguments: &[String]) -> Option<String> {
         rest.iter().any(|word| ["--strateg", "--protocol"].iter().any(|start| word.starts_with(start)));
     let (commands, rest): (&[&str], _) = match first.as_str() {
         "scenarios" | "strategies" | "modes" | "anomalies" | "metrics" => {
-            return Some(line(&["list".to_owned(), first.clone()]));
+            return Some(vec![line(&["list".to_owned(), first.clone()])]);
         }
         "run" | "simulate" | "sim" | "replay" => (&["run", "sweep"], rest),
         "sweep" | "fuzz" | "bench" => (&["sweep", "run"], rest),
@@ -66,7 +66,7 @@ pub(crate) fn suggest(arguments: &[String]) -> Option<String> {
             words[0]
         ));
     }
-    Some(remarks.iter().fold(line(&words), |hint, remark| hint + "\nhint: " + remark))
+    Some([vec![line(&words)], remarks].concat())
 }
 
 fn is_strategy(list: &str) -> bool {

@@ -3,6 +3,7 @@
 use std::ffi::OsString;
 use std::path::PathBuf;
 
+use anachron::Diagnostic;
 use anachron::check::{Guarantee, Model};
 use anachron::programs::{ConsistencyModel, Generator, Latency, Nemesis, Ratio, Topology, Workload};
 use clap::error::ErrorKind;
@@ -287,11 +288,11 @@ fn parse_node(text: &str) -> Result<String, String> {
     }
 }
 
-fn parse_model(text: &str) -> Result<ConsistencyModel, String> {
+fn parse_model(text: &str) -> Result<ConsistencyModel, Diagnostic> {
     let text = text.trim();
     let choices = Guarantee::standard().filter(|guarantee| guarantee.applies_to(Model::Transactions));
     ConsistencyModel::from_name(text).ok_or_else(|| match Guarantee::from_name(text) {
-        Some(guarantee) => format!("`{guarantee}` does not apply to transactions"),
+        Some(guarantee) => format!("`{guarantee}` does not apply to transactions").into(),
         None => unknown_guarantee(text, choices),
     })
 }

@@ -5,6 +5,7 @@
 use std::num::NonZeroUsize;
 use std::time::Duration;
 
+use anachron::Diagnostic;
 use anachron::check::{AnomalyKind, Guarantee, Value, VerdictKind};
 use anachron::scenarios::{Change, did_you_mean, parse_duration};
 use anachron::studies::find_anomaly;
@@ -52,7 +53,7 @@ pub(crate) enum Initial {
     Any,
 }
 
-pub(super) fn parse_initial(text: &str) -> Result<Initial, String> {
+pub(super) fn parse_initial(text: &str) -> Result<Initial, Diagnostic> {
     if text == "any" { Ok(Initial::Any) } else { parse_value(text).map(Initial::Value) }
 }
 
@@ -67,7 +68,7 @@ pub(super) fn named_value_parser<T: Clone + Send + Sync + 'static, const N: usiz
     })
 }
 
-pub(crate) fn parse_expected(text: &str) -> Result<Expected, String> {
+pub(crate) fn parse_expected(text: &str) -> Result<Expected, Diagnostic> {
     let (verdict_name, kind) =
         text.split_once(':').map_or((text, None), |(verdict_name, kind)| (verdict_name, Some(kind)));
     let verdicts = [VerdictKind::Linearizable, VerdictKind::NotLinearizable, VerdictKind::Undecided];
@@ -76,47 +77,50 @@ pub(crate) fn parse_expected(text: &str) -> Result<Expected, String> {
         .find(|verdict| verdict.name() == verdict_name)
         .ok_or_else(|| {
         let hint = Guarantee::from_name(text).map(|guarantee| {
-            format!("\nhint: to check a guarantee, save a run with `run --history FILE` and use `check FILE --expect {guarantee}`")
+            format!("to check a guarantee, save a run with `run --history FILE` and use `check FILE --expect {guarantee}`")
         });
-        format!("expected `linearizable`, `not-linearizable` or `undecided`{}", hint.unwrap_or_default())
+        Diagnostic::new("expected `linearizable`, `not-linearizable` or `undecided`").with_hints(hint)
     })?;
     let Some(kind) = kind else { return Ok(Expected { verdict, kind: None, level: None }) };
     if verdict != VerdictKind::NotLinearizable {
-        return Err(format!(
-            "only `not-linearizable` can name an anomaly\nhint: use `{verdict_name}` on its own"
-        ));
+        return Err(Diagnostic::new("only `not-linearizable` can name an anomaly")
+            .with_hint(format!("use `{verdict_name}` on its own")));
     }
     let anomaly = find_anomaly(kind).ok_or_else(|| {
         let names: Vec<&str> = AnomalyKind::ALL.iter().map(|kind| kind.name()).collect();
         let suggestion = did_you_mean(kind, &names);
-        format!(
-            "unknown anomaly `{kind}`{suggestion}\nhint: run `anachron list --anomalies` to see all anomalies"
-        )
+        Diagnostic::new(format!("unknown anomaly `{kind}`"))
+            .with_hints(suggestion)
+            .with_hint("run `anachron list --anomalies` to see all anomalies")
     })?;
     Ok(Expected { verdict, kind: Some(anomaly), level: None })
 }
 
 /// Parses an expected verdict or a required guarantee.
-pub(super) fn parse_expected_or_level(text: &str) -> Result<Expected, String> {
+pub(super) fn parse_expected_or_level(text: &str) -> Result<Expected, Diagnostic> {
     parse_expected(text).or_else(|error| match parse_guarantee(text) {
         Ok(level) => Ok(Expected { verdict: VerdictKind::Linearizable, kind: None, level: Some(level) }),
         Err(_) if text.contains(':') => Err(error),
-        Err(unknown) => Err(format!("{unknown}\nhint: for a verdict, {error}")),
+        Err(unknown) => Err(unknown.with_hint("for a verdict, ").followed_by(error)),
     })
 }
 
 /// Parses a guarantee, given by its Anachron, SQL, Elle or Maelstrom name.
-pub(super) fn parse_guarantee(text: &str) -> Result<Guarantee, String> {
+pub(super) fn parse_guarantee(text: &str) -> Result<Guarantee, Diagnostic> {
     if text.contains(',') {
-        return Err("only one guarantee can be required\nhint: run the command once for each".to_owned());
+        return Err(
+            Diagnostic::new("only one guarantee can be required").with_hint("run the command once for each")
+        );
     }
     Guarantee::from_name(text.trim()).ok_or_else(|| unknown_guarantee(text, Guarantee::standard()))
 }
 
 /// Returns the error for a name that is not that of one of `choices`.
-pub(super) fn unknown_guarantee(text: &str, choices: impl Iterator<Item = Guarantee>) -> String {
+pub(super) fn unknown_guarantee(text: &str, choices: impl Iterator<Item = Guarantee>) -> Diagnostic {
     let names: Vec<String> = choices.map(|guarantee| guarantee.to_string()).collect();
-    format!("unknown guarantee{}\nhint: the guarantees are {}", did_you_mean(text, &names), names.join(", "))
+    Diagnostic::new("unknown guarantee")
+        .with_hints(did_you_mean(text, &names))
+        .with_hint(format!("the guarantees are {}", names.join(", ")))
 }
 
 /// Parses `VARIANT=N`.
@@ -153,23 +157,24 @@ impl VariedParameter {
 }
 
 /// Parses `PATH=V1,V2,…`, or the name of a list of settings.
-pub(super) fn parse_vary(text: &str) -> Result<VariedParameter, String> {
+pub(super) fn parse_vary(text: &str) -> Result<VariedParameter, Diagnostic> {
     let Some((path, values)) = text.split_once('=') else {
         if text.is_empty() || text.contains(['.', '[', ',']) {
-            return Err("expected PATH=VALUES or the name of a list in the scenario's `settings`\n\
-                        hint: for example, use `--vary cluster.network.latency=1ms,5ms,20ms`"
-                .to_owned());
+            return Err(Diagnostic::new(
+                "expected PATH=VALUES or the name of a list in the scenario's `settings`",
+            )
+            .with_hint("for example, use `--vary cluster.network.latency=1ms,5ms,20ms`"));
         }
         return Ok(VariedParameter { path: text.to_owned(), changes: Vec::new() });
     };
     let parts = split_values(values);
     if let Some(empty) = parts.iter().position(|part| part.trim().is_empty()) {
-        return Err(format!("value {} of `{path}` is empty", empty + 1));
+        return Err(format!("value {} of `{path}` is empty", empty + 1).into());
     }
     let changes: Vec<Change> = parts.iter().map(|value| Change::new(path, value.trim())).collect();
     let mut seen = std::collections::HashSet::new();
     match changes.iter().find(|change| !seen.insert(&change.value)) {
-        Some(duplicate) => Err(format!("duplicate value `{duplicate}`")),
+        Some(duplicate) => Err(format!("duplicate value `{duplicate}`").into()),
         None => Ok(VariedParameter { path: path.to_owned(), changes }),
     }
 }
@@ -238,12 +243,13 @@ pub(super) fn parse_shard(text: &str) -> Result<Shard, String> {
 }
 
 /// Parses JSON exactly as the history parser does, so that the result compares equal to the same value in a history.
-pub(crate) fn parse_value(text: &str) -> Result<Value, String> {
+pub(crate) fn parse_value(text: &str) -> Result<Value, Diagnostic> {
     let json: serde_json::Value = serde_json::from_str(text).map_err(|error| {
         let option = crate::source::option("initial", &serde_json::Value::from(text).to_string());
-        format!("invalid JSON: {error}\nhint: to pass a string, quote it: {option}")
+        Diagnostic::new(format!("invalid JSON: {error}"))
+            .with_hint(format!("to pass a string, quote it: {option}"))
     })?;
-    anachron_report::jsonl::value(&json)
+    Ok(anachron_report::jsonl::value(&json)?)
 }
 
 pub(super) fn parse_time(text: &str) -> Result<Duration, String> {

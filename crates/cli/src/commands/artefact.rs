@@ -78,7 +78,7 @@ impl From<Error> for CliError {
             Error::Read { path, error } => Self::unreadable(&path, &error),
             Error::Output(error) => error.into(),
             Error::Spawn(_) => Self::internal(error),
-            Error::Interrupted => Self::Message(Exit::Interrupted, error.to_string()),
+            Error::Interrupted => Self::Message(Exit::Interrupted, error.to_string().into()),
             _ => Self::usage(error.to_string()),
         }
     }

@@ -3,6 +3,7 @@
 use std::ffi::OsString;
 use std::path::{Path, PathBuf};
 
+use anachron::Diagnostic;
 use anachron::scenarios::{
     Error, Source, built_in_ids, catalogue_ids, check_extension, did_you_mean, is_path, quote, scenario_files,
 };
@@ -120,7 +121,7 @@ impl Inputs {
         let source = source::open(path.as_os_str(), output).and_then(|mut source| {
             source.validate_names()?;
             if let Some(program) = &self.program {
-                program.configure(&mut source, style).map_err(|error| Error::Flag(error.to_string()))?;
+                program.configure(&mut source, style).map_err(|error| Error::Flag(error.diagnostic()))?;
             }
             source.scenario.variants.iter().try_for_each(|variant| source.experiment(variant).map(drop))?;
             Ok(source)
@@ -161,8 +162,11 @@ impl Inputs {
         let error = match error {
             Error::NotFound { name, .. } => {
                 let hint = did_you_mean(&name, &built_in_ids());
-                let message =
-                    format!("no scenario or variant matches `{}`{hint}", quote(path.as_os_str(), style));
+                let message = Diagnostic::new(format!(
+                    "no scenario or variant matches `{}`",
+                    quote(path.as_os_str(), style)
+                ))
+                .with_hints(hint);
                 CliError::Message(Exit::Empty, message).with_hint("run `anachron list` to see all scenarios")
             }
             error => error.into(),

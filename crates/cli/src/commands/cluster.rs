@@ -172,8 +172,8 @@ pub(crate) fn cluster(args: &ClusterArgs, output: &mut Output) -> Result<Exit, C
     output.json_result(None, || run.json_summary(command.as_deref(), is_deterministic));
     output.print_notices()?;
     if run.status() == Status::Violation && !writes_files {
-        status(
-            "hint: to investigate, replay with `--shrink FILE`, `--report FILE`, `--log FILE` or `--strace FILE`",
+        crate::output::hint(
+            "to investigate, replay with `--shrink FILE`, `--report FILE`, `--log FILE` or `--strace FILE`",
         );
     }
     let shrunk = files.write(&run, &command.unwrap_or_default(), &output.account(), args)?;
@@ -425,7 +425,7 @@ fn replay_command(
 impl From<Error> for CliError {
     fn from(error: Error) -> Self {
         match error {
-            Error::Interrupted => Self::Message(Exit::Interrupted, error.to_string()),
+            Error::Interrupted => Self::Message(Exit::Interrupted, error.to_string().into()),
             Error::Simulation(_) => Self::internal(error),
             _ => Self::usage(error.to_string()),
         }

@@ -2,6 +2,7 @@
 
 use std::ffi::OsStr;
 
+use anachron::Diagnostic;
 use anachron::scenarios::{self, built_in_ids, built_in_sources, did_you_mean};
 use anachron::strategy::StrategyEntry;
 use anachron_explain::{Error, ScenarioPage, Topic, TopicIndex, catalogue_markdown};
@@ -51,14 +52,12 @@ fn unknown_topic(name: &OsStr) -> CliError {
     let strategies = crate::strategies();
     let hint = match strategies.iter().find(|entry| name == entry.name).or(strategies.iter().find(has_mode)) {
         Some(entry) if name != entry.name => {
-            format!("\nhint: that is a mode of `{0}`; try `anachron list --strategies {0}`", entry.name)
+            Some(format!("that is a mode of `{0}`; try `anachron list --strategies {0}`", entry.name))
         }
-        Some(entry) => {
-            format!("\nhint: `{0}` is a strategy; try `anachron list --strategies {0}`", entry.name)
-        }
+        Some(entry) => Some(format!("`{0}` is a strategy; try `anachron list --strategies {0}`", entry.name)),
         None => did_you_mean(&name.to_string_lossy(), &[built_in_ids(), Topic::names().collect()].concat()),
     };
-    CliError::usage(format!("unknown topic {}{hint}", backticked(name)))
+    CliError::usage(Diagnostic::new(format!("unknown topic {}", backticked(name))).with_hints(hint))
         .with_hint("run `anachron explain` to list terms, or `anachron list` for scenarios")
 }
 
@@ -67,7 +66,7 @@ impl From<Error> for CliError {
         match error {
             Error::Scenario(error) => error.into(),
             Error::Interrupted => {
-                Self::Message(Exit::Interrupted, "interrupted: no files were written".to_owned())
+                Self::Message(Exit::Interrupted, "interrupted: no files were written".into())
             }
         }
     }

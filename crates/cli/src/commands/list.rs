@@ -1,5 +1,6 @@
 //! `anachron list`: prints the built-in scenarios, strategies, modes, faults, anomalies, metrics, regions or clock sizes.
 
+use anachron::Diagnostic;
 use anachron::scenarios::{Flags, built_in_ids, did_you_mean};
 use anachron::studies::Render as _;
 use anachron::studies::list::{
@@ -86,8 +87,10 @@ fn list_scenarios(filter: &[&str], output: &mut Output) -> Result<(), CliError> 
             vec!["course", "scenarios", "strategies", "modes", "faults", "anomalies", "metrics", "regions"];
         names.extend(built_in_ids());
         let hint = did_you_mean(&filter, &names);
-        return Err(CliError::usage(format!("no scenario matches {}{hint}", backticked(filter.as_ref())))
-            .with_hint("run `anachron list` to see all scenarios, or `anachron list -h` for other lists"));
+        return Err(CliError::usage(
+            Diagnostic::new(format!("no scenario matches {}", backticked(filter.as_ref()))).with_hints(hint),
+        )
+        .with_hint("run `anachron list` to see all scenarios, or `anachron list -h` for other lists"));
     }
     output.advice(&format!(
         "{}. Run one with `anachron run <SCENARIO>`.",

@@ -51,7 +51,7 @@ fn rerun_artefact(artefact: &Artefact, filters: &[String], output: &mut Output) 
         not_compared += u64::from(differences.not_compared.is_some());
     }
     if total == 0 {
-        return Err(CliError::Message(Exit::Empty, "no figure matches the filter".to_owned())
+        return Err(CliError::Message(Exit::Empty, "no figure matches the filter".into())
             .with_hint("the artefact's README.md lists the title and command of each figure"));
     }
     let others = if not_compared == 0 { String::new() } else { format!(", {not_compared} not compared") };
@@ -114,7 +114,7 @@ fn rerun_published(args: &ReproduceArgs, output: &mut Output) -> Result<Exit, Cl
     if figures.is_empty() {
         return Err(CliError::Message(
             Exit::Empty,
-            format!("no published figure matches `{}`", args.filter.join(" ")),
+            format!("no published figure matches `{}`", args.filter.join(" ")).into(),
         )
         .with_hint("omit the filter to reproduce all figures")
         .with_hint(ARTEFACT_HINT));
@@ -166,7 +166,7 @@ fn rerun_published(args: &ReproduceArgs, output: &mut Output) -> Result<Exit, Cl
             status(&format!("wrote `{}`", display_path(&path)));
         }
     } else if !drawings.is_empty() {
-        status("hint: to draw the curves of these experiments, add `--plots .`");
+        crate::output::hint("to draw the curves of these experiments, add `--plots .`");
     }
     let failures = measurements.iter().filter_map(|measurement| match measurement.agreement {
         Agreement::Agrees => None,

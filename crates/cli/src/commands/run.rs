@@ -270,8 +270,8 @@ impl From<Error> for CliError {
     fn from(error: Error) -> Self {
         match error {
             Error::Scenario(error) => error.into(),
-            Error::Interrupted { .. } => Self::Message(Exit::Interrupted, error.to_string()),
-            Error::Nondeterministic(_) => Self::Message(Exit::Diverged, error.to_string()),
+            Error::Interrupted { .. } => Self::Message(Exit::Interrupted, error.to_string().into()),
+            Error::Nondeterministic(_) => Self::Message(Exit::Diverged, error.to_string().into()),
             _ => Self::internal(error),
         }
     }

@@ -59,7 +59,7 @@ pub(crate) fn shrink(args: &ShrinkArgs, output: &mut Output) -> Result<Exit, Cli
     options.max_runs = args.max_runs;
     options.any_cause = args.any_cause;
     if let Some(reason) = runner.obstacle_to_shrinking(&INTERRUPTED) {
-        return Err(CliError::Message(Exit::Empty, format!("cannot shrink seed {seed}: {reason}"))
+        return Err(CliError::Message(Exit::Empty, format!("cannot shrink seed {seed}: {reason}").into())
             .with_hint("a response is required only by comparison with the scenario's other variants or `expect.available`, which shrinking drops; `anachron run` shows the run"));
     }
     let mut change = None;
@@ -100,12 +100,14 @@ impl ShrinkJob<'_> {
         let result = search(&|size| progress.set_message(&size.to_string()));
         drop(progress);
         let mut shrunk = result.map_err(|error| match error {
-            ShrinkError::Sound => CliError::Message(Exit::Empty, format!("seed {seed}: {error}"))
+            ShrinkError::Sound => CliError::Message(Exit::Empty, format!("seed {seed}: {error}").into())
                 .with_hint("find a failing seed with `anachron sweep`, and pass it with `--seed`"),
-            ShrinkError::Undecided => CliError::Message(Exit::Undecided, format!("seed {seed}: {error}"))
-                .with_hint("raise `--budget` or `--memory`"),
-            ShrinkError::Interrupted => CliError::Message(Exit::Interrupted, error.to_string()),
-            ShrinkError::Experiment(_) => CliError::usage(error.to_string()),
+            ShrinkError::Undecided => {
+                CliError::Message(Exit::Undecided, format!("seed {seed}: {error}").into())
+                    .with_hint("raise `--budget` or `--memory`")
+            }
+            ShrinkError::Interrupted => CliError::Message(Exit::Interrupted, error.to_string().into()),
+            ShrinkError::Experiment(error) => CliError::usage(error.diagnostic()),
         })?;
         if let Some((path, _)) = &out {
             name_after_file(&mut shrunk.scenario, path);

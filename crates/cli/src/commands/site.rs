@@ -74,7 +74,7 @@ impl From<Error> for CliError {
         match error {
             Error::Scenario(error) => error.into(),
             Error::Interrupted => {
-                Self::Message(Exit::Interrupted, "interrupted: no files were written".to_owned())
+                Self::Message(Exit::Interrupted, "interrupted: no files were written".into())
             }
             error => Self::usage(error.to_string()),
         }

@@ -42,7 +42,7 @@ pub(super) fn follow(checker: &Checker, lag: usize, output: &mut Output) -> Resu
                 count(violation.found_after, "line")
             )),
             Event::Buffering(error) => {
-                let problem = error.message.lines().next().unwrap_or_default();
+                let problem = error.diagnostic.message.lines().next().unwrap_or_default();
                 let text =
                     format!("-:{}: {problem}; reading the entire input before checking it", error.line);
                 output.notify(Notice::note("buffered", text));
@@ -65,8 +65,10 @@ pub(super) fn follow(checker: &Checker, lag: usize, output: &mut Output) -> Resu
 pub(super) fn refuse(error: Error) -> Refusal {
     match error {
         Error::Line(error) => Refusal::new(
-            CliError::usage(format!("-:{}:{}: {}", error.line, error.column, error.message)),
-            jsonl::error("-", Some((error.line, error.column)), &error.message),
+            CliError::usage(
+                error.diagnostic.clone().within(format_args!("-:{}:{}", error.line, error.column)),
+            ),
+            jsonl::error("-", Some((error.line, error.column)), &error.diagnostic.to_string()),
         ),
         Error::Read(error) => CliError::unreadable("-".as_ref(), &error).into(),
         Error::Check(check::Error::TooLarge) => {

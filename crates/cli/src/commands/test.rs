@@ -255,8 +255,11 @@ fn configure(program: Program, args: &TestArgs, output: &Output) -> Result<Test,
     }
     let Some(name) = &args.scenario else { return Ok(test) };
     let source = source::open(name, output)?;
-    test.scenario(source.scenario)
-        .map_err(|error| CliError::usage(format!("cannot test with the scenario `{}`: {error}", source.name)))
+    test.scenario(source.scenario).map_err(|error| {
+        CliError::usage(
+            error.diagnostic().within(format_args!("cannot test with the scenario `{}`", source.name)),
+        )
+    })
 }
 
 /// Returns the names from `--nodes-file`, `--nodes` and `--node`, in that order, as Maelstrom does.

@@ -17,13 +17,14 @@
 use std::io;
 use std::sync::{MutexGuard, PoisonError};
 
+use anachron::Diagnostic;
 use anachron::studies::Render;
 use anachron::sweeps::Results;
 use anachron_report::jsonl;
 use anachron_report::notice::{Account, Failure, Level, Notice, Shown};
 use anachron_report::number::count;
 
-use super::{Output, write_stderr};
+use super::{Output, diagnose, write_stderr};
 use crate::args::Format;
 use crate::exit::{CliError, Context, Exit};
 use crate::output_target::OutputTarget;
@@ -56,7 +57,9 @@ impl Output {
             return;
         }
         if self.shown().contains(&notice.shown) {
-            write_stderr(&notice.in_full());
+            let mut printed = notice.clone();
+            printed.hint = crate::with_program_name(&notice.hint);
+            write_stderr(&printed.in_full());
         }
         account.notices.push(notice);
     }
@@ -72,14 +75,18 @@ impl Output {
         self.notify_all(program::observations());
         // A sweep saves the notes that were printed before its runs.
         result.notices.retain(|notice| !self.account().notices.contains(notice));
-        let remarks = result.remarks(self.shown());
+        let remarks = result.diagnostics(self.shown());
         self.unprinted.extend(remarks);
         let is_left_out =
             |notice: &Notice| notice.level == Level::Warning && notice.shown == Shown::IfVerbose;
         let left_out = result.all().filter(|(_, notice)| is_left_out(notice)).count() as u64;
         if left_out > 0 && self.shown() == [Shown::Always] {
-            self.unprinted
-                .push(format!("hint: `-v` or `--output jsonl` shows {}", count(left_out, "further warning")));
+            self.unprinted.push(
+                Diagnostic::default().with_hint(format!(
+                    "`-v` or `--output jsonl` shows {}",
+                    count(left_out, "further warning")
+                )),
+            );
         }
 
         let mut account = self.account();
@@ -100,7 +107,7 @@ impl Output {
     /// Flushes stdout, and then prints the notices that [`add`](Self::add) has left.
     pub(crate) fn print_notices(&mut self) -> io::Result<()> {
         let flushed = self.flush();
-        self.unprinted.drain(..).for_each(|remark| write_stderr(&remark));
+        self.unprinted.drain(..).for_each(|remark| diagnose(&remark));
         flushed
     }
 

@@ -68,7 +68,7 @@ pub(crate) fn ensure_start_succeeded(criterion: Criterion, style: Style) -> Resu
     };
     let message = format!("the program's nodes do not start, so no seed was run\n{}", failure.trim_end());
     let context = (criterion == Criterion::Guarantees).then_some(Context::Campaign);
-    Err(CliError::Message(Exit::of(Some(Failure::Run), &[context]), message))
+    Err(CliError::Message(Exit::of(Some(Failure::Run), &[context]), message.into()))
 }
 
 /// Prints the output of a node that exited during a search, which the search's own results lack.
@@ -167,13 +167,13 @@ impl From<Error> for CliError {
     fn from(error: Error) -> Self {
         match error {
             Error::Directory(_) => {
-                Self::usage(error.to_string()).with_hint("pass the path of an executable to `--bin`")
+                Self::usage(error.diagnostic()).with_hint("pass the path of an executable to `--bin`")
             }
             Error::NeedsVirtualTime => Self::usage("`--live` cannot be used with clock or pause faults")
                 .with_hint("these faults require virtual time; remove them, or omit `--live`"),
-            Error::NoSeeds => Self::Message(Exit::Empty, error.to_string()),
-            Error::Interrupted => Self::Message(Exit::Interrupted, error.to_string()),
-            _ => Self::usage(error.to_string()),
+            Error::NoSeeds => Self::Message(Exit::Empty, error.diagnostic()),
+            Error::Interrupted => Self::Message(Exit::Interrupted, error.diagnostic()),
+            _ => Self::usage(error.diagnostic()),
         }
     }
 }

@@ -62,7 +62,6 @@ mod platforms;
 mod programs;
 mod readings;
 mod reports;
-mod rewording;
 mod run;
 #[cfg(unix)]
 mod serve;

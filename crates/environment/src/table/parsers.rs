@@ -1,6 +1,6 @@
 //! Reads the targets and the parameters that several types of fault have in common.
 
-use anachron_vocabulary::{ClientId, Endpoint, NodeId, Ratio};
+use anachron_vocabulary::{ClientId, Diagnostic, Endpoint, NodeId, Ratio};
 
 use crate::{Fault, Fields, UnsyncedTail};
 
@@ -17,7 +17,7 @@ pub(super) fn on_clients(fields: &mut dyn Fields, fault: &dyn Fn(ClientId) -> Fa
         .filter_map(|endpoint| if let Endpoint::Client(client) = endpoint { Some(*client) } else { None });
     let faults: Vec<Fault> = clients.map(fault).collect();
     if faults.len() < endpoints.len() {
-        fields.wrong("", "expected clients, found a node");
+        fields.wrong("", "expected clients, found a node".into());
     }
     Fault::together(faults)
 }
@@ -34,7 +34,7 @@ pub(super) fn on_links(
 pub(super) fn nonzero_probability(fields: &mut dyn Fields, field: &'static str) -> Ratio {
     let ratio = fields.probability(field);
     if ratio.is_zero() {
-        fields.wrong(field, "the value must be greater than zero");
+        fields.wrong(field, "the value must be greater than zero".into());
     }
     ratio
 }
@@ -46,7 +46,8 @@ pub(super) fn crash_parameters(fields: &mut dyn Fields) -> (Option<UnsyncedTail>
     if wipe && unsynced.is_some() {
         fields.wrong(
             "unsynced",
-            "`unsynced` cannot be used with `wipe`, which erases the entire disk\nhint: remove `unsynced`",
+            Diagnostic::new("`unsynced` cannot be used with `wipe`, which erases the entire disk")
+                .with_hint("remove `unsynced`"),
         );
     }
     (unsynced, wipe)
@@ -62,7 +63,7 @@ pub(super) fn bridge(fields: &mut dyn Fields) -> Fault {
             ])
         }
         _ => {
-            fields.wrong("", "a bridge requires two groups, and a node that is in neither");
+            fields.wrong("", "a bridge requires two groups, and a node that is in neither".into());
             Fault::Together(Vec::new())
         }
     }
@@ -73,7 +74,11 @@ pub(super) fn deaf(fields: &mut dyn Fields) -> Fault {
     let to: Vec<Endpoint> = fields.nodes().into_iter().map(Endpoint::Node).collect();
     let from = other_nodes(fields, &to);
     if from.is_empty() {
-        fields.wrong("", "no other node is left to send to these\nhint: use `cut` to take all links down");
+        fields.wrong(
+            "",
+            Diagnostic::new("no other node is left to send to these")
+                .with_hint("use `cut` to take all links down"),
+        );
     }
     Fault::Cut { from, to }
 }

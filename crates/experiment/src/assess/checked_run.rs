@@ -268,7 +268,7 @@ impl Experiment {
             failures,
             expected_violations,
             responses: stats,
-            summary_lines: Vec::new(),
+            failure_lines: Vec::new(),
             trace_metrics: TraceMetrics::default(),
             events: Vec::new(),
         };
@@ -341,6 +341,7 @@ fn discard_invalid_replies(history: &mut History, options: &CheckOptions) -> Opt
             .get_or_insert(InvariantViolation {
                 invariant: REPLY_INVARIANT,
                 at,
+                node: None,
                 text,
                 location: None,
                 times: 0,

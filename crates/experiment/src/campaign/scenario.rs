@@ -141,7 +141,7 @@ pub(crate) fn cluster_scenario_id(mode: &Mode, cluster: ClusterConfig) -> String
 pub fn scenarios(mode: &Mode, model: Model, nodes: Option<u16>) -> Result<Vec<Scenario>, ExperimentError> {
     let clusters = match nodes {
         None => CLUSTERS[..3].to_vec(),
-        Some(0) => return Err(ExperimentError::World("a cluster needs at least one node".to_owned())),
+        Some(0) => return Err(ExperimentError::World("a cluster needs at least one node".into())),
         Some(nodes) => vec![cluster_of(nodes)],
     };
     let strategy = Subject {
@@ -167,7 +167,7 @@ pub(super) fn cluster_of(nodes: u16) -> ClusterConfig {
 
 pub(super) fn parse(text: &str) -> Result<Scenario, ExperimentError> {
     Scenario::parse(text)
-        .map_err(|errors| ExperimentError::World(format!("invalid campaign scenario: {errors}")))
+        .map_err(|errors| ExperimentError::World(errors.diagnostic().within("invalid campaign scenario")))
 }
 
 /// Parses a classic scenario of a mode, and states its checks.

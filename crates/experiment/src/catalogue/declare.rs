@@ -206,7 +206,7 @@ impl Declarer<'_> {
 
 /// Returns the changes that give the text of `original` the statements of `declared`.
 fn changes(original: &Scenario, declared: &Scenario) -> Result<Vec<Change>, ExperimentError> {
-    let text = declared.to_json().map_err(|error| ExperimentError::World(error.to_string()))?;
+    let text = declared.to_json().map_err(|error| ExperimentError::World(error.to_string().into()))?;
     let file: Json = serde_json::from_str(&text).expect("a scenario is JSON");
     let change = |path: String, object: &Json| Change {
         path,

@@ -56,7 +56,7 @@ pub(super) fn ensure_supported(
 ) -> Result<(), ExperimentError> {
     let subject = declared.subject(scenario, variant);
     let message = subject.and_then(|subject| (subject.description.explore_error)(subject));
-    message.map_or(Ok(()), |message| Err(ExperimentError::World(message.to_owned())))
+    message.map_or(Ok(()), |message| Err(ExperimentError::World(message)))
 }
 
 /// Returns the settings of a scenario that have no effect on a search.

@@ -152,7 +152,9 @@ impl MatrixScenario {
         mode: &Mode,
     ) -> Result<Experiment, ExperimentError> {
         let scenario = Scenario::parse(&self.generate(&[variant(entry, mode)])).map_err(|errors| {
-            ExperimentError::World(format!("invalid scenario `{}`: {errors}", self.id()))
+            ExperimentError::World(
+                errors.diagnostic().within(format_args!("invalid scenario `{}`", self.id())),
+            )
         })?;
         Experiment::with_strategies(std::slice::from_ref(entry), &scenario, &scenario.variants[0])
     }
@@ -334,11 +336,13 @@ pub fn check_support(entry: &StrategyEntry, mode: &Mode) -> Result<(), Experimen
     } else if entry.has_manual_failover(mode) {
         "the matrix has no operator, so it requires a mode that replaces its leader by itself".to_owned()
     } else if let Err(error) = scenario.experiment(entry, mode) {
-        format!("the matrix uses {NODES} nodes: {}", error.message())
+        return Err(ExperimentError::World(
+            error.problem().within(format_args!("the matrix uses {NODES} nodes")),
+        ));
     } else {
         return Ok(());
     };
-    Err(ExperimentError::World(reason))
+    Err(ExperimentError::World(reason.into()))
 }
 
 /// Returns the bound on clock drift in parts per million, if there is one.

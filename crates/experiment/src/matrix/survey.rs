@@ -94,10 +94,9 @@ impl Survey<'_> {
         let limits = Limits { time: None, memory: MEMORY_LIMIT, threads: std::num::NonZeroUsize::MIN };
         let result = experiment.run(seed, limits, &AtomicBool::new(false));
         match result.panic() {
-            Some(panic) => Err(ExperimentError::World(format!(
-                "in scenario `{}` with seed {seed}, {panic}",
-                scenario.id()
-            ))),
+            Some(panic) => Err(ExperimentError::World(
+                format!("in scenario `{}` with seed {seed}, {panic}", scenario.id()).into(),
+            )),
             None => Ok(result),
         }
     }

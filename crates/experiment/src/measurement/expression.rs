@@ -7,6 +7,7 @@
 //! value as false.
 
 use anachron_scenario::{nearest, parse_duration};
+use anachron_vocabulary::Diagnostic;
 
 /// The type of a value.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -164,21 +165,21 @@ impl Parser<'_> {
     }
 
     /// Parses the longest possible expression and returns it with its type.
-    pub(crate) fn expression(&mut self) -> Result<(Expression, Kind), String> {
+    pub(crate) fn expression(&mut self) -> Result<(Expression, Kind), Diagnostic> {
         self.binary(0)
     }
 
     /// Parses a boolean expression.
-    pub(crate) fn condition(&mut self) -> Result<Expression, String> {
+    pub(crate) fn condition(&mut self) -> Result<Expression, Diagnostic> {
         let (expression, kind) = self.expression()?;
         if kind == Kind::Bool {
             Ok(expression)
         } else {
-            Err(format!("expected a condition, found {}", kind.name()))
+            Err(format!("expected a condition, found {}", kind.name()).into())
         }
     }
 
-    fn binary(&mut self, precedence: usize) -> Result<(Expression, Kind), String> {
+    fn binary(&mut self, precedence: usize) -> Result<(Expression, Kind), Diagnostic> {
         let Some(operators) = OPERATORS.get(precedence) else { return self.primary() };
         let mut left = self.binary(precedence + 1)?;
         while let Some((symbol, operator)) = operators.iter().find(|(symbol, _)| self.eat(symbol)) {
@@ -200,19 +201,20 @@ impl Parser<'_> {
         Ok(left)
     }
 
-    fn type_error(&self, symbol: &str, left: &(Expression, Kind), right: &(Expression, Kind)) -> String {
+    fn type_error(&self, symbol: &str, left: &(Expression, Kind), right: &(Expression, Kind)) -> Diagnostic {
         let word = [left, right].into_iter().find_map(|(expression, _)| match expression {
             Expression::Text(word) => Some(word),
             _ => None,
         });
         let names = self.fields.iter().map(|(name, _)| *name);
         let suggestion = word.and_then(|word| nearest(word, names));
-        let hint = suggestion.map_or(String::new(), |hint| format!("\nhint: did you mean `{hint}`?"));
-        format!("cannot apply `{symbol}` to {} and {}{hint}", left.1.name(), right.1.name())
+        let hint = suggestion.map(|hint| format!("did you mean `{hint}`?"));
+        Diagnostic::new(format!("cannot apply `{symbol}` to {} and {}", left.1.name(), right.1.name()))
+            .with_hints(hint)
     }
 
     /// Parses a string literal, even if a field has the same name. In `what = role`, `role` is an event kind.
-    fn string_literal(&mut self) -> Result<(Expression, Kind), String> {
+    fn string_literal(&mut self) -> Result<(Expression, Kind), Diagnostic> {
         let saved_fields = std::mem::take(&mut self.fields);
         let parsed = self.primary();
         self.fields = saved_fields;
@@ -221,32 +223,30 @@ impl Parser<'_> {
             return Ok((Expression::Text(flag.to_string()), Kind::Text));
         }
         let error = || {
-            format!(
-                "cannot compare a string with {}\nhint: quote the value to compare it as a string",
-                kind.name()
-            )
+            Diagnostic::new(format!("cannot compare a string with {}", kind.name()))
+                .with_hint("quote the value to compare it as a string")
         };
         if kind == Kind::Text { Ok((expression, kind)) } else { Err(error()) }
     }
 
-    fn primary(&mut self) -> Result<(Expression, Kind), String> {
+    fn primary(&mut self) -> Result<(Expression, Kind), Diagnostic> {
         if self.eat("not") {
             let (operand, kind) = self.binary(2)?;
             let error = || format!("cannot apply `not` to {}", kind.name());
             return if kind == Kind::Bool {
                 Ok((Expression::Not(Box::new(operand)), kind))
             } else {
-                Err(error())
+                Err(error().into())
             };
         }
         if self.eat("(") {
             let inner = self.expression()?;
-            return if self.eat(")") { Ok(inner) } else { Err("unclosed parenthesis".to_owned()) };
+            return if self.eat(")") { Ok(inner) } else { Err("unclosed parenthesis".into()) };
         }
         let (token, rest) = self.tokens.split_first().ok_or("unexpected end of expression")?;
         let is_operator = OPERATORS.iter().flat_map(|level| level.iter()).any(|(symbol, _)| symbol == token);
         if is_operator || ["of", "where", ")", "!"].contains(&token.as_str()) {
-            return Err(format!("expected a field or a value, found `{token}`"));
+            return Err(format!("expected a field or a value, found `{token}`").into());
         }
         self.tokens = rest;
         if let Some(index) = self.fields.iter().position(|(name, _)| name == token) {

@@ -1,6 +1,7 @@
 //! Validates the bounds that a scenario expects of a metric.
 
 use anachron_scenario::{Bounds, Quantity};
+use anachron_vocabulary::Diagnostic;
 
 use super::{Unit, built_in_metrics};
 
@@ -14,7 +15,7 @@ pub(crate) fn to_number(bound: Quantity) -> f64 {
 }
 
 /// Returns the reason why the bounds do not suit their metric, if there is one.
-pub(crate) fn problem(Bounds { metric: name, min, max }: &Bounds) -> Option<String> {
+pub(crate) fn problem(Bounds { metric: name, min, max }: &Bounds) -> Option<Diagnostic> {
     let metric = name.rsplit(':').next()?.split('.').next()?;
     let unit = built_in_metrics().iter().find(|doc| doc.name == metric)?.unit;
     for &bound in min.iter().chain(max) {
@@ -22,18 +23,23 @@ pub(crate) fn problem(Bounds { metric: name, min, max }: &Bounds) -> Option<Stri
         let problem = match (unit, bound) {
             _ if number == 0.0 => continue,
             (Unit::Time, Quantity::Millionths(_)) => {
-                format!("a duration, but the bound {number} has no unit\nhint: add one, as in \"{number}ms\"")
+                Diagnostic::new(format!("a duration, but the bound {number} has no unit"))
+                    .with_hint(format!("add one, as in \"{number}ms\""))
             }
-            (Unit::Count, Quantity::Time(time)) => format!("a count, but the bound {time} is a duration"),
+            (Unit::Count, Quantity::Time(time)) => {
+                format!("a count, but the bound {time} is a duration").into()
+            }
             (Unit::Share, Quantity::Time(time)) => {
-                format!("a proportion from 0 to 1, but the bound {time} is a duration")
+                format!("a proportion from 0 to 1, but the bound {time} is a duration").into()
             }
             (Unit::Share, _) if number > 1.0 => {
-                format!("a proportion from 0 to 1, but the bound is {number}\nhint: write 5% as 0.05")
+                Diagnostic::new(format!("a proportion from 0 to 1, but the bound is {number}"))
+                    .with_hint("write 5% as 0.05")
             }
             _ => continue,
         };
-        return Some(format!("`{name}` is {problem}"));
+        return Some(Diagnostic::new(format!("`{name}` is ")).followed_by(problem));
     }
-    (to_number((*min)?) > to_number((*max)?)).then(|| format!("the `min` of `{name}` exceeds its `max`"))
+    (to_number((*min)?) > to_number((*max)?))
+        .then(|| format!("the `min` of `{name}` exceeds its `max`").into())
 }

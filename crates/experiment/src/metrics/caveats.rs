@@ -1,7 +1,7 @@
 //! Warnings about figures that would mislead on their own, and errors for those that cannot be measured.
 
 use anachron_sim::Fault;
-use anachron_vocabulary::VirtualDuration;
+use anachron_vocabulary::{Diagnostic, VirtualDuration};
 
 use super::scope::{MAX_WINDOWS, split_prefix, split_window, window_length};
 use super::table::{Compute, has_idle_period, proportion};
@@ -221,21 +221,23 @@ impl Sums {
 
 impl Experiment {
     /// Returns the reason why these metrics cannot be measured, if there is one other than an unknown name.
-    pub fn measurement_error(&self, wanted: &[String]) -> Option<String> {
+    pub fn measurement_error(&self, wanted: &[String]) -> Option<Diagnostic> {
         let duration = self.world.duration;
         let warm_up = VirtualDuration(self.measurement.collector.start.0);
         if !wanted.is_empty() && warm_up >= duration {
-            return Some(format!(
-                "the warm-up of {warm_up} leaves nothing of a run of {duration} to measure\n\
-                 hint: lower `measurement.warm_up` or raise `duration`"
-            ));
+            return Some(
+                Diagnostic::new(format!(
+                    "the warm-up of {warm_up} leaves nothing of a run of {duration} to measure"
+                ))
+                .with_hint("lower `measurement.warm_up` or raise `duration`"),
+            );
         }
         let windows = duration.0.div_ceil(wanted.iter().filter_map(|name| window_length(name)).min()?);
         (windows > MAX_WINDOWS).then(|| {
-            format!(
-                "a run of {duration} has {windows} such windows, but the limit is {MAX_WINDOWS}\n\
-                 hint: use longer windows or a shorter `duration`"
-            )
+            Diagnostic::new(format!(
+                "a run of {duration} has {windows} such windows, but the limit is {MAX_WINDOWS}"
+            ))
+            .with_hint("use longer windows or a shorter `duration`")
         })
     }
 

@@ -11,7 +11,7 @@ pub(super) mod events;
 mod literals;
 
 use anachron_trace::{Event, EventKind};
-use anachron_vocabulary::{Endpoint, NodeId};
+use anachron_vocabulary::{Diagnostic, Endpoint, NodeId};
 
 use super::clients::{OperationSet, outcome_name};
 use super::observed::{MeasuredOperation, Observed};
@@ -65,16 +65,17 @@ impl CustomMetric {
     /// # Errors
     /// Returns a message if the name is invalid or already in use, or if the expression has a syntax or type
     /// error.
-    pub fn parse(text: &str) -> Result<Self, String> {
+    pub fn parse(text: &str) -> Result<Self, Diagnostic> {
         let (name, rest) =
             text.split_once('=').ok_or("expected `NAME = EXPRESSION`, for example `slow = took > 50ms`")?;
         let name = name.trim();
         let is_name_char = |c: char| c.is_ascii_alphanumeric() || c == '-' || c == '_';
         if name.is_empty() || !name.chars().all(is_name_char) {
-            return Err(format!("invalid metric name `{name}`\nhint: use only letters, digits, `-` and `_`"));
+            return Err(Diagnostic::new(format!("invalid metric name `{name}`"))
+                .with_hint("use only letters, digits, `-` and `_`"));
         }
         if table::is_reserved(name) {
-            return Err(format!("metric `{name}` already exists"));
+            return Err(format!("metric `{name}` already exists").into());
         }
         let tokens = tokenize(rest)?;
         let uses_events = tokens.windows(2).any(|pair| pair == ["of", "events"]);
@@ -91,17 +92,17 @@ impl CustomMetric {
         };
         if kind == Kind::Text || aggregation == Aggregation::Sum && kind == Kind::Bool {
             let field_names: Vec<&str> = fields.iter().map(|(name, _)| *name).collect();
-            return Err(format!(
-                "the expression is not numeric\nhint: the available fields are {}",
-                field_names.join(", ")
-            ));
+            return Err(Diagnostic::new("the expression is not numeric")
+                .with_hint(format!("the available fields are {}", field_names.join(", "))));
         }
         if parser.eat("of") && !parser.eat("events") {
-            return Err("expected `events` after `of`\nhint: omit `of` to measure operations".to_owned());
+            return Err(
+                Diagnostic::new("expected `events` after `of`").with_hint("omit `of` to measure operations")
+            );
         }
         let condition = parser.eat("where").then(|| parser.condition()).transpose()?;
         match parser.tokens.first() {
-            Some(token) => Err(format!("unexpected `{token}` after the expression")),
+            Some(token) => Err(format!("unexpected `{token}` after the expression").into()),
             None => Ok(Self {
                 text: text.to_owned(),
                 name: name.to_owned(),
@@ -270,7 +271,7 @@ mod tests {
 
     /// Evaluates a definition over two reads and a write.
     fn evaluate_definition(definition: &str) -> Result<Option<MetricValue>, String> {
-        let metric = CustomMetric::parse(definition)?;
+        let metric = CustomMetric::parse(definition).map_err(|error| error.to_string())?;
         let operation = |took: i64, f: &'static str, stale: Option<bool>| {
             let mut fields = [const { None }; OPERATION_FIELDS.len()];
             let mut set = |name: &str, value| {

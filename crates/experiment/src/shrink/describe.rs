@@ -81,7 +81,7 @@ fn remove_cues(scenario: &mut Scenario) {
     for index in 0..scenario.faults.len() {
         let plain = default_label(&scenario.faults[index].fault, scenario);
         let label = &mut scenario.faults[index].label;
-        if label.strip_prefix(&plain).is_some_and(|rest| rest.starts_with(" after ")) {
+        if label.strip_prefix(&plain).is_some_and(|rest| rest.starts_with(anachron_sim::CUE_SEPARATOR)) {
             *label = plain;
         }
     }

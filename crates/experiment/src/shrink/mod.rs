@@ -291,7 +291,7 @@ impl ShrinkError {
     /// Returns the error for a failure that a saved scenario would not show.
     pub fn not_reproduced() -> Self {
         let message = "cannot shrink the run: its failure does not recur in a saved scenario";
-        Self::Experiment(ExperimentError::World(message.to_owned()))
+        Self::Experiment(ExperimentError::World(message.into()))
     }
 }
 

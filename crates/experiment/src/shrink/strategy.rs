@@ -387,7 +387,7 @@ fn needs_final_read(assessment: &Assessment, scenario: &Scenario) -> bool {
 fn require_shrinkable(assessment: &Assessment, run: &anachron_sim::Run) -> Result<(), ShrinkError> {
     require_failure(assessment)?;
     if run.step_limit_reached && !assessment.findings()[0].kind.is_safety() {
-        let message = "cannot shrink a run that reaches its step limit".to_owned();
+        let message = "cannot shrink a run that reaches its step limit".into();
         return Err(ShrinkError::Experiment(ExperimentError::World(message)));
     }
     Ok(())

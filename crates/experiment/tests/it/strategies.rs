@@ -7,7 +7,7 @@ use anachron_checker::VerdictKind;
 use anachron_experiment::{Experiment, ExperimentError};
 use anachron_scenario::{Scenario, ScriptedOperation};
 use anachron_sim::Workload;
-use anachron_strategies::built_in_strategies;
+use anachron_strategies::{Options, StrategyEntry, built_in_strategies};
 use anachron_vocabulary::{Key, Operation, Outcome, Reply, VirtualTime};
 
 use crate::single_threaded;
@@ -33,6 +33,20 @@ fn validate_with_nodes(nodes: u32, strategy: &str) -> String {
         Err(ExperimentError::Strategy(error)) => error.to_string(),
         Err(error) => panic!("{error}"),
     }
+}
+
+#[test]
+fn only_a_custom_strategy_may_write_its_hints_as_text() {
+    let scenario = scenario(3, r#"{"name": "raft"}"#);
+    let built_in =
+        *built_in_strategies().iter().find(|entry| entry.name == "raft").expect("Raft is built in");
+    let custom = StrategyEntry { name: "custom", ..built_in };
+    let hints = |entry| {
+        let options = Options::new(entry, &scenario, &scenario.variants[0].strategy).expect("no options");
+        options.error("name", "too few nodes\nhint: add one").diagnostic.hints
+    };
+    assert_eq!(hints(&custom), ["add one"]);
+    assert!(hints(&built_in).is_empty());
 }
 
 fn string_appends(strategy: &str, model: &str) -> Scenario {

@@ -2,6 +2,8 @@
 
 use std::fmt;
 
+use anachron_vocabulary::Diagnostic;
+
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum Convention {
     /// Events happened in the order of their lines.
@@ -38,11 +40,12 @@ impl Convention {
         RULES[self as usize].1
     }
 
-    pub(super) fn parse(name: &str, value: &str) -> Result<Self, String> {
+    pub(super) fn parse(name: &str, value: &str) -> Result<Self, Diagnostic> {
         let choices = RULES.into_iter().filter(|(_, left, _)| *left == name);
         choices.clone().find(|(.., right)| *right == value).map(|(choice, ..)| choice).ok_or_else(|| {
             let values: Vec<&str> = choices.map(|(.., right)| right).collect();
-            format!("invalid value `{value}` for `{name}`\nhint: use `{}`", values.join("` or `"))
+            Diagnostic::new(format!("invalid value `{value}` for `{name}`"))
+                .with_hint(format!("use `{}`", values.join("` or `")))
         })
     }
 }

@@ -14,6 +14,7 @@
 
 use anachron_syntax::canonical::quote;
 use anachron_syntax::json::Json;
+use anachron_vocabulary::Diagnostic;
 
 use super::rule::{
     FALSE_MEANS, FIELDS, FalseMeans, FlagRule, IGNORE, OTHER_TARGETS, Part, Rule, SKIP, Source, Statement,
@@ -88,7 +89,7 @@ pub(crate) fn statements(line: &str, has_comments: bool) -> impl Iterator<Item =
 }
 
 /// Parses one statement, or returns an error message with a hint.
-pub(super) fn parse(text: &str, line: Option<usize>) -> Result<Statement, String> {
+pub(super) fn parse(text: &str, line: Option<usize>) -> Result<Statement, Diagnostic> {
     // The left side has no spaces, so a path on the right may be called `if`.
     let (head, condition) = split_once(text, "if")
         .filter(|(head, _)| !head.ends_with('='))
@@ -117,13 +118,13 @@ pub(super) fn parse(text: &str, line: Option<usize>) -> Result<Statement, String
             return Convention::parse(left, right).map(Statement::Convention);
         }
         (Some((left, right)), Some(_)) if OUTCOMES.contains(&left) || is_operation(left) => {
-            return Err(format!(
-                "a table cannot have a condition: `{text}`\nhint: write `{left} if FIELD is {right}`"
-            ));
+            return Err(Diagnostic::new(format!("a table cannot have a condition: `{text}`"))
+                .with_hint(format!("write `{left} if FIELD is {right}`")));
         }
         (Some((left, right)), Some(_)) if is_flag_rule(left) || Convention::is_name(left) => {
             let name = left.rsplit('.').next().unwrap_or(left);
-            return Err(format!("`{name}` cannot have a condition\nhint: write `{left} = {right}`"));
+            return Err(Diagnostic::new(format!("`{name}` cannot have a condition"))
+                .with_hint(format!("write `{left} = {right}`")));
         }
         (Some((left, right)), _) => {
             parse_target(left, right, &mut rule)?;
@@ -144,21 +145,19 @@ pub(super) fn parse(text: &str, line: Option<usize>) -> Result<Statement, String
         (None, None) => {
             return Err(format!(
                 "invalid mapping `{text}`: expected `KNOWN=NAME` (Anachron's name, then the file's), such as `f=op` or `write=SetValue`"
-            ));
+            ).into());
         }
     }
     if rule.kind.is_some()
         && matches!(rule.target, "f" | "event" | "type" | "client" | "process" | "id" | "operations")
     {
-        return Err(format!(
-            "`{}` cannot depend on the kind of operation\nhint: test a field instead, as in `if op is put`",
-            rule.target
-        ));
+        return Err(Diagnostic::new(format!("`{}` cannot depend on the kind of operation", rule.target))
+            .with_hint("test a field instead, as in `if op is put`"));
     }
     Ok(Statement::Rule(rule))
 }
 
-fn parse_flag_rule(left: &str, right: &str) -> Result<FlagRule, String> {
+fn parse_flag_rule(left: &str, right: &str) -> Result<FlagRule, Diagnostic> {
     let verb = match left.rsplit_once('.') {
         Some((kind, _)) => Some(Verb::from_alias(kind).ok_or_else(|| unknown_name(kind, right))?),
         None => None,
@@ -166,23 +165,22 @@ fn parse_flag_rule(left: &str, right: &str) -> Result<FlagRule, String> {
     let suitable = FalseMeans::ALL.into_iter().filter(|meaning| verb.is_none_or(|verb| meaning.suits(verb)));
     let Some(meaning) = suitable.clone().find(|meaning| meaning.name() == right) else {
         let names: Vec<&str> = suitable.map(FalseMeans::name).collect();
-        return Err(format!("invalid meaning `{right}` for `{left}`\nhint: use `{}`", names.join("` or `")));
+        return Err(Diagnostic::new(format!("invalid meaning `{right}` for `{left}`"))
+            .with_hint(format!("use `{}`", names.join("` or `"))));
     };
     Ok(FlagRule { verb, meaning })
 }
 
-fn parse_table(meaning: &str, values: &str) -> Result<Statement, String> {
+fn parse_table(meaning: &str, values: &str) -> Result<Statement, Diagnostic> {
     if values.is_empty() {
-        return Err(format!(
-            "missing name after `{meaning}=`\nhint: add the file's word or number for `{meaning}`"
-        ));
+        return Err(Diagnostic::new(format!("missing name after `{meaning}=`"))
+            .with_hint(format!("add the file's word or number for `{meaning}`")));
     }
     let is_outcome = OUTCOMES.contains(&meaning) || meaning == NOT_FOUND;
     let word = |text: &str| {
         if text == "*" && (!is_outcome || matches!(meaning, "invoke" | NOT_FOUND)) {
-            return Err(format!(
-                "`*` can stand only for an outcome\nhint: list the values, as in `{meaning} = a or b`"
-            ));
+            return Err(Diagnostic::new("`*` can stand only for an outcome")
+                .with_hint(format!("list the values, as in `{meaning} = a or b`")));
         }
         let value = parse_value(text)?;
         // If the file's word is itself a known counter operation with the same sign, keep its meaning. For example,
@@ -201,7 +199,7 @@ fn parse_table(meaning: &str, values: &str) -> Result<Statement, String> {
 }
 
 /// Sets the kind, target and part of `rule`.
-fn parse_target(left: &str, right: &str, rule: &mut Rule) -> Result<(), String> {
+fn parse_target(left: &str, right: &str, rule: &mut Rule) -> Result<(), Diagnostic> {
     fn first_name(text: &str) -> (&str, &str) {
         text.split_at(text.find(['.', '[']).unwrap_or(text.len()))
     }
@@ -212,9 +210,10 @@ fn parse_target(left: &str, right: &str, rule: &mut Rule) -> Result<(), String> 
     }
     rule.target = targets().find(|target| *target == name).ok_or_else(|| unknown_name(name, right))?;
     if !rest.is_empty() && !matches!(name, "arg" | "ret" | "value") {
-        return Err(format!(
-            "invalid name `{left}`: only `arg`, `ret` and `value` have parts\nhint: write `{name} = FIELD`"
-        ));
+        return Err(Diagnostic::new(format!(
+            "invalid name `{left}`: only `arg`, `ret` and `value` have parts"
+        ))
+        .with_hint(format!("write `{name} = FIELD`")));
     }
     let (is_each, rest) = rest.strip_prefix("[]").map_or((false, rest), |rest| (true, rest));
     let step = match (name, position(rest), rest.strip_prefix('.')) {
@@ -228,16 +227,14 @@ fn parse_target(left: &str, right: &str, rule: &mut Rule) -> Result<(), String> 
             Some(Step::Name(member.to_owned()))
         }
         _ => {
-            return Err(format!(
-                "invalid name `{left}`\nhint: the parts of `{name}` are written `{name}.NAME`, `{name}[0]`, `{name}[].NAME` or `{name}[][0]`"
-            ));
+            return Err(Diagnostic::new(format!("invalid name `{left}`")).with_hint(format!("the parts of `{name}` are written `{name}.NAME`, `{name}[0]`, `{name}[].NAME` or `{name}[][0]`")));
         }
     };
     rule.part = Part { is_each, step };
     Ok(())
 }
 
-fn unknown_name(name: &str, right: &str) -> String {
+fn unknown_name(name: &str, right: &str) -> Diagnostic {
     let words = || OUTCOMES.into_iter().chain([SKIP, FALSE_MEANS]).chain(Verb::names());
     let hint = match nearest(name, targets().chain(words())) {
         Some(known) if known == name && known == SKIP => "write `skip if FIELD is VALUE`".to_owned(),
@@ -254,10 +251,10 @@ fn unknown_name(name: &str, right: &str) -> String {
             targets().collect::<Vec<_>>().join(", ")
         ),
     };
-    format!("unknown field, operation or outcome `{name}`\nhint: {hint}")
+    Diagnostic::new(format!("unknown field, operation or outcome `{name}`")).with_hint(hint)
 }
 
-fn parse_sources(text: &str, rule: &Rule) -> Result<Vec<Source>, String> {
+fn parse_sources(text: &str, rule: &Rule) -> Result<Vec<Source>, Diagnostic> {
     if text.is_empty() {
         return Ok(Vec::new());
     }
@@ -272,7 +269,7 @@ fn parse_sources(text: &str, rule: &Rule) -> Result<Vec<Source>, String> {
         "[]" | "{}" if !is_name => Ok(Source::Constant(part.to_owned())),
         _ if !is_name && is_scalar(part) => Ok(Source::Constant(part.to_owned())),
         _ if is_list && split_once(part, "or").is_some() => {
-            Err(format!("invalid list `{text}`\nhint: join the fields with `and`"))
+            Err(Diagnostic::new(format!("invalid list `{text}`")).with_hint("join the fields with `and`"))
         }
         _ => parse_path(part).map(Source::Path),
     };
@@ -285,7 +282,7 @@ fn is_scalar(text: &str) -> bool {
     !text.starts_with(['[', '{']) && json.skip().is_ok() && json.peek().is_none()
 }
 
-fn parse_test(text: &str) -> Result<Test, String> {
+fn parse_test(text: &str) -> Result<Test, Diagnostic> {
     fn negation(text: &str) -> (bool, &str) {
         text.strip_prefix("not ").map_or((false, text), |rest| (true, rest.trim()))
     }
@@ -297,40 +294,43 @@ fn parse_test(text: &str) -> Result<Test, String> {
     if let Some((path, value)) = split_once(text, "=") {
         let verb = if path.ends_with('!') { "is not" } else { "is" };
         let (path, value) = (path.trim_end_matches(['!', ' ']), value.trim_start_matches(['=', ' ']));
-        return Err(format!("invalid condition `{text}`\nhint: write `{path} {verb} {value}`"));
+        return Err(Diagnostic::new(format!("invalid condition `{text}`"))
+            .with_hint(format!("write `{path} {verb} {value}`")));
     }
     if split_once(text, "or").is_some() {
-        return Err(format!("invalid condition `{text}`\nhint: write one rule for each field"));
+        return Err(
+            Diagnostic::new(format!("invalid condition `{text}`")).with_hint("write one rule for each field")
+        );
     }
     let (is_negated, path) = negation(text);
     Ok(Test { path: parse_path(path)?, values: Vec::new(), is_negated })
 }
 
-fn missing_operand() -> String {
-    "missing field or value\nhint: `or`, `and`, `if` and `is` must each be followed by one".to_owned()
+fn missing_operand() -> Diagnostic {
+    Diagnostic::new("missing field or value")
+        .with_hint("`or`, `and`, `if` and `is` must each be followed by one")
 }
 
-fn unclosed_quote(text: &str) -> String {
-    format!(
-        "unclosed quote, or text after the quote, in {text}\nhint: quote an entire value as \"…\", and an entire path as `…`"
-    )
+fn unclosed_quote(text: &str) -> Diagnostic {
+    Diagnostic::new(format!("unclosed quote, or text after the quote, in {text}"))
+        .with_hint("quote an entire value as \"…\", and an entire path as `…`")
 }
 
-fn parse_path(text: &str) -> Result<String, String> {
+fn parse_path(text: &str) -> Result<String, Diagnostic> {
     match text.strip_prefix('`') {
         Some(rest) => rest.strip_suffix('`').map(str::to_owned).ok_or_else(|| unclosed_quote(text)),
         None if text.is_empty() => Err(missing_operand()),
-        None if text.starts_with('"') => Err(format!(
-            "expected a field, found the constant {text}\nhint: quote the name of a field with backticks"
-        )),
-        None if text.contains("[]") => Err(format!(
-            "invalid path `{text}`\nhint: give a position such as `[0]`, or map each element with `ret[] = FIELD`"
-        )),
+        None if text.starts_with('"') => {
+            Err(Diagnostic::new(format!("expected a field, found the constant {text}"))
+                .with_hint("quote the name of a field with backticks"))
+        }
+        None if text.contains("[]") => Err(Diagnostic::new(format!("invalid path `{text}`"))
+            .with_hint("give a position such as `[0]`, or map each element with `ret[] = FIELD`")),
         None => Ok(text.to_owned()),
     }
 }
 
-fn parse_value(text: &str) -> Result<String, String> {
+fn parse_value(text: &str) -> Result<String, Diagnostic> {
     let mut json = Json::new(text, 0);
     match json.peek() {
         None => Err(missing_operand()),

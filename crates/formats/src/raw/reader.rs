@@ -43,8 +43,8 @@ pub(crate) fn parse_or(
         return interpret();
     }
     interpret().or_else(|error| {
-        let rules = source.mapping.unwrap_or(&options.names).to_string();
-        let parsed = (texts.iter().any(|(_, text)| super::mentions_watch(text)) || rules.contains("watch"))
+        let names = source.mapping.unwrap_or(&options.names);
+        let parsed = (texts.iter().any(|(_, text)| super::mentions_watch(text)) || names.names_watches())
             .then(|| parse(source, &options.names, RawModel::Watch, &mut has_watch));
         parsed.filter(|_| has_watch).unwrap_or(Err(error))
     })

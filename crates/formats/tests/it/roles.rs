@@ -6,7 +6,7 @@ use crate::jepsen::summarize;
 
 /// Requires an error, and returns the history that its first suggested mapping gives.
 fn follow_hint(text: &str) -> Vec<String> {
-    let hint = parse(text.as_bytes(), None).expect_err(text).note.expect("a hint");
+    let hint = parse(text.as_bytes(), None).expect_err(text).hints.remove(0);
     let rules = hint.split("`--names ").nth(1).and_then(|rest| rest.split('`').next()).expect("a mapping");
     let mut options = ReadOptions::default();
     options.names = rules.trim_matches('\'').parse().unwrap_or_else(|error| panic!("{error}: {hint}"));

@@ -42,7 +42,7 @@ fn missing_header_error_suggests_a_header() {
         ("0,1,5,put,k,10\n1,6,8,get,k,10\n", &["0 k: write 10", "1 k: read → 10"]),
     ] {
         let error = parse(rows.as_bytes(), None).expect_err("a missing header");
-        let note = error.note.expect("a suggestion");
+        let note = &error.hints[0];
         let header = note.split('`').nth(1).expect("the note quotes a header");
         let table = format!("{header}\n{rows}");
         let parsed = parse(table.as_bytes(), None).unwrap_or_else(|error| panic!("{error}\n{table}"));

@@ -98,7 +98,7 @@ pub(crate) fn reader_notices(notes: &[Note], verdict: Verdict) -> Vec<Notice> {
     notes.iter().filter(|note| is_shown(note)).map(convert).collect()
 }
 
-/// Returns the text of a notice and its hints, with `separator` before each hint.
-pub(super) fn join_hints(notice: &Notice, separator: &str) -> String {
-    notice.hint.lines().fold(notice.text.clone(), |text, hint| text + separator + hint)
+/// Returns the text of a notice and its hints, with a semicolon before each hint.
+pub(super) fn join_hints(notice: &Notice) -> String {
+    notice.hint.lines().fold(notice.text.clone(), |text, hint| text + "; " + hint)
 }

@@ -5,7 +5,7 @@ use anachron_formats::{Note, Parsed};
 use anachron_history::{History, Record};
 use anachron_report::notice::Notice;
 use anachron_report::number::count;
-use anachron_vocabulary::{Operation, Outcome, Reply, Step, Value};
+use anachron_vocabulary::{Diagnostic, Operation, Outcome, Reply, Step, Value};
 
 use super::analysis::Deadline;
 use super::dependence::OtherReading;
@@ -96,10 +96,12 @@ pub(super) fn require_compatible_reading(parsed: &Parsed, checker: &Checker) -> 
     {
         let model = checker.resolve_model(parsed)?;
         if checker.clone().initial(initial.clone()).validate_initial(model).is_err() {
-            return Err(Error::InvalidInitial(format!(
-                "the `{model}` model cannot start with {initial}\nhint: instead of `initially`, write the operations that lead to \
-                 that state"
-            )));
+            return Err(Error::InvalidInitial(
+                Diagnostic::new(format!("the `{model}` model cannot start with {initial}")).with_hint(
+                    "instead of `initially`, write the operations that lead to \
+                 that state",
+                ),
+            ));
         }
     }
     match checker.model {
@@ -107,15 +109,18 @@ pub(super) fn require_compatible_reading(parsed: &Parsed, checker: &Checker) -> 
             if parsed.notes.contains(&Note::OneAndZero) && count_fencing_tokens(&parsed.history) == 0 =>
         {
             Err(Error::Model(
-                "the results 1 and 0 were read as booleans, so there are no fencing tokens to check\n\
-             hint: read the history with `Checker::input_options`"
-                    .to_owned(),
+                Diagnostic::new(
+                    "the results 1 and 0 were read as booleans, so there are no fencing tokens to check",
+                )
+                .with_hint("read the history with `Checker::input_options`"),
             ))
         }
-        Some(model @ Model::KeyValue) if parsed.notes.contains(&Note::Log) => Err(Error::Model(format!(
-            "the history was read as a log with offsets, which the `{model}` model does not describe\nhint: omit {}",
-            checker.syntax.quote(Setting::Model, "")
-        ))),
+        Some(model @ Model::KeyValue) if parsed.notes.contains(&Note::Log) => Err(Error::Model(
+            Diagnostic::new(format!(
+                "the history was read as a log with offsets, which the `{model}` model does not describe"
+            ))
+            .with_hint(format!("omit {}", checker.syntax.quote(Setting::Model, ""))),
+        )),
         _ => Ok(()),
     }
 }

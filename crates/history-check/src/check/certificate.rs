@@ -3,6 +3,7 @@
 use anachron_checker::normalize;
 use anachron_formats::{Parsed, observe_failed_cas};
 use anachron_report::notice::{Account, Failure, Notice, Shown};
+use anachron_vocabulary::Diagnostic;
 
 use super::account::{history_account, reader_notices, verdict_notice};
 use super::ambiguity::Readings;
@@ -44,8 +45,9 @@ impl Checker {
         let is_total = input.is_bank() && claim == VerdictKind::Linearizable;
         if is_total && self.expected.is_some() {
             let message =
-                "this certificate can prove only that the bank's total is constant\nhint: omit `--expect`";
-            return Err(Error::Guarantee(message.to_owned()));
+                Diagnostic::new("this certificate can prove only that the bank's total is constant")
+                    .with_hint("omit `--expect`");
+            return Err(Error::Guarantee(message));
         }
 
         let (notes, note_texts) = (input.0.parsed.notes.clone(), input.notes());

@@ -11,6 +11,7 @@ use anachron_formats::{Note, Parsed, propose_mapping};
 use anachron_history::{Record, Successes};
 use anachron_report::notice::{Level, Notice};
 use anachron_report::text::sanitize;
+use anachron_vocabulary::Diagnostic;
 
 use super::account::reader_notices;
 use super::ambiguity::Readings;
@@ -528,7 +529,7 @@ impl Checker {
                 let counted = versions.map(|counters| self.check_versions(counters, &report)).transpose()?;
                 counted
                     .filter(|report| report.verdict() == Verdict::Violation)
-                    .ok_or(Error::Unchecked(reason))
+                    .ok_or(Error::Unchecked(reason.into()))
             }
             (Verdict::Pass, None, Some(input)) => {
                 let fenced = self.after(report.elapsed()).model(Model::FencingLock).check_numbered(input)?;
@@ -574,11 +575,16 @@ impl Checker {
                 Some(level) if guarantee.consistency_level().is_none() => {
                     Error::NotTransactions { level, model }
                 }
-                _ => Error::Guarantee(format!(
-                    "{} does not apply to the `{model}` model\nhint: it applies to: {}",
-                    guarantee.title(model),
-                    guarantee.models().map(Model::name).collect::<Vec<_>>().join(", ")
-                )),
+                _ => Error::Guarantee(
+                    Diagnostic::new(format!(
+                        "{} does not apply to the `{model}` model",
+                        guarantee.title(model)
+                    ))
+                    .with_hint(format!(
+                        "it applies to: {}",
+                        guarantee.models().map(Model::name).collect::<Vec<_>>().join(", ")
+                    )),
+                ),
             });
         }
         let options = CheckOptions::new(model);
@@ -602,7 +608,7 @@ impl Checker {
     /// Returns the chosen model, or infers one.
     pub(crate) fn resolve_model(&self, parsed: &Parsed) -> Result<Model, Error> {
         if self.is_raw(&parsed.history) {
-            return Err(Error::Model("this history must be checked as a file".to_owned()));
+            return Err(Error::Model("this history must be checked as a file".into()));
         }
         self.model_for(parsed, &parsed.history.examples())
     }
@@ -621,8 +627,9 @@ impl Checker {
     }
 
     pub(super) fn validate_initial(&self, model: Model) -> Result<(), Error> {
-        self.initial_problem(model)
-            .map_or(Ok(()), |(problem, hint)| Err(Error::InvalidInitial(format!("{problem}\nhint: {hint}"))))
+        self.initial_problem(model).map_or(Ok(()), |(problem, hint)| {
+            Err(Error::InvalidInitial(Diagnostic::new(problem).with_hint(hint)))
+        })
     }
 
     /// Returns an error message and a hint if the initial value does not suit the model.

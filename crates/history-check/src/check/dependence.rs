@@ -13,9 +13,9 @@ use anachron_checker::CheckOptions;
 use anachron_formats::Ambiguities;
 use anachron_history::History;
 use anachron_report::notice::{Level, Notice};
+use anachron_vocabulary::Diagnostic;
 use serde_json::json;
 
-use super::account::join_hints;
 use super::{Error, OperationId, Setting, Syntax, Verdict};
 
 /// The assumptions on which a verdict depends. It is empty if all readings agree.
@@ -135,7 +135,11 @@ impl Dependence {
     /// Fails if there is a doubt that a strict check rejects.
     pub(super) fn require_no_warning(&self) -> Result<(), Error> {
         let warning = self.notices.iter().find(|notice| notice.level == Level::Warning);
-        warning.map_or(Ok(()), |warning| Err(Error::Unchecked(join_hints(warning, "\nhint: "))))
+        warning.map_or(Ok(()), |warning| {
+            Err(Error::Unchecked(
+                Diagnostic::new(&warning.text).with_hints(warning.hint.lines().map(str::to_owned)),
+            ))
+        })
     }
 
     /// Returns the words that continue a headline, which are empty if the verdict depends on no assumption.

@@ -6,6 +6,7 @@ use std::path::PathBuf;
 use anachron_checker::InvalidOperation;
 use anachron_checker::proof::Flaw;
 use anachron_history::Malformed;
+use anachron_vocabulary::Diagnostic;
 
 use super::{IsolationLevel, Model, OperationId, ParseError};
 
@@ -37,10 +38,10 @@ pub enum Error {
     Unnamed(OperationId),
     /// No model was given, and the operations match none or several.
     #[error("cannot infer the model: {0}")]
-    UnknownModel(String),
+    UnknownModel(Diagnostic),
     /// The initial value is missing or does not suit the model.
     #[error("{0}")]
-    InvalidInitial(String),
+    InvalidInitial(Diagnostic),
     /// The model does not support an operation, its argument or its result.
     #[error(transparent)]
     Unsupported(#[from] InvalidOperation),
@@ -54,7 +55,7 @@ pub enum Error {
     },
     /// The expected guarantee is not defined for the model or for this history.
     #[error("{0}")]
-    Guarantee(String),
+    Guarantee(Diagnostic),
     /// The verifier rejected a certificate that the checker produced. This is a bug in Anachron.
     #[error("the certificate for {key:?} is invalid: {flaw}")]
     InvalidCertificate {
@@ -65,10 +66,10 @@ pub enum Error {
     },
     /// The history has no violation of its model, but it has a result that the model does not check and that may be wrong.
     #[error("{0}")]
-    Unchecked(String),
+    Unchecked(Diagnostic),
     /// A custom model failed, or the `etcd`, `watch` or custom model cannot check this history with these settings.
     #[error("{0}")]
-    Model(String),
+    Model(Diagnostic),
 }
 
 impl From<ParseError> for Error {

@@ -19,7 +19,7 @@ use anachron_checker::{Model, queue_or_stack, writes_add_elements};
 use anachron_formats::Parsed;
 use anachron_history::{History, Record};
 use anachron_sorted::SortedSet;
-use anachron_vocabulary::{Operation, Outcome, Reply, Step, Value};
+use anachron_vocabulary::{Diagnostic, Operation, Outcome, Reply, Step, Value};
 
 use super::{Setting, Syntax};
 
@@ -30,7 +30,7 @@ pub(crate) fn infer_model(
     examples: &[&Record],
     has_initial: bool,
     syntax: Syntax,
-) -> Result<Model, String> {
+) -> Result<Model, Diagnostic> {
     let (model_setting, initial_setting) =
         (|name| syntax.quote(Setting::Model, name), |value| syntax.quote(Setting::Initial, value));
     let history = &parsed.history;
@@ -38,11 +38,7 @@ pub(crate) fn infer_model(
         return Ok(Model::KeyValue);
     }
     if is_unique_ids_test(history) {
-        return Err(format!(
-            "the history comes from the `unique-ids` workload, which records each generated ID as a `dequeue`\n\
-             hint: pass `--names generate=dequeue` to check that the IDs are unique, or {} if this is a queue",
-            model_setting("queue")
-        ));
+        return Err(Diagnostic::new("the history comes from the `unique-ids` workload, which records each generated ID as a `dequeue`").with_hint(format!("pass `--names generate=dequeue` to check that the IDs are unique, or {} if this is a queue", model_setting("queue"))));
     }
     if let Some(result) = lock_model(history, syntax) {
         return result;
@@ -50,12 +46,9 @@ pub(crate) fn infer_model(
     let kinds = distinct_kinds(examples);
     if let Some(model) = multi_key_model(&kinds) {
         if model == Model::Transactions && uses_keys_as_sets(history) {
-            return Err(format!(
-                "the transactions write single elements but read entire collections, and sets in transactions are \
-                        not supported\nhint: record the writes as appends if reads return the elements in order, or pass \
-                        {} to check the keys as registers",
-                model_setting("transactions")
-            ));
+            return Err(Diagnostic::new("the transactions write single elements but read entire collections, and sets in transactions are \
+                        not supported").with_hint(format!("record the writes as appends if reads return the elements in order, or pass \
+                        {} to check the keys as registers", model_setting("transactions"))));
         }
         return Ok(model);
     }
@@ -63,13 +56,13 @@ pub(crate) fn infer_model(
         return Ok(Model::Set);
     }
     if !has_initial && only_reads_collections(history) {
-        return Err(format!(
-            "the history contains only reads of collections\nhint: pass {} or {} to \
+        return Err(Diagnostic::new("the history contains only reads of collections").with_hint(format!(
+            "pass {} or {} to \
                     check them as registers, or choose a model with {}",
             initial_setting("VALUE"),
             initial_setting("any"),
             model_setting("")
-        ));
+        )));
     }
     let operations = || history.records.iter().map(|record| &record.operation);
     let supports_all = |model: Model| kinds.iter().all(|operation| model.supports(operation));
@@ -92,10 +85,8 @@ pub(crate) fn infer_model(
     candidates.first().copied().ok_or_else(|| {
         let names: SortedSet<&str> = operations().map(Operation::name).collect();
         let names: Vec<&str> = names.into_iter().collect();
-        format!(
-            "no model supports all of the operations ({})\nhint: pass {} to see which operation that model rejects",
-            names.join(", "), model_setting("<MODEL>")
-        )
+        Diagnostic::new(format!("no model supports all of the operations ({})", names.join(", ")))
+            .with_hint(format!("pass {} to see which operation that model rejects", model_setting("<MODEL>")))
     })
 }
 
@@ -157,7 +148,7 @@ pub(super) fn alternatives(history: &History, inferred: Model) -> Vec<Model> {
 }
 
 /// Infers the kind of lock. Returns `None` if the history is empty or has an operation that is not a lock operation.
-fn lock_model(history: &History, syntax: Syntax) -> Option<Result<Model, String>> {
+fn lock_model(history: &History, syntax: Syntax) -> Option<Result<Model, Diagnostic>> {
     let (mut owners, mut numeric_arguments, mut permits, mut tokens) = (false, false, false, false);
     for record in &history.records {
         match &record.operation {
@@ -176,15 +167,17 @@ fn lock_model(history: &History, syntax: Syntax) -> Option<Result<Model, String>
         Ok(Model::Semaphore)
     } else if numeric_arguments {
         let model = |name| syntax.quote(Setting::Model, name);
-        Err(format!(
-            "the argument of `acquire` could be a number of permits or an owner\nhint: for permits, pass `{} {}`\n\
-             hint: for owners, pass {} or {}\nhint: if only one client may hold the lock and any may release it, pass {}",
-            syntax.spell(Setting::Model, "semaphore"),
-            syntax.spell(Setting::Initial, "N"),
-            model("owned-lock"),
-            model("reentrant-lock"),
-            model("mutex")
-        ))
+        Err(Diagnostic::new("the argument of `acquire` could be a number of permits or an owner")
+            .with_hint(format!(
+                "for permits, pass `{} {}`",
+                syntax.spell(Setting::Model, "semaphore"),
+                syntax.spell(Setting::Initial, "N")
+            ))
+            .with_hint(format!("for owners, pass {} or {}", model("owned-lock"), model("reentrant-lock")))
+            .with_hint(format!(
+                "if only one client may hold the lock and any may release it, pass {}",
+                model("mutex")
+            )))
     } else if owners && !releases_granted_tokens(history) {
         Ok(Model::OwnedLock)
     } else if tokens {
@@ -327,7 +320,7 @@ mod tests {
 
     use super::*;
 
-    fn inferred(lines: &[&str]) -> Result<Model, String> {
+    fn inferred(lines: &[&str]) -> Result<Model, Diagnostic> {
         let line = |(number, line): (usize, &&str)| {
             format!("{{\"client\":{number},{line},\"call\":{number},\"return\":{}}}\n", number + 1)
         };

@@ -11,7 +11,7 @@ use anachron_formats::{Note, Parsed, members};
 use anachron_history::{History, Record, Timestamp};
 use anachron_sorted::SortedSet;
 use anachron_vocabulary::command::Command;
-use anachron_vocabulary::{ClientId, Key, Operation, Outcome, Reply, Value};
+use anachron_vocabulary::{ClientId, Diagnostic, Key, Operation, Outcome, Reply, Value};
 
 use super::checker::Initial;
 use super::{Checker, Error, Input, Model, Setting};
@@ -96,11 +96,14 @@ impl Checker {
         }
         // Weaker levels ignore real time, so they could order the initial write after other operations.
         if self.guarantee.is_some() || self.all_levels {
-            return Err(Error::InvalidInitial(format!(
-                "weaker levels cannot be checked with an initial value for each key\nhint: pass {} to infer the \
+            return Err(Error::InvalidInitial(
+                Diagnostic::new("weaker levels cannot be checked with an initial value for each key")
+                    .with_hint(format!(
+                        "pass {} to infer the \
                  values from the reads",
-                self.syntax.quote(Setting::Initial, "any")
-            )));
+                        self.syntax.quote(Setting::Initial, "any")
+                    )),
+            ));
         }
         write_first(&mut parsed.history, &entries, model);
         Ok(options)

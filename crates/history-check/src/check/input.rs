@@ -153,7 +153,7 @@ impl Input {
     #[allow(clippy::result_large_err)] // returned once per history
     pub fn merge(files: &[&[u8]], options: &ReadOptions) -> Result<Self, (usize, Error)> {
         // A mapping may give watches another name.
-        let is_raw = options.raw || options.names.to_string().contains("watch");
+        let is_raw = options.raw || options.names.names_watches();
         if !can_read_history(files.iter().map(|bytes| bytes.len()).sum())
             || !files.iter().all(|bytes| Self::can_parse(bytes, is_raw))
         {

@@ -14,6 +14,7 @@ use anachron_checker::levels::{LevelResults, State};
 use anachron_checker::{Budget, CheckOptions, GuaranteeResult, HistoryVerdict, Limit, partition};
 use anachron_formats::{Note, Parsed};
 use anachron_report::notice::Notice;
+use anachron_vocabulary::Diagnostic;
 
 use super::analysis::{
     Deadline, Isolation, IsolationOptions, Verification, check_levels_within, check_levels_without_search,
@@ -23,8 +24,8 @@ use super::dependence::Dependence;
 use super::hints::{Assumptions, Hints};
 use super::input::{Source, is_trivial};
 use super::{
-    AnomalyKind, Checker, Detail, Error, Guarantee, History, Input, IsolationLevel, Model, Pace, Phase,
-    Report, VerdictKind, caveats, equal_timestamps, readings,
+    Checker, Detail, Error, Guarantee, History, Input, IsolationLevel, Model, Pace, Phase, Report,
+    VerdictKind, caveats, equal_timestamps, readings,
 };
 
 /// The stack size of the checking thread. Some searches recurse, so it matches that of a main thread on Linux and macOS.
@@ -209,9 +210,10 @@ impl Task {
             return Ok(answer);
         }
         let (title, reason) = (guarantee.title(options.model), result.evidence.join(" "));
-        Err(Error::Guarantee(format!(
-            "{title} is not defined for the history: {reason}\nhint: use only reads, and writes of unique values"
-        )))
+        Err(Error::Guarantee(
+            Diagnostic::new(format!("{title} is not defined for the history: {reason}"))
+                .with_hint("use only reads, and writes of unique values"),
+        ))
     }
 
     fn isolation_options(&self) -> IsolationOptions {
@@ -343,10 +345,7 @@ impl Task {
             // Looking for a better argument repeats the search, and a large counterexample would not yield one.
             let is_large =
                 verdict.violation().is_some_and(|(_, found)| found.operations.len() > SMALL_HISTORY);
-            // A count of writes has that kind too, but its own title.
-            let known = known
-                .filter(|explanation| is_large || explanation.title() != AnomalyKind::NoOrder.title())
-                .cloned();
+            let known = known.filter(|explanation| is_large || explanation.names_anomaly()).cloned();
             known.or_else(|| explain_first_within(history, &self.options, verdict, budget))
         });
         let has_ids = self.parsed.notes.contains(&Note::UniqueIds);

@@ -18,7 +18,7 @@ use anachron_history::stores::etcd::Request;
 use anachron_history::stores::watch::WatchHistory;
 use anachron_report::notice::Notice;
 use anachron_sorted::SortedMap;
-use anachron_vocabulary::{Key, Outcome};
+use anachron_vocabulary::{Diagnostic, Key, Outcome};
 pub(super) use etcd_report::read_etcd_report;
 
 use super::analysis::Deadline;
@@ -31,7 +31,7 @@ use crate::stream::memory::raw_search_bytes;
 type Checked = (SubhistoryVerdict, Option<Explained>);
 
 fn invalid(error: &InvalidRaw) -> Error {
-    Error::Model(error.to_string())
+    Error::Model(error.to_string().into())
 }
 
 impl Checker {
@@ -68,7 +68,7 @@ impl Checker {
             }
             (RawModel::Custom, Some(path)) => python::check(path, history, &deadline, &mut unread)?,
             (RawModel::Custom, None) => {
-                return Err(Error::Model("this history needs a model file".to_owned()));
+                return Err(Error::Model("this history needs a model file".into()));
             }
         };
         let mut explanations = SortedMap::new();
@@ -86,9 +86,12 @@ impl Checker {
         if !unread.is_empty() {
             if self.read_options.strict {
                 let (names, hint) = (unread.join("`, `"), strict_hint(&unread));
-                return Err(Error::Model(format!(
-                    "the model never read `{names}`, and every field must be used or declared as ignored\nhint: {hint}"
-                )));
+                return Err(Error::Model(
+                    Diagnostic::new(format!(
+                        "the model never read `{names}`, and every field must be used or declared as ignored"
+                    ))
+                    .with_hint(hint),
+                ));
             }
             parsed.notes.push(Note::NotRead(unread));
         }
@@ -100,9 +103,10 @@ impl Checker {
         let name = model.name();
         let reject = |setting| {
             let setting = self.syntax.quote(setting, "");
-            Err(Error::Model(format!(
-                "this value of {setting} cannot be used with the `{name}` model\nhint: remove {setting}"
-            )))
+            Err(Error::Model(
+                Diagnostic::new(format!("this value of {setting} cannot be used with the `{name}` model"))
+                    .with_hint(format!("remove {setting}")),
+            ))
         };
         match (&self.initial, model) {
             (None, _)
@@ -140,19 +144,18 @@ impl Report {
 }
 
 fn check_etcd(history: &History, budget: &mut Budget<'_>) -> Result<Checked, Error> {
-    const HINT: &str = "hint: pass the report's directory, which has the requests of all clients";
+    const HINT: &str = "pass the report's directory, which has the requests of all clients";
     let decoded = etcd::decode(history).map_err(|error| invalid(&error))?;
     let etcd = Etcd::new(history, &decoded);
     let has_requests = decoded.operations.iter().any(|(request, _)| *request != Request::Watch);
     if !(has_requests && etcd.starts_empty()) && etcd.contradiction().is_none() {
         return Err(Error::Model(if has_requests {
-            format!(
-                "the history lacks the first revisions, but the `etcd` model starts with an empty store\n{HINT}"
+            Diagnostic::new(
+                "the history lacks the first revisions, but the `etcd` model starts with an empty store",
             )
+            .with_hint(HINT)
         } else {
-            format!(
-                "the watches agree with each other, but their `Events` cannot be checked without the requests\n{HINT}"
-            )
+            Diagnostic::new("the watches agree with each other, but their `Events` cannot be checked without the requests").with_hint(HINT)
         }));
     }
     let ids: Vec<_> = history.iter().map(|(id, _)| id).collect();

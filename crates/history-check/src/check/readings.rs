@@ -24,9 +24,8 @@ pub(super) fn explain_duplicate_id(history: &History, explanation: Explanation) 
         )
     };
     let sentences = [generated(first), generated(second), "Every generated ID must be unique.".to_owned()];
-    Explanation {
-        headline: format!("Duplicate ID: the ID {id} was generated twice"),
-        sentences: sentences.map(|text| Sentence { facts: Vec::new(), text }).into(),
-        ..explanation
-    }
+    let mut explanation =
+        explanation.with_title("Duplicate ID").with_summary(format!("the ID {id} was generated twice"));
+    explanation.sentences = sentences.map(|text| Sentence { facts: Vec::new(), text }).into();
+    explanation
 }

@@ -261,7 +261,7 @@ impl Report {
     /// Returns caveats: how the input was interpreted, what the verdict depends on, and which phases ran out of time.
     pub fn notes(&self) -> &[String] {
         self.note_texts.get_or_init(|| {
-            self.notes.iter().chain(&self.dependence.notices).map(|notice| join_hints(notice, "; ")).collect()
+            self.notes.iter().chain(&self.dependence.notices).map(|notice| join_hints(notice)).collect()
         })
     }
 
@@ -326,7 +326,8 @@ impl Report {
             options: &self.task.options,
             judgement: self.findings.verdict.as_deref().unwrap_or(fallback),
             explanation: self.findings.explanation.as_ref(),
-            beside: &[],
+            responses: None,
+            run_failures: &[],
         }
     }
 

@@ -18,7 +18,7 @@ use anachron_checker::{Budget, CheckOptions, GuaranteeResult, HistoryVerdict, Li
 use anachron_formats::{Note, Parsed};
 use anachron_history::{Names, Record};
 use anachron_report::notice::Notice;
-use anachron_vocabulary::{Key, Operation, Outcome, Reply, Step};
+use anachron_vocabulary::{Diagnostic, Key, Operation, Outcome, Reply, Step};
 
 use super::analysis::Deadline;
 use super::pipeline::Task;
@@ -116,10 +116,13 @@ fn needs_real_time(level: Level) -> bool {
 
 /// Returns the error for a `subject` that a history without times cannot have.
 pub(super) fn missing_times(subject: &str) -> Error {
-    Error::Guarantee(format!(
-        "{subject} needs real time, but the history has only each process's order\nhint: give every operation its start and \
-         end, as in `W(x)1 @0-5`, or in the fields `call` and `return`"
-    ))
+    Error::Guarantee(
+        Diagnostic::new(format!("{subject} needs real time, but the history has only each process's order"))
+            .with_hint(
+                "give every operation its start and \
+         end, as in `W(x)1 @0-5`, or in the fields `call` and `return`",
+            ),
+    )
 }
 
 impl Task {
@@ -197,15 +200,17 @@ impl Checker {
         let title = guarantee.title(options.model);
         if options.model == Model::Transactions {
             let model = self.syntax.quote(Setting::Model, "");
-            return Err(Error::Model(format!(
-                "transactions in textbook notation need intervals\nhint: omit {model}"
-            )));
+            return Err(Error::Model(
+                Diagnostic::new("transactions in textbook notation need intervals")
+                    .with_hint(format!("omit {model}")),
+            ));
         }
         if options.any_initial {
             let [any, zero] = ["any", "0"].map(|value| self.syntax.quote(Setting::Initial, value));
-            return Err(Error::InvalidInitial(format!(
-                "{any} needs real time\nhint: pass the initial value, for example {zero}"
-            )));
+            return Err(Error::InvalidInitial(
+                Diagnostic::new(format!("{any} needs real time"))
+                    .with_hint(format!("pass the initial value, for example {zero}")),
+            ));
         }
         let level = guarantee.consistency_level().filter(|&level| !needs_real_time(level));
         let level = level.ok_or_else(|| missing_times(&format!("`{guarantee}`")))?;
@@ -221,10 +226,13 @@ impl Checker {
         };
         let answers = question.answer_all(Some(level), self.all_levels)?;
         if let Some(result) = answers.get(level).filter(|result| result.state == State::NotDefined) {
-            return Err(Error::Guarantee(format!(
-                "{title} is not defined for the history: {}\nhint: use only reads, and writes of unique values",
-                result.evidence.join(" ")
-            )));
+            return Err(Error::Guarantee(
+                Diagnostic::new(format!(
+                    "{title} is not defined for the history: {}",
+                    result.evidence.join(" ")
+                ))
+                .with_hint("use only reads, and writes of unique values"),
+            ));
         }
         let checker = self.clone().expect(guarantee);
         let task = Task { checker, parsed, options, deadline, is_excerpt: false, source: None };
@@ -293,9 +301,8 @@ impl Checker {
                 }
             {
                 return Err(Error::Unchecked(
-                    "a process starts an operation at the time at which its previous one ends, so the two would count as \
-                     concurrent\nhint: leave a gap between each process's intervals, as in `W(x)1 @0-4 R(x)1 @5-9`"
-                        .to_owned(),
+                    Diagnostic::new("a process starts an operation at the time at which its previous one ends, so the two would count as \
+                     concurrent").with_hint("leave a gap between each process's intervals, as in `W(x)1 @0-4 R(x)1 @5-9`"),
                 ));
             }
             if !self.all_levels && !options.any_initial {

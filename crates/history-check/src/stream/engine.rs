@@ -11,7 +11,7 @@ use anachron_checker::stream::{
 use anachron_checker::{Budget, CheckOptions};
 use anachron_formats::{LineReader, ParsedLine};
 use anachron_report::number::count;
-use anachron_vocabulary::{Key, Operation, Outcome};
+use anachron_vocabulary::{Diagnostic, Key, Operation, Outcome};
 
 use super::LineError;
 use super::failed::{FailedOperation, RecentFailures};
@@ -247,8 +247,9 @@ impl Engine {
         if let ParsedLine::Operation { operation: Operation::Drain | Operation::Peek, .. }
         | ParsedLine::Called { operation: Operation::Drain | Operation::Peek, .. } = &parsed
         {
-            let message = "`drain` and `peek` cannot be checked incrementally\nhint: save the history to a file and run `anachron check FILE`";
-            return Err(EngineError::NotIncremental(LineError::new(line, message.to_owned())));
+            let message = Diagnostic::new("`drain` and `peek` cannot be checked incrementally")
+                .with_hint("save the history to a file and run `anachron check FILE`");
+            return Err(EngineError::NotIncremental(LineError::new(line, message)));
         }
         let watermark = self.online.watermark();
         let (record, time) = match parsed {
@@ -299,9 +300,10 @@ impl Engine {
                 let key = self.keys.find(&key);
                 if let (Outcome::Ok(_), Some(end)) = (&outcome, end) {
                     if end < watermark {
-                        let message = format!(
-                            "return at {end} is out of order: an event at {watermark} was logged earlier\nhint: a stream with separate call and return events must be sorted by time"
-                        );
+                        let message = Diagnostic::new(format!(
+                            "return at {end} is out of order: an event at {watermark} was logged earlier"
+                        ))
+                        .with_hint("a stream with separate call and return events must be sorted by time");
                         return Err(EngineError::OutOfOrder(LineError::new(line, message)));
                     }
                     self.has_success = true;
@@ -340,14 +342,13 @@ impl Engine {
         match reason {
             InputError::Late(watermark) => {
                 let (lag, setting) = (count(self.lag as u64, "line"), self.syntax.quote(Setting::Lag, ""));
-                let message = format!(
-                    "operation called at {call} is out of order: one called at {watermark} was logged more than {lag} earlier\nhint: increase {setting}, or check the history as a file, which may be in any order"
-                );
+                let message = Diagnostic::new(format!("operation called at {call} is out of order: one called at {watermark} was logged more than {lag} earlier")).with_hint(format!("increase {setting}, or check the history as a file, which may be in any order"));
                 EngineError::OutOfOrder(LineError::new(line, message))
             }
             InputError::Wrong(_) => {
                 let setting = self.syntax.quote(Setting::Model, "");
-                let message = format!("{reason}\nhint: choose another model with {setting}");
+                let message = Diagnostic::new(reason.to_string())
+                    .with_hint(format!("choose another model with {setting}"));
                 EngineError::Unsupported(LineError::new(line, message))
             }
         }

@@ -4,6 +4,7 @@ use std::collections::VecDeque;
 use std::io::BufRead as _;
 
 use anachron_formats::{LineReader, ParseError, ParsedLine};
+use anachron_vocabulary::Diagnostic;
 
 use super::memory::Footprint;
 use super::{LineError, json_lines_options};
@@ -101,7 +102,7 @@ impl LineParser {
 
     fn refuse(&mut self, problem: &str) -> LineError {
         let memory = self.syntax.quote(Setting::Memory, "");
-        let message = format!("{problem}\nhint: a larger {memory} allows longer lines");
+        let message = Diagnostic::new(problem).with_hint(format!("a larger {memory} allows longer lines"));
         self.oversized.insert(LineError::new(self.reader.lines() + 1, message)).clone()
     }
 
@@ -112,7 +113,5 @@ impl LineParser {
 }
 
 pub(super) fn syntax_error(line: u64, error: &ParseError) -> LineError {
-    let column = error.column as u64;
-    let hint = error.note.as_ref().map_or(String::new(), |note| format!("\nhint: {note}"));
-    LineError { line, column, message: format!("expected {}, found {}{hint}", error.expected, error.found) }
+    LineError { line, column: error.column as u64, diagnostic: error.diagnostic() }
 }

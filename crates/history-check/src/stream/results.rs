@@ -5,6 +5,7 @@ use std::{fmt, io};
 use anachron_report::notice::{Account, Notice, Shown};
 use anachron_report::number::{count, thousands};
 use anachron_report::text::paragraph;
+use anachron_vocabulary::Diagnostic;
 
 use crate::check::account::{history_account, verdict_notice};
 use crate::check::ignored::IgnoredFields;
@@ -252,19 +253,19 @@ pub enum Error {
 
 /// A line that is malformed, unsupported or out of order.
 #[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
-#[error("line {line}, column {column}: {message}")]
+#[error("line {line}, column {column}: {diagnostic}")]
 #[non_exhaustive]
 pub struct LineError {
     /// The line number, starting at 1.
     pub line: u64,
     /// The column in characters, starting at 1.
     pub column: u64,
-    /// The problem. It may continue with a line that starts with `hint:`.
-    pub message: String,
+    /// The problem, and any hints.
+    pub diagnostic: Diagnostic,
 }
 
 impl LineError {
-    pub(super) fn new(line: u64, message: String) -> Self {
-        Self { line, column: 1, message }
+    pub(super) fn new(line: u64, diagnostic: impl Into<Diagnostic>) -> Self {
+        Self { line, column: 1, diagnostic: diagnostic.into() }
     }
 }

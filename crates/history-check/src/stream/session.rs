@@ -17,6 +17,7 @@ use anachron_budget::memory::can_read_history;
 use anachron_checker::CheckOptions;
 use anachron_checker::bulk::Prefilter;
 use anachron_formats::{Decoder, Note};
+use anachron_vocabulary::Diagnostic;
 
 use super::buffer::Buffer;
 use super::engine::{Engine, EngineError, FoundViolation, TimeBudget};
@@ -399,7 +400,7 @@ impl Session {
     fn start_engine(&mut self) {
         let buffer = self.buffer.as_ref().expect("the input is buffered until an engine or prefilter starts");
         let prefix = buffer.read(0, self.parsed_bytes).map_err(|error| error.to_string());
-        match prefix.and_then(|prefix| infer_options(&self.checker, &prefix)) {
+        match prefix.map_err(Diagnostic::from).and_then(|prefix| infer_options(&self.checker, &prefix)) {
             Ok(options) => {
                 self.new_engine(options.clone());
                 self.options = Some(options);

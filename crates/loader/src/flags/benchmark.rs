@@ -13,6 +13,7 @@
 
 use anachron_scenario::Change;
 use anachron_strategies::mode::Cluster;
+use anachron_vocabulary::Diagnostic;
 use serde_json::{Value as Json, json};
 
 use super::{Flags, change, duration_text, is_lock_model, micros, possible_modes};
@@ -47,9 +48,8 @@ pub(super) fn changes(source: &Source, flags: &Flags, duration: u64) -> Result<V
     let groups: Vec<_> = groups.filter(|(_, group)| group["workload"].is_object()).collect();
     if groups.is_empty() {
         return Err(Error::Flag(
-            "`--benchmark` does not apply to scripted clients\n\
-             hint: for a random workload, omit the scenario and pass `--strategy`"
-                .to_owned(),
+            Diagnostic::new("`--benchmark` does not apply to scripted clients")
+                .with_hint("for a random workload, omit the scenario and pass `--strategy`"),
         ));
     }
 

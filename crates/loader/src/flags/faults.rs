@@ -4,6 +4,7 @@ use anachron_environment::{Assumption, FAULTS, FaultType, Scope, TargetType};
 use anachron_scenario::Change;
 use anachron_strategies::Mode;
 use anachron_strategies::mode::{Clocks, Crashes};
+use anachron_vocabulary::Diagnostic;
 use serde_json::{Value as Json, json};
 
 use super::{change, duration_text, normalize, timeouts};
@@ -81,9 +82,10 @@ pub(super) fn names(typed: &[String]) -> Result<Vec<String>, Error> {
     let with_types = || names.iter().filter_map(|name| name.split_once(':'));
     for (fault, messages) in with_types() {
         if with_types().any(|(other, other_messages)| other == fault && other_messages != messages) {
-            return Err(Error::Flag(format!(
-                "`{fault}` can delay only one type of message\nhint: run one sweep for each type"
-            )));
+            return Err(Error::Flag(
+                Diagnostic::new(format!("`{fault}` can delay only one type of message"))
+                    .with_hint("run one sweep for each type"),
+            ));
         }
     }
     Ok(names)
@@ -93,21 +95,17 @@ fn resolve(typed: &str) -> Result<String, Error> {
     let name = normalize(typed);
     match Request::parse(typed) {
         Some(request) if request.needs_messages() && request.messages.is_none_or(str::is_empty) => {
-            Err(Error::Flag(format!(
-                "the fault `{name}` needs a type of message\nhint: for example, `slow-messages:AppendEntries` for Raft"
-            )))
+            Err(Error::Flag(
+                Diagnostic::new(format!("the fault `{name}` needs a type of message"))
+                    .with_hint("for example, `slow-messages:AppendEntries` for Raft"),
+            ))
         }
         Some(request) => Ok(request.name()),
         None if name == NONE || name == ALL => Ok(name),
         None => {
             let known: Vec<&str> =
                 FAULTS.iter().map(|fault_type| fault_type.name).chain([ALL, NONE]).collect();
-            Err(Error::Flag(format!(
-                "unknown fault `{name}`{}\nhint: the faults are {}\n\
-                 hint: some can target the leader or clients, as in `leader-crash` or `client-pause`; see `anachron list faults`",
-                did_you_mean(&name, &known),
-                known.join(", ")
-            )))
+            Err(Error::Flag(Diagnostic::new(format!("unknown fault `{name}`")).with_hints(did_you_mean(&name, &known)).with_hint(format!("the faults are {}", known.join(", "))).with_hint("some can target the leader or clients, as in `leader-crash` or `client-pause`; see `anachron list faults`")))
         }
     }
 }

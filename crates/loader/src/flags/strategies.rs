@@ -6,6 +6,7 @@ use anachron_strategies::description::Purpose;
 use anachron_strategies::mode::Cluster;
 use anachron_strategies::names::typical_mode;
 use anachron_strategies::{Mode, StrategyEntry, modes_in, names};
+use anachron_vocabulary::Diagnostic;
 use serde_json::{Value as Json, json};
 
 use super::normalize;
@@ -74,17 +75,20 @@ fn expand(table: &[StrategyEntry], typed: &[String]) -> Vec<String> {
 fn unknown(table: &[StrategyEntry], name: &str) -> Error {
     if name == crate::PROGRAM_STRATEGY {
         return Error::Flag(
-            "the strategy `program` needs a node program\nhint: specify it with `--bin`".to_owned(),
+            Diagnostic::new("the strategy `program` needs a node program")
+                .with_hint("specify it with `--bin`"),
         );
     }
     let mut known: Vec<&str> = table.iter().map(|entry| entry.name).collect();
     let strategies = known.join(", ");
     known.extend(modes_in(table).map(|(_, mode)| mode.name));
     known.extend(names::ALIASES.iter().flat_map(|(aliases, _)| *aliases));
-    Error::Flag(format!(
-        "unknown strategy `{name}`{}\nhint: the strategies are {strategies}\nhint: a mode is also accepted; run `anachron list --modes` to see them",
-        did_you_mean(name, &known),
-    ))
+    Error::Flag(
+        Diagnostic::new(format!("unknown strategy `{name}`"))
+            .with_hints(did_you_mean(name, &known))
+            .with_hint(format!("the strategies are {strategies}"))
+            .with_hint("a mode is also accepted; run `anachron list --modes` to see them"),
+    )
 }
 
 /// Returns the first variant of a timed scenario's `file` that has this name for its strategy, which it may give options.

@@ -87,7 +87,7 @@ mod script;
 
 use std::fmt;
 
-use anachron_vocabulary::NodeId;
+use anachron_vocabulary::{Diagnostic, NodeId};
 
 use crate::{Answer, Position, Replica, RequestId};
 use cluster::Cluster;
@@ -145,7 +145,11 @@ impl<R: Replica> Driver<R> {
                 Command::parse(line, &mut self.cluster.names).and_then(|command| self.execute(command));
             if let Err(problem) = result {
                 self.cluster.take_output();
-                return Err(DriverError { line: self.line_number, command: line.to_owned(), problem });
+                return Err(DriverError {
+                    line: self.line_number,
+                    command: line.to_owned(),
+                    problem: problem.to_string(),
+                });
             }
         }
         Ok(self.cluster.take_output())
@@ -182,17 +186,21 @@ impl<R: Replica> Driver<R> {
         &self.cluster.answers
     }
 
-    fn execute(&mut self, command: Command) -> Result<(), String> {
+    fn execute(&mut self, command: Command) -> Result<(), Diagnostic> {
         let cluster = &mut self.cluster;
         for node in command.nodes() {
             if usize::from(node.0) >= cluster.machines.len() {
-                return Err(format!("node {node} not found: the last node is n{}", cluster.machines.len()));
+                return Err(
+                    format!("node {node} not found: the last node is n{}", cluster.machines.len()).into()
+                );
             }
         }
         match command {
             Command::Boot(nodes) => match nodes {
                 Nodes::All => cluster.node_ids().filter(|&node| !cluster.is_up(node)).collect::<Vec<_>>(),
-                Nodes::One(node) if cluster.is_up(node) => return Err(format!("{node} is already running")),
+                Nodes::One(node) if cluster.is_up(node) => {
+                    return Err(format!("{node} is already running").into());
+                }
                 Nodes::One(node) => vec![node],
             }
             .into_iter()
@@ -202,9 +210,12 @@ impl<R: Replica> Driver<R> {
             Command::DeliverAll => {
                 for deliveries in 0.. {
                     if deliveries == MAX_DELIVERIES {
-                        return Err(format!(
-                            "messages are still in flight after {MAX_DELIVERIES} deliveries\nhint: deliver \
-                             messages on one link at a time"
+                        return Err(Diagnostic::new(format!(
+                            "messages are still in flight after {MAX_DELIVERIES} deliveries"
+                        ))
+                        .with_hint(
+                            "deliver \
+                             messages on one link at a time",
                         ));
                     }
                     if !cluster.deliver_oldest() {

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use anachron_vocabulary::{ClientId, Interactive, NodeId, Operation, Step, Value};
+use anachron_vocabulary::{ClientId, Diagnostic, Interactive, NodeId, Operation, Step, Value};
 
 use crate::{Names, OperatorCommand, Request, RequestId};
 
@@ -80,7 +80,7 @@ pub(super) enum Command {
 
 impl Command {
     /// Parses one line, adding new object names to `names`.
-    pub(super) fn parse(line: &str, names: &mut Names) -> Result<Self, String> {
+    pub(super) fn parse(line: &str, names: &mut Names) -> Result<Self, Diagnostic> {
         let words = split_words(line)?;
         let words: Vec<&str> = words.iter().map(String::as_str).collect();
         Ok(match *words.as_slice() {
@@ -147,12 +147,16 @@ impl Command {
             ["show", "everything"] => Self::Show(Verbosity::Everything),
             ["show", "answers"] => Self::Show(Verbosity::Answers),
             [first, ..] if COMMANDS.split(", ").any(|known| known == first) => {
-                return Err(format!(
-                    "invalid arguments for `{first}`\nhint: see the command table in the documentation of \
-                     `crate::driver`"
+                return Err(Diagnostic::new(format!("invalid arguments for `{first}`")).with_hint(
+                    "see the command table in the documentation of \
+                     `crate::driver`",
                 ));
             }
-            _ => return Err(format!("unknown command\nhint: valid commands are {COMMANDS}")),
+            _ => {
+                return Err(
+                    Diagnostic::new("unknown command").with_hint(format!("valid commands are {COMMANDS}"))
+                );
+            }
         })
     }
 
@@ -210,43 +214,46 @@ fn parse_id(word: &str, letter: char) -> Option<u32> {
     word.strip_prefix(letter)?.parse::<u32>().ok()?.checked_sub(1)
 }
 
-fn parse_node(word: &str) -> Result<NodeId, String> {
-    parse_id(word, 'n')
-        .and_then(|index| u16::try_from(index).ok())
-        .map(NodeId)
-        .ok_or_else(|| format!("invalid node `{word}`\nhint: nodes are named n1, n2, …"))
+fn parse_node(word: &str) -> Result<NodeId, Diagnostic> {
+    parse_id(word, 'n').and_then(|index| u16::try_from(index).ok()).map(NodeId).ok_or_else(|| {
+        Diagnostic::new(format!("invalid node `{word}`")).with_hint("nodes are named n1, n2, …")
+    })
 }
 
-fn parse_nodes(word: &str) -> Result<Nodes, String> {
+fn parse_nodes(word: &str) -> Result<Nodes, Diagnostic> {
     if word == "all" { Ok(Nodes::All) } else { parse_node(word).map(Nodes::One) }
 }
 
-fn parse_request_id(word: &str) -> Result<RequestId, String> {
+fn parse_request_id(word: &str) -> Result<RequestId, Diagnostic> {
     let parts = word.split_once('#');
     parts
         .and_then(|(client, serial)| {
             Some(RequestId { client: ClientId(parse_id(client, 'c')?), serial: serial.parse().ok()? })
         })
         .ok_or_else(|| {
-            format!("invalid request ID `{word}`\nhint: give the client and the sequence number, as in c1#1")
+            Diagnostic::new(format!("invalid request ID `{word}`"))
+                .with_hint("give the client and the sequence number, as in c1#1")
         })
 }
 
-fn parse_selection(rest: &[&str]) -> Result<Selection, String> {
+fn parse_selection(rest: &[&str]) -> Result<Selection, Diagnostic> {
     match rest {
         [] => Ok(Selection::At(0)),
         ["all"] => Ok(Selection::All),
         [index] => {
             index.parse::<usize>().ok().and_then(|index| index.checked_sub(1)).map(Selection::At).ok_or_else(
-                || format!("invalid queue position `{index}`\nhint: the oldest message is at position 1"),
+                || {
+                    Diagnostic::new(format!("invalid queue position `{index}`"))
+                        .with_hint("the oldest message is at position 1")
+                },
             )
         }
-        _ => Err("expected at most one queue position".to_owned()),
+        _ => Err("expected at most one queue position".into()),
     }
 }
 
 /// Parses an operation and returns it with the name of its object, or of its first object if it has several.
-fn parse_operation<'a>(words: &[&'a str]) -> Result<(&'a str, Operation), String> {
+fn parse_operation<'a>(words: &[&'a str]) -> Result<(&'a str, Operation), Diagnostic> {
     match *words {
         ["read", key] => Ok((key, Operation::Read)),
         ["write", key, new] => Ok((key, Operation::Write(parse_value(new)))),
@@ -278,12 +285,12 @@ fn parse_operation<'a>(words: &[&'a str]) -> Result<(&'a str, Operation), String
             let (snapshot, steps) = (parse_integer(snapshot)?, parse_steps(&words[2..])?);
             Ok((first, Operation::Interactive(Interactive::Commit { snapshot, steps })))
         }
-        _ => Err(format!("invalid operation\nhint: use {OPERATIONS}")),
+        _ => Err(Diagnostic::new("invalid operation").with_hint(format!("use {OPERATIONS}"))),
     }
 }
 
 /// Parses transaction steps such as `r x w y 1`.
-fn parse_steps(mut words: &[&str]) -> Result<Arc<[Step]>, String> {
+fn parse_steps(mut words: &[&str]) -> Result<Arc<[Step]>, Diagnostic> {
     let mut steps = Vec::new();
     while !words.is_empty() {
         let step;
@@ -291,10 +298,8 @@ fn parse_steps(mut words: &[&str]) -> Result<Arc<[Step]>, String> {
             ["r", name, ref rest @ ..] => (Step::Read(name.into()), rest),
             ["w", name, new, ref rest @ ..] => (Step::Write(name.into(), parse_value(new)), rest),
             _ => {
-                return Err(format!(
-                    "invalid transaction step `{}`\nhint: use `r x` or `w x 1`",
-                    words.join(" ")
-                ));
+                return Err(Diagnostic::new(format!("invalid transaction step `{}`", words.join(" ")))
+                    .with_hint("use `r x` or `w x 1`"));
             }
         };
         steps.push(step);
@@ -302,7 +307,7 @@ fn parse_steps(mut words: &[&str]) -> Result<Arc<[Step]>, String> {
     Ok(steps.into())
 }
 
-fn parse_operator_command(words: &[&str]) -> Result<OperatorCommand, String> {
+fn parse_operator_command(words: &[&str]) -> Result<OperatorCommand, Diagnostic> {
     Ok(match *words {
         ["promote"] => OperatorCommand::Promote,
         ["transfer", to] => OperatorCommand::TransferLeadership { to: parse_node(to)? },
@@ -313,7 +318,11 @@ fn parse_operator_command(words: &[&str]) -> Result<OperatorCommand, String> {
             let voters = voters.iter().map(|word| parse_node(word)).collect::<Result<_, _>>()?;
             OperatorCommand::SetVoters { voters }
         }
-        _ => return Err(format!("invalid operator command\nhint: use {OPERATOR_COMMANDS}")),
+        _ => {
+            return Err(
+                Diagnostic::new("invalid operator command").with_hint(format!("use {OPERATOR_COMMANDS}"))
+            );
+        }
     })
 }
 
@@ -327,16 +336,15 @@ fn parse_value(word: &str) -> Value {
     }
 }
 
-fn parse_integer(word: &str) -> Result<i64, String> {
-    word.parse().map_err(|_| format!("expected an integer, found `{word}`"))
+fn parse_integer(word: &str) -> Result<i64, Diagnostic> {
+    word.parse().map_err(|_| format!("expected an integer, found `{word}`").into())
 }
 
 /// Parses a signed duration into nanoseconds.
-fn parse_duration(word: &str) -> Result<i64, String> {
+fn parse_duration(word: &str) -> Result<i64, Diagnostic> {
     let invalid = || {
-        format!(
-            "invalid duration `{word}`\nhint: use a sign and a unit (ns, us, ms or s), as in +5ms or -5ms"
-        )
+        Diagnostic::new(format!("invalid duration `{word}`"))
+            .with_hint("use a sign and a unit (ns, us, ms or s), as in +5ms or -5ms")
     };
     let digits = word.trim_end_matches(char::is_alphabetic);
     let unit: i64 = match &word[digits.len()..] {
@@ -349,12 +357,10 @@ fn parse_duration(word: &str) -> Result<i64, String> {
     digits.parse::<i64>().ok().and_then(|count| count.checked_mul(unit)).ok_or_else(invalid)
 }
 
-fn parse_clock_advance(word: &str) -> Result<i64, String> {
+fn parse_clock_advance(word: &str) -> Result<i64, Diagnostic> {
     match parse_duration(word)? {
-        by if by < 0 => {
-            Err("a monotonic clock cannot move backwards\nhint: use `wall` to adjust the wall clock"
-                .to_owned())
-        }
+        by if by < 0 => Err(Diagnostic::new("a monotonic clock cannot move backwards")
+            .with_hint("use `wall` to adjust the wall clock")),
         by => Ok(by),
     }
 }

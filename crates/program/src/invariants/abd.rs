@@ -204,7 +204,7 @@ impl<'a> Checker<'a> {
             } else {
                 continue;
             };
-            return Some(Breach { rule, at: line.time, summary, details });
+            return Some(Breach { rule, at: line.time, node: Some(line.node), summary, details });
         }
         None
     }
@@ -259,7 +259,7 @@ impl<'a> Checker<'a> {
             details.extend(fresh.map(|fresh| format!("Write:    {}", describe(fresh))));
             (QUORUM, format!("{response}, but no majority stores that write or a later one"))
         };
-        Some(Breach { rule, at: end, summary, details })
+        Some(Breach { rule, at: end, node: None, summary, details })
     }
 }
 

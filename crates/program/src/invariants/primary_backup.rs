@@ -68,7 +68,13 @@ fn check_primaries(observations: &Observations<'_>) -> Option<Breach> {
             let mut details = observations.describe_step(line);
             details.push(format!("Earlier:  at {since}, {other} became the primary"));
             let summary = format!("{name} becomes the primary while {other} is still up and the primary");
-            return Some(Breach { rule: SINGLE_PRIMARY, at: line.time, summary, details });
+            return Some(Breach {
+                rule: SINGLE_PRIMARY,
+                at: line.time,
+                node: Some(line.node),
+                summary,
+                details,
+            });
         }
     }
     None
@@ -91,9 +97,10 @@ fn check_responses(observations: &Observations<'_>) -> Option<Breach> {
             let primary = state["primary"].as_str().unwrap_or("unknown");
             format!("State:    {node} has {value} for key {}, and its primary is {primary}", access.key)
         }));
+        let node = Some(*behind);
         let (response, behind) = (observations.describe(access), observations.name(*behind));
         let summary = format!("{response}, but {behind} is up and does not have that write");
-        return Some(Breach { rule: REPLICATION, at: end, summary, details });
+        return Some(Breach { rule: REPLICATION, at: end, node, summary, details });
     }
     None
 }

@@ -36,6 +36,8 @@ pub(super) struct Access<'a> {
 pub(super) struct Breach {
     pub(super) rule: Rule,
     pub(super) at: VirtualTime,
+    /// The node that broke it. A rule about a majority has none.
+    pub(super) node: Option<NodeId>,
     /// What happened, as a clause.
     pub(super) summary: String,
     pub(super) details: Vec<String>,

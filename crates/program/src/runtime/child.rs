@@ -5,6 +5,8 @@ use std::process::{Child, Command, ExitStatus};
 use std::sync::mpsc::{Sender, channel};
 use std::thread;
 
+use anachron_vocabulary::Diagnostic;
+
 /// The maximum number of unread lines that a channel should buffer.
 pub(crate) const MAX_BUFFERED_LINES: usize = 10_000;
 
@@ -88,8 +90,11 @@ pub(crate) fn is_out_of_files(error: &io::Error) -> bool {
 /// Spawns a thread that serves a pipe.
 pub(crate) fn spawn_thread<T: Send + 'static>(work: impl FnOnce() -> T + Send + 'static) -> io::Result<()> {
     thread::Builder::new().stack_size(STACK_BYTES).spawn(work).map(drop).map_err(|error| {
-        let hint = "hint: raise `ulimit -v` and `ulimit -u`, or lower `--threads`";
-        io::Error::new(io::ErrorKind::OutOfMemory, format!("cannot start a thread: {error}\n{hint}"))
+        let hint = "raise `ulimit -v` and `ulimit -u`, or lower `--threads`";
+        io::Error::new(
+            io::ErrorKind::OutOfMemory,
+            Diagnostic::new(format!("cannot start a thread: {error}")).with_hint(hint),
+        )
     })
 }
 

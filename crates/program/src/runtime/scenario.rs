@@ -17,7 +17,7 @@ use std::collections::BTreeSet;
 use anachron_environment::{Fault, Workload as ClientWorkload};
 use anachron_history::History;
 use anachron_scenario::{AfterTimeout, ClientPlan, Scenario, ScriptedOperation};
-use anachron_vocabulary::{Clause, Interactive, Key, Operation, Step, Value, VirtualTime};
+use anachron_vocabulary::{Clause, Diagnostic, Interactive, Key, Operation, Step, Value, VirtualTime};
 
 use crate::runtime::Workload;
 use crate::runtime::test::{MIN_QUIET_PERIOD, QUIET_PERIOD, is_update, update_ack_time};
@@ -71,15 +71,16 @@ fn encode_transactions(mut scenario: Scenario) -> Scenario {
 }
 
 /// Converts a plan to a transaction that is sent in one request.
-fn decode_transaction(workload: Workload, plan: &[Clause]) -> Result<Operation, String> {
+fn decode_transaction(workload: Workload, plan: &[Clause]) -> Result<Operation, Diagnostic> {
     let update = if workload == Workload::TxnListAppend { "append" } else { "w" };
     let steps = plan.iter().map(|clause| match (workload, clause) {
         (_, Clause::Take(step @ Step::Read(_)))
         | (Workload::TxnListAppend, Clause::Take(step @ Step::Append(..)))
         | (Workload::TxnRwRegister, Clause::Take(step @ Step::Write(..))) => Ok(step.clone()),
-        _ => Err(format!(
-            "the `{workload}` workload supports only the transaction steps `r` and `{update}`\nhint: select a matching workload with `-w`"
-        )),
+        _ => Err(Diagnostic::new(format!(
+            "the `{workload}` workload supports only the transaction steps `r` and `{update}`"
+        ))
+        .with_hint("select a matching workload with `-w`")),
     });
     Ok(Operation::Transaction(steps.collect::<Result<_, _>>()?))
 }
@@ -89,13 +90,14 @@ fn decode_transaction(workload: Workload, plan: &[Clause]) -> Result<Operation, 
 /// # Errors
 /// Fails if the scenario uses something that the workload does not support, or that would mislead its
 /// checker.
-pub(crate) fn from_file_form(workload: Workload, mut scenario: Scenario) -> Result<Scenario, String> {
+pub(crate) fn from_file_form(workload: Workload, mut scenario: Scenario) -> Result<Scenario, Diagnostic> {
     if scenario.model != workload.model() && Workload::for_model(scenario.model) != Some(workload) {
-        return Err(format!(
-            "the scenario uses the `{}` model, but the `{workload}` workload uses `{}`\nhint: select a matching workload with `-w`",
+        return Err(Diagnostic::new(format!(
+            "the scenario uses the `{}` model, but the `{workload}` workload uses `{}`",
             scenario.model,
             workload.model()
-        ));
+        ))
+        .with_hint("select a matching workload with `-w`"));
     }
     if workload.has_dedicated_checker() {
         scenario.clients.iter().try_for_each(|client| validate_client(workload, client))?;
@@ -113,66 +115,61 @@ pub(crate) fn from_file_form(workload: Workload, mut scenario: Scenario) -> Resu
         }
         if workload.encode_request(operation, key).is_none() {
             let name = operation.name();
-            return Err(format!(
-                "the `{workload}` workload does not support `{name}`\nhint: select a matching workload with `-w`"
-            ));
+            return Err(Diagnostic::new(format!("the `{workload}` workload does not support `{name}`"))
+                .with_hint("select a matching workload with `-w`"));
         }
         if workload.has_final_reads() && first != key {
             return Err(format!(
                 "the `{workload}` workload supports one key, but the scenario uses `{first}` and `{key}`"
-            ));
+            )
+            .into());
         }
         if let Operation::Increment(delta) = operation {
             headroom = headroom.saturating_sub_unsigned(delta.unsigned_abs());
             if headroom < 0 {
-                return Err("the sum of the scenario's increments may overflow a 64-bit integer".to_owned());
+                return Err("the sum of the scenario's increments may overflow a 64-bit integer".into());
             }
         }
         if workload == Workload::GCounter && matches!(operation, Operation::Increment(..0)) {
-            return Err(
-                "the `g-counter` workload does not support decrements\nhint: use `-w pn-counter`".to_owned()
-            );
+            return Err(Diagnostic::new("the `g-counter` workload does not support decrements")
+                .with_hint("use `-w pn-counter`"));
         }
     }
     Ok(scenario)
 }
 
 /// Rejects a client whose history the workload's checker could not interpret.
-fn validate_client(workload: Workload, client: &ClientPlan) -> Result<(), String> {
+fn validate_client(workload: Workload, client: &ClientPlan) -> Result<(), Diagnostic> {
     let name = &client.name;
     if let ClientWorkload::Generated(_) = client.workload {
-        return Err(format!(
-            "client `{name}` generates random operations, which the `{workload}` workload does not support\n\
-             hint: list the client's operations explicitly"
-        ));
+        return Err(Diagnostic::new(format!(
+            "client `{name}` generates random operations, which the `{workload}` workload does not support"
+        ))
+        .with_hint("list the client's operations explicitly"));
     }
     let resends = client.retry.attempts > 1 && client.retry.after_timeout != AfterTimeout::GiveUp;
     if resends && matches!(workload, Workload::GCounter | Workload::PnCounter | Workload::Kafka) {
-        return Err(format!(
-            "client `{name}` retries after a timeout, but `{workload}` nodes are not required to deduplicate requests\n\
-             hint: set `\"attempts\": 1` for this client"
-        ));
+        return Err(Diagnostic::new(format!("client `{name}` retries after a timeout, but `{workload}` nodes are not required to deduplicate requests")).with_hint("set `\"attempts\": 1` for this client"));
     }
     Ok(())
 }
 
 /// Decodes a scenario's queue operations into `kafka` operations. `keys` holds the key names from the file.
-fn decode_log_operations(keys: &[String], mut scenario: Scenario) -> Result<Scenario, String> {
+fn decode_log_operations(keys: &[String], mut scenario: Scenario) -> Result<Scenario, Diagnostic> {
     let mut sent = BTreeSet::new();
     for scripted in scripted_operations(&mut scenario) {
         let key = &*keys[scripted.key.index()];
         scripted.operation = if let Operation::Enqueue(message) = &scripted.operation {
             if !sent.insert((key, message.clone())) {
-                return Err(format!(
-                    "the message {message} is sent to log `{key}` twice\n\
-                     hint: use distinct values, because the checker identifies messages by value"
-                ));
+                return Err(Diagnostic::new(format!("the message {message} is sent to log `{key}` twice"))
+                    .with_hint("use distinct values, because the checker identifies messages by value"));
             }
             Operation::Enqueue(Value::from_iter([Value::from(key), message.clone()]))
         } else {
             let read = READS.iter().find(|(_, name)| *name == key).map(|(read, _)| read.clone());
             read.ok_or_else(|| {
-                format!("invalid key `{key}` for `dequeue` in the `kafka` workload\nhint: use `new`, `committed` or `all`")
+                Diagnostic::new(format!("invalid key `{key}` for `dequeue` in the `kafka` workload"))
+                    .with_hint("use `new`, `committed` or `all`")
             })?
         };
         scripted.key = Key(0);
@@ -255,6 +252,7 @@ mod tests {
         let error = |source, target| {
             from_file_form(target, to_file_form(source, test(source).scenario(3)))
                 .expect_err("the scenario is invalid")
+                .to_string()
         };
         assert!(error(Workload::GSet, Workload::GCounter).contains("uses the `set` model"));
         assert!(error(Workload::Echo, Workload::Broadcast).contains("does not support `contains`"));
@@ -266,7 +264,7 @@ mod tests {
         let error = |workload, change: &dyn Fn(&mut Scenario)| {
             let mut scenario = to_file_form(workload, test(workload).scenario(3));
             change(&mut scenario);
-            from_file_form(workload, scenario).expect_err("the scenario is invalid")
+            from_file_form(workload, scenario).expect_err("the scenario is invalid").to_string()
         };
         let replace_all = |operation: Operation| {
             move |scenario: &mut Scenario| {

@@ -110,7 +110,7 @@ pub(crate) struct Inner {
     pub(crate) now: VirtualTime,
     /// The types of the first messages that nodes sent to nodes and services.
     pub(crate) message_types: BTreeSet<String>,
-    pub(crate) start_error: Option<String>,
+    pub(crate) start_error: Option<anachron_vocabulary::Diagnostic>,
     /// Whether `start_error` is due to the machine rather than the program.
     pub(crate) lacks_virtual_time: bool,
     /// Whether a node has been killed for exceeding a limit. The other nodes run the same program, so they then
@@ -228,7 +228,7 @@ impl SharedState {
     }
 
     /// Returns the error message if the program could not be started.
-    pub(crate) fn start_error(&self) -> Option<String> {
+    pub(crate) fn start_error(&self) -> Option<anachron_vocabulary::Diagnostic> {
         self.lock().start_error.clone()
     }
 

@@ -22,6 +22,7 @@ use anachron_report::text::{paragraph, sanitize};
 use anachron_report::{Style, verdict};
 use anachron_run::Status;
 use anachron_sweep::in_tests::with_watchdog;
+use anachron_vocabulary::Diagnostic;
 
 use super::grades::{Failure, Grade, Grades};
 use super::{Case, Suite, SuiteError};
@@ -172,7 +173,7 @@ impl<'s> Grader<'s> {
 pub struct Grading<'g, 's> {
     grader: &'g Grader<'s>,
     /// The program, or the reason why the remaining cases fail without running.
-    program: Result<Program, String>,
+    program: Result<Program, Diagnostic>,
     interrupt: &'g AtomicBool,
     grades: Vec<Grade<'s>>,
     /// The first reason why a passing run's reported states could not be checked.
@@ -198,7 +199,7 @@ impl<'s> Grading<'_, 's> {
         let has_warned = self.unchecked_states.is_some();
         let failure = match self.program.clone() {
             Ok(program) => self.run_case(case, program)?,
-            Err(reason) => Some(self.failure(&reason)),
+            Err(reason) => Some(self.failure(reason)),
         };
         let unchecked_states = self.unchecked_states.clone().filter(|_| !has_warned);
         self.grades.push(Grade { suite, case, failure, unchecked_states });
@@ -242,7 +243,7 @@ impl<'s> Grading<'_, 's> {
             // Skip the remaining cases, each of which would also hang until the supervisor kills the node.
             if was_killed(&run) && run.shared_state.is_aborted() {
                 self.program =
-                    Err(format!("Not run: the program hangs at startup, as `{}` shows.", case.name));
+                    Err(format!("Not run: the program hangs at startup, as `{}` shows.", case.name).into());
             }
             // The timeout may have expired after the last seed ended.
             stop.store(false, Ordering::Relaxed);
@@ -250,7 +251,7 @@ impl<'s> Grading<'_, 's> {
         });
         let reason = match result {
             Ok(failure) => return Ok(failure),
-            Err(Error::Interrupted) if interrupt.load(Ordering::Relaxed) => INTERRUPTED.to_owned(),
+            Err(Error::Interrupted) if interrupt.load(Ordering::Relaxed) => INTERRUPTED.into(),
             Err(Error::Interrupted) => {
                 let reason = format!(
                     "The case was stopped after {} of real time. Look for a busy loop, a very short timer, or messages that keep growing.",
@@ -258,12 +259,12 @@ impl<'s> Grading<'_, 's> {
                 );
                 let seeds = format!("--seeds {}..{}", seeds.start, seeds.end);
                 let replay = grader.replay_command(case, &test.program, &seeds, grader.wording.style);
-                return Ok(Some(Failure { replay: Some(replay), ..self.failure(&reason) }));
+                return Ok(Some(Failure { replay: Some(replay), ..self.failure(reason) }));
             }
-            Err(Error::Unsupported { reason, .. }) => {
+            Err(Error::Unsupported { mut reason, .. }) => {
                 // A suite cannot run in real time.
-                let reason = reason.replace(&format!("\nhint: {NO_VIRTUAL_TIME_HINT}"), "");
-                return Err(SuiteError::Unsupported(reason));
+                reason.hints.retain(|hint| hint != NO_VIRTUAL_TIME_HINT);
+                return Err(SuiteError::Unsupported(reason.to_string()));
             }
             Err(error @ Error::Start { .. }) => start_failure(&error),
             Err(error) => {
@@ -274,19 +275,20 @@ impl<'s> Grading<'_, 's> {
                 )]));
             }
         };
-        Ok(Some(self.failure(&reason)))
+        Ok(Some(self.failure(reason)))
     }
 
     /// Returns a failure that has no run to show.
-    fn failure(&self, reason: &str) -> Failure {
+    fn failure(&self, reason: impl Into<Diagnostic>) -> Failure {
         let style = self.grader.wording.style;
-        let (reason, hint) =
-            reason.split_once("\nhint: ").map_or((reason, None), |(reason, hint)| (reason, Some(hint)));
-        let summary = paragraph(&format!("{} ", style.verdict(false)), reason, style);
+        let Diagnostic { message, hints } = reason.into();
+        let summary = paragraph(&format!("{} ", style.verdict(false)), &message, style);
         Failure {
-            message: sanitize(reason, style),
+            message: sanitize(&message, style),
             summary,
-            hint: hint.map(str::to_owned),
+            hint: hints
+                .split_first()
+                .map(|(first, others)| Diagnostic::new(first).with_hints(others.to_vec()).to_string()),
             ..Failure::default()
         }
     }
@@ -294,8 +296,8 @@ impl<'s> Grading<'_, 's> {
 
 const INTERRUPTED: &str = "Grading was interrupted before this case finished.";
 
-fn start_failure(error: &Error) -> String {
-    format!("The program did not start: {error}")
+fn start_failure(error: &Error) -> Diagnostic {
+    error.diagnostic().within("The program did not start")
 }
 
 /// Returns whether the supervisor killed a node for never becoming idle, as in a busy loop.

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use anachron_vocabulary::{Key, Value, VirtualDuration};
+use anachron_vocabulary::{Diagnostic, Key, Value, VirtualDuration};
 
 use super::{ExtraBugs, InjectedBug, InjectedBugs};
 use crate::common::{Actors, ReadPolicy, StorePolicy, VersionOrder};
@@ -148,17 +148,17 @@ impl Config {
     ///
     /// # Errors
     /// Returns a message that describes the first invalid setting.
-    pub fn check(&self, nodes: usize) -> Result<(), &'static str> {
+    pub fn check(&self, nodes: usize) -> Result<(), Diagnostic> {
         let replicas = self.replicas.map_or(nodes, usize::from);
         if !(1..=nodes).contains(&replicas) {
-            return Err("the number of replicas must be between 1 and the number of nodes");
+            return Err("the number of replicas must be between 1 and the number of nodes".into());
         }
         let valid_sizes = 1..=replicas;
         if !valid_sizes.contains(&usize::from(self.read_quorum)) {
-            return Err("the read quorum must be between 1 and the number of replicas");
+            return Err("the read quorum must be between 1 and the number of replicas".into());
         }
         if !valid_sizes.contains(&usize::from(self.write_quorum)) {
-            return Err("the write quorum must be between 1 and the number of replicas");
+            return Err("the write quorum must be between 1 and the number of replicas".into());
         }
         let durations = [
             Some(self.resend_interval),
@@ -169,15 +169,17 @@ impl Config {
             self.request_timeout,
         ];
         if durations.contains(&Some(VirtualDuration::ZERO)) {
-            return Err("all intervals and timeouts must be greater than zero");
+            return Err("all intervals and timeouts must be greater than zero".into());
         }
         if self.quorums == Quorums::Sloppy && self.hint_after.is_none() {
-            return Err("sloppy quorums require hinted handoff\nhint: set `hint_after`");
+            return Err(
+                Diagnostic::new("sloppy quorums require hinted handoff").with_hint("set `hint_after`")
+            );
         }
         let starts_empty = self.initial_value == Value::Null && self.own_initial.is_empty();
         if self.tombstone_grace.is_some() && !starts_empty {
             return Err(
-                "`tombstone_grace` requires an initial value of null, because a purged key reads as never written",
+                "`tombstone_grace` requires an initial value of null, because a purged key reads as never written".into(),
             );
         }
         Ok(())

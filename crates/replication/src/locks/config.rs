@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use anachron_vocabulary::{Key, Value, VirtualDuration};
+use anachron_vocabulary::{Diagnostic, Key, Value, VirtualDuration};
 
 use super::{InjectedBug, InjectedBugs};
 
@@ -74,40 +74,42 @@ impl Settings {
     ///
     /// # Errors
     /// Returns the name of the first invalid setting and a message that describes the problem.
-    pub fn check(&self, nodes: usize) -> Result<(), (&'static str, &'static str)> {
+    pub fn check(&self, nodes: usize) -> Result<(), (&'static str, Diagnostic)> {
         if self.lock_nodes == 0 {
             return Err((
                 "lock_nodes",
-                "the cluster is too small: it needs at least one lock server in addition to the resource and the workers\n\
-                 hint: use `nodes 6` in a script, or `\"cluster\": {\"nodes\": 6}` in JSON, for three lock servers, the resource and two workers",
+                Diagnostic::new("the cluster is too small: it needs at least one lock server in addition to the resource and the workers").with_hint("use `nodes 6` in a script, or `\"cluster\": {\"nodes\": 6}` in JSON, for three lock servers, the resource and two workers"),
             ));
         }
         if nodes < usize::from(self.lock_nodes) + 2 {
             return Err((
                 "lock_nodes",
-                "too many lock servers: the cluster also needs a node for the resource and at least one worker",
+                "too many lock servers: the cluster also needs a node for the resource and at least one worker".into(),
             ));
         }
         if self.ttl <= self.drift_allowance() {
             return Err((
                 "ttl",
-                "the lock's time to live must exceed the clock drift allowance (1% plus 2 ms)",
+                "the lock's time to live must exceed the clock drift allowance (1% plus 2 ms)".into(),
             ));
         }
         if self.ttl - self.drift_allowance() <= self.work_time {
             return Err((
                 "work_time",
-                "`work_time` must be shorter than `ttl` minus the clock drift allowance",
+                "`work_time` must be shorter than `ttl` minus the clock drift allowance".into(),
             ));
         }
         if self.resend_interval == VirtualDuration::ZERO {
-            return Err(("resend_interval", "`resend_interval` must be greater than zero"));
+            return Err(("resend_interval", "`resend_interval` must be greater than zero".into()));
         }
         if self.retry_delay == VirtualDuration::ZERO {
-            return Err(("retry_delay", "`retry_delay` must be greater than zero"));
+            return Err(("retry_delay", "`retry_delay` must be greater than zero".into()));
         }
         if self.method == LockAlgorithm::Redlock && self.checks_token {
-            return Err(("resource", "Redlock does not issue fencing tokens for the resource to check"));
+            return Err((
+                "resource",
+                "Redlock does not issue fencing tokens for the resource to check".into(),
+            ));
         }
         Ok(())
     }

@@ -6,6 +6,8 @@
 //! hint: run for longer
 //! ```
 
+use anachron_vocabulary::Diagnostic;
+
 use super::{Account, Level, Notice, Shown, Subject};
 use crate::Style;
 use crate::number::count;
@@ -17,7 +19,7 @@ const MAX_NAMED_SUBJECTS: usize = 3;
 impl Notice {
     /// Returns the notice with its level, followed by a line for each hint.
     pub fn lines(&self) -> String {
-        self.lines_about("")
+        self.diagnostic("").to_string()
     }
 
     /// Returns everything that the notice says: its [`lines`](Self::lines) and its details.
@@ -25,13 +27,13 @@ impl Notice {
         format!("{}\n{}", self.lines(), self.details).trim_end().to_owned()
     }
 
-    /// Like [`lines`](Self::lines), with the names of the subjects before the text unless they are empty.
-    fn lines_about(&self, subjects: &str) -> String {
+    /// Returns the notice with its level, and with the names of the subjects before the text unless they are empty.
+    fn diagnostic(&self, subjects: &str) -> Diagnostic {
         // Like cargo, a terminal calls the reason for a failing exit code an error.
         let level = if let Level::Failure(_) = self.level { "error" } else { self.level.name() };
         let separator = if subjects.is_empty() { "" } else { ": " };
         let first = format!("{level}: {subjects}{separator}{}", self.text);
-        self.hint.lines().fold(first, |lines, hint| lines + "\nhint: " + hint)
+        Diagnostic::new(first).with_hints(self.hint.lines().map(str::to_owned))
     }
 }
 
@@ -74,8 +76,13 @@ impl Account {
 
     /// Returns the [lines](Notice::lines) of each distinct notice that is shown in one of the given ways.
     pub fn remarks(&self, shown: &[Shown]) -> Vec<String> {
+        self.diagnostics(shown).iter().map(ToString::to_string).collect()
+    }
+
+    /// Returns the [remarks](Self::remarks) with their hints apart.
+    pub fn diagnostics(&self, shown: &[Shown]) -> Vec<Diagnostic> {
         let selected = self.distinct().into_iter().filter(|(_, notice)| shown.contains(&notice.shown));
-        selected.map(|(subjects, notice)| notice.lines_about(&subjects)).collect()
+        selected.map(|(subjects, notice)| notice.diagnostic(&subjects)).collect()
     }
 
     /// Returns the remarks for a file, which has room for those that a terminal shows only with `-v`.

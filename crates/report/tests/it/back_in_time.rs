@@ -9,13 +9,7 @@ use crate::build::Run;
 
 /// Returns the sentence that is added to an explanation of the operations `numbered`, for a register that starts at 0.
 fn sentence(run: &Run, numbered: &[OperationId], nodes: &[NodeName]) -> Option<String> {
-    let explanation = Explanation {
-        kind: AnomalyKind::StaleRead,
-        headline: String::new(),
-        sentences: Vec::new(),
-        numbered: numbered.to_vec(),
-        extent: None,
-    };
+    let explanation = Explanation::new(AnomalyKind::StaleRead, String::new(), Vec::new(), numbered.to_vec());
     let input = ReportInput {
         history: &run.history,
         events: &[],
@@ -23,7 +17,8 @@ fn sentence(run: &Run, numbered: &[OperationId], nodes: &[NodeName]) -> Option<S
         options: &CheckOptions::new(Model::Register).initial(0.into()),
         judgement: &HistoryVerdict { parts: Vec::new() },
         explanation: Some(&explanation),
-        beside: &[],
+        responses: None,
+        run_failures: &[],
     };
     input.sentences().pop()
 }

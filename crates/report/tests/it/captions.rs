@@ -20,7 +20,8 @@ fn fill(run: &Run, placeholders: &[Placeholder]) -> Vec<String> {
         options: &options,
         judgement: &verdict,
         explanation: None,
-        beside: &[],
+        responses: None,
+        run_failures: &[],
     };
     let fill_one = |placeholder: &Placeholder| {
         input.caption(

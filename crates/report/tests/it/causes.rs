@@ -179,7 +179,8 @@ fn stale_read_from_deposed_leader() {
     for (name, style) in [("verdict-violation", UNICODE), ("verdict-violation-ascii", ASCII)] {
         let cause = chain(&run, &counterexample, style);
         let details = Violation {
-            headline: "Stale read: c3 read x=1 after x=2 had been written",
+            title: Some("Stale read"),
+            summary: "c3 read x=1 after x=2 had been written",
             sentences: &sentences,
             core: 3,
             operations: 5,
@@ -247,7 +248,8 @@ fn huge_value_is_truncated() {
     let huge = "x".repeat(1 << 20);
     let sentences = [format!("c1 wrote {huge}\u{1b}[2J")];
     let details = Violation {
-        headline: &format!("Phantom: c1 read {huge}"),
+        title: Some("Phantom"),
+        summary: &format!("c1 read {huge}"),
         sentences: &sentences,
         core: 1,
         operations: 1,

@@ -35,7 +35,8 @@ fn heading_counts_the_listed_operations() {
                     options: &options,
                     judgement: &verdict,
                     explanation,
-                    beside: &[],
+                    responses: None,
+                    run_failures: &[],
                 };
                 let text =
                     input.violation_text(&input.sentences(), &[], Style::default()).expect("a violation");

@@ -5,6 +5,7 @@
 
 use std::{fmt, slice};
 
+use anachron_vocabulary::Diagnostic;
 use serde::de::value::StrDeserializer;
 use serde::de::{
     self, DeserializeOwned, DeserializeSeed, Expected, MapAccess, SeqAccess, Unexpected, Visitor,
@@ -13,19 +14,31 @@ use serde::de::{
 use super::{Kind, Member, Node, excerpt};
 use crate::migrate::new_name;
 use crate::path::{Path, Segment};
-use crate::suggest::{join_or, nearest, suggestion, unknown_field};
+use crate::suggest::{join_or, nearest, similar_hint, unknown_field};
 
 /// Decodes a value of type `T`.
 pub(crate) fn decode<T: DeserializeOwned>(node: &Node) -> Result<T, DecodeError> {
     T::deserialize(node)
 }
 
+/// Converts a diagnostic with at most one hint to the error of a visitor.
+///
+/// `Error::custom` would flatten it to text. `Error::invalid_value` takes two texts, which [`DecodeError`] keeps apart.
+pub(crate) fn reject<E: de::Error>(problem: impl Into<Diagnostic>) -> E {
+    let Diagnostic { message, hints } = problem.into();
+    debug_assert!(hints.len() <= 1, "a visitor's error has room for one hint");
+    match hints.first() {
+        Some(hint) => E::invalid_value(Unexpected::Other(hint), &message.as_str()),
+        None => E::custom(message),
+    }
+}
+
 /// A decoding error and its position.
 #[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
-#[error("{message}")]
+#[error("{diagnostic}")]
 pub(crate) struct DecodeError {
     pub(super) kind: DecodeErrorKind,
-    message: String,
+    diagnostic: Diagnostic,
     /// Whether ", found …" has yet to be appended to the message. The innermost node appends it.
     needs_found_suffix: bool,
     offset: Option<usize>,
@@ -44,9 +57,15 @@ pub(super) enum DecodeErrorKind {
 }
 
 impl DecodeError {
-    fn new(message: String) -> Self {
+    fn new(diagnostic: impl Into<Diagnostic>) -> Self {
         let kind = DecodeErrorKind::InvalidValue;
-        Self { kind, message, needs_found_suffix: false, offset: None, reversed_path: Vec::new() }
+        Self {
+            kind,
+            diagnostic: diagnostic.into(),
+            needs_found_suffix: false,
+            offset: None,
+            reversed_path: Vec::new(),
+        }
     }
 
     fn mismatch(expected: &dyn Expected) -> Self {
@@ -67,8 +86,11 @@ impl DecodeError {
 
     fn not_a_struct(node: &Node, fields: &[&'static str]) -> Self {
         let fields = join_or(fields.iter().copied());
-        Self::new(format!("expected an object, found {}\nhint: its fields can be {fields}", node.describe()))
-            .at(node)
+        Self::new(
+            Diagnostic::new(format!("expected an object, found {}", node.describe()))
+                .with_hint(format!("its fields can be {fields}")),
+        )
+        .at(node)
     }
 
     /// Sets the position to that of `node`, unless a nested value has already set it. Also appends
@@ -79,7 +101,7 @@ impl DecodeError {
         }
         if self.needs_found_suffix {
             self.needs_found_suffix = false;
-            self.message = format!("{}, found {}", self.message, node.describe());
+            self.diagnostic.message = format!("{}, found {}", self.diagnostic.message, node.describe());
         }
         self
     }
@@ -90,8 +112,8 @@ impl DecodeError {
     }
 
     /// Returns the byte offset, the path and the message.
-    pub(crate) fn into_parts(self) -> (usize, Path, String) {
-        (self.offset.unwrap_or(0), Path::from_innermost(self.reversed_path), self.message)
+    pub(crate) fn into_parts(self) -> (usize, Path, Diagnostic) {
+        (self.offset.unwrap_or(0), Path::from_innermost(self.reversed_path), self.diagnostic)
     }
 }
 
@@ -104,16 +126,19 @@ impl de::Error for DecodeError {
         Self::mismatch(expected)
     }
 
-    fn invalid_value(_: Unexpected<'_>, expected: &dyn Expected) -> Self {
-        Self::mismatch(expected)
+    fn invalid_value(found: Unexpected<'_>, expected: &dyn Expected) -> Self {
+        match found {
+            // This is how `reject` passes a message and its hint.
+            Unexpected::Other(hint) => Self::new(Diagnostic::new(expected.to_string()).with_hint(hint)),
+            _ => Self::mismatch(expected),
+        }
     }
 
     fn unknown_field(field: &str, expected: &'static [&'static str]) -> Self {
         // An earlier name reaches the decoder only if the object also has the field under today's name.
         let message = match new_name(field).filter(|name| expected.contains(name)) {
-            Some(name) => {
-                format!("`{name}` and `{field}` are two names for the same field\nhint: remove `{field}`")
-            }
+            Some(name) => Diagnostic::new(format!("`{name}` and `{field}` are two names for the same field"))
+                .with_hint(format!("remove `{field}`")),
             None => unknown_field(field, expected),
         };
         let intended = nearest(field, expected.iter().copied());
@@ -121,9 +146,11 @@ impl de::Error for DecodeError {
     }
 
     fn unknown_variant(variant: &str, expected: &'static [&'static str]) -> Self {
-        let hint = suggestion(variant, expected.iter().copied());
+        let hint = similar_hint(variant, expected.iter().copied());
         let allowed = join_or(expected.iter().copied());
-        Self::new(format!("expected {allowed}, found `{}`{hint}", excerpt(variant)))
+        Self::new(
+            Diagnostic::new(format!("expected {allowed}, found `{}`", excerpt(variant))).with_hints(hint),
+        )
     }
 
     fn missing_field(field: &'static str) -> Self {
@@ -246,7 +273,7 @@ mod tests {
 
     #[test]
     fn integer_types_are_described_by_their_range() {
-        assert_eq!(DecodeError::mismatch(&"u8").message, "expected an integer from 0 to 255");
-        assert_eq!(DecodeError::mismatch(&"u16").message, "expected an integer from 0 to 65535");
+        assert_eq!(DecodeError::mismatch(&"u8").to_string(), "expected an integer from 0 to 255");
+        assert_eq!(DecodeError::mismatch(&"u16").to_string(), "expected an integer from 0 to 65535");
     }
 }

@@ -10,7 +10,7 @@ mod recover;
 pub(crate) mod union;
 
 pub use comments::strip_comments;
-pub(crate) use decode::{DecodeError, decode};
+pub(crate) use decode::{DecodeError, decode, reject};
 pub(crate) use parse::{convert_whole_floats, from_value, parse, parse_as_written};
 pub(crate) use recover::decode_all;
 

@@ -6,6 +6,7 @@
 use std::cell::{Cell, RefCell};
 use std::{fmt, io};
 
+use anachron_vocabulary::Diagnostic;
 use serde::de::{self, DeserializeSeed, MapAccess, SeqAccess, Visitor};
 use serde_json::Value as Json;
 
@@ -19,7 +20,7 @@ use crate::path::{Path, Segment};
 pub(crate) struct SyntaxError {
     pub(crate) offset: usize,
     pub(crate) path: Path,
-    pub(crate) message: String,
+    pub(crate) message: Diagnostic,
 }
 
 const WHITESPACE: [char; 4] = [' ', '\t', '\n', '\r'];
@@ -74,8 +75,8 @@ pub(crate) fn parse_as_written(text: &str) -> Result<Node, SyntaxError> {
     let source = Source { original: text, text: &stripped, ..Source::default() };
     let mut json = serde_json::Deserializer::from_reader(&source);
     if source.skip_whitespace(0) == stripped.len() {
-        let message =
-            "the file is empty\nhint: run `anachron new <SCENARIO>` to create a scenario".to_owned();
+        let message = Diagnostic::new("the file is empty")
+            .with_hint("run `anachron new <SCENARIO>` to create a scenario");
         return Err(SyntaxError { offset: stripped.len(), path: Path::default(), message });
     }
     let node = NodeSeed { source: &source, depth: 0, is_after_colon: false }.deserialize(&mut json);
@@ -88,7 +89,7 @@ pub(crate) fn parse_as_written(text: &str) -> Result<Node, SyntaxError> {
 }
 
 /// A byte offset and an error message.
-type PositionedMessage = (usize, String);
+type PositionedMessage = (usize, Diagnostic);
 
 /// The reader that feeds `serde_json`. It tracks the current position, and records errors in more detail than
 /// `serde_json` does.
@@ -135,33 +136,37 @@ impl Source<'_> {
         }
         let (line, column) = line_and_column(self.original, start);
         let hint = format!("the {container} that starts at line {line}, column {column} is not closed");
-        (offset, format!("unexpected end of file\nhint: {hint}"))
+        (offset, Diagnostic::new("unexpected end of file").with_hint(hint))
     }
 
     /// Describes an unexpected token, with a hint for common mistakes such as single quotes or `#` comments.
     fn unexpected(&self, offset: usize, expected: &str) -> PositionedMessage {
-        const QUOTES: &str = "\nhint: enclose strings in double quotes";
+        const QUOTES: Option<&str> = Some("enclose strings in double quotes");
         let rest = &self.text[offset..];
         let word: String = rest.chars().take_while(|c| c.is_alphanumeric() || *c == '_').collect();
         let (found, hint) = match rest.chars().next() {
-            None => ("the end of the file".to_owned(), ""),
+            None => ("the end of the file".to_owned(), None),
             Some(_) if rest.starts_with("/*") => {
-                return (offset, "unterminated comment\nhint: close it with `*/`".to_owned());
+                return (offset, Diagnostic::new("unterminated comment").with_hint("close it with `*/`"));
             }
-            Some('#') => ("`#`".to_owned(), "\nhint: comments start with `//`"),
+            Some('#') => ("`#`".to_owned(), Some("comments start with `//`")),
             Some('\'') => ("`'`".to_owned(), QUOTES),
             Some('\u{feff}') => {
-                ("a byte order mark".to_owned(), "\nhint: save the file as UTF-8 without a byte order mark")
+                ("a byte order mark".to_owned(), Some("save the file as UTF-8 without a byte order mark"))
             }
             Some(_) if ["NaN", "Infinity"].contains(&&*word) => {
-                (format!("`{word}`"), "\nhint: JSON numbers must be finite")
+                (format!("`{word}`"), Some("JSON numbers must be finite"))
             }
             Some(first) if !word.is_empty() => {
-                (format!("`{}`", excerpt(&word)), if first.is_alphabetic() { QUOTES } else { "" })
+                (format!("`{}`", excerpt(&word)), if first.is_alphabetic() { QUOTES } else { None })
             }
-            Some(other) => (format!("`{}`", excerpt(&other.to_string())), ""),
+            Some(other) => (format!("`{}`", excerpt(&other.to_string())), None),
         };
-        (offset, format!("expected {expected}, found {found}{hint}"))
+        (
+            offset,
+            Diagnostic::new(format!("expected {expected}, found {found}"))
+                .with_hints(hint.map(str::to_owned)),
+        )
     }
 
     /// Describes the malformed string, number or word that starts at `start`.
@@ -170,18 +175,18 @@ impl Source<'_> {
         let message = if rest.starts_with('"') {
             let line = rest.split(['\n', '\r']).next().unwrap_or_default();
             if string_length(line.as_bytes()) > line.len() {
-                "unterminated string\nhint: close it with `\"` on the same line".to_owned()
+                Diagnostic::new("unterminated string").with_hint("close it with `\"` on the same line")
             } else {
-                "invalid escape sequence or control character in string".to_owned()
+                "invalid escape sequence or control character in string".into()
             }
         } else if rest.starts_with(|c: char| c == '-' || c.is_ascii_digit()) {
             let literal = rest.split(|c| !continues_number(c)).next().unwrap_or_default();
             let parsed = literal.parse::<serde_json::Number>();
             if parsed.is_err_and(|error| error.to_string().contains("out of range")) {
-                format!("number `{}` is out of range", excerpt(literal))
+                format!("number `{}` is out of range", excerpt(literal)).into()
             } else {
                 let hint = "write durations and probabilities as strings, such as \"25ms\" or \"1/100\"";
-                format!("invalid number `{}`\nhint: {hint}", excerpt(literal))
+                Diagnostic::new(format!("invalid number `{}`", excerpt(literal))).with_hint(hint)
             }
         } else {
             return self.unexpected(start, "a value");
@@ -211,7 +216,7 @@ impl<'de> DeserializeSeed<'de> for NodeSeed<'_> {
         let start = source.skip_whitespace(source.position() + usize::from(self.is_after_colon));
         if self.depth > MAX_DEPTH {
             let message = format!("arrays and objects are nested more than {MAX_DEPTH} levels deep");
-            return Err(source.fail(|| (start, message)));
+            return Err(source.fail(|| (start, message.into())));
         }
         // `serde_json` accepts a prefix of `25ms` or `nullable`, but the error should name the entire token.
         let is_complete = |kind: &Kind| match kind {
@@ -292,8 +297,12 @@ impl<'de> Visitor<'de> for NodeSeed<'_> {
             let value = if let Some(first_start) = key_starts.insert(key.clone(), name.start) {
                 let (line, column) = line_and_column(source.original, first_start);
                 let hint = format!("it first appears at line {line}, column {column}");
-                Err(source
-                    .fail(|| (name.start, format!("duplicate field `{}`\nhint: {hint}", excerpt(&key)))))
+                Err(source.fail(|| {
+                    (
+                        name.start,
+                        Diagnostic::new(format!("duplicate field `{}`", excerpt(&key))).with_hint(hint),
+                    )
+                }))
             } else {
                 object.next_value_seed(Self { depth: self.depth + 1, is_after_colon: true, source })
             };

@@ -2,6 +2,7 @@
 //!
 //! Serde stops at the first error. After each one, the offending part of the tree is repaired or rejected and decoding restarts.
 
+use anachron_vocabulary::Diagnostic;
 use serde::de::DeserializeOwned;
 
 use super::decode::DecodeErrorKind;
@@ -12,7 +13,7 @@ use crate::path::{Path, Segment};
 const MAX_ATTEMPTS: usize = 200;
 
 /// An error's byte offset, its path as the file spells it, and its message.
-pub(crate) type LocatedError = (usize, Path, String);
+pub(crate) type LocatedError = (usize, Path, Diagnostic);
 
 /// Decodes the valid parts of `tree` and marks the invalid parts as rejected. Returns the value and the errors
 /// found. The value is `None` if nothing usable remains or the attempts run out.

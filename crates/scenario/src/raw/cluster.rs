@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use anachron_vocabulary::Diagnostic;
 use serde::Deserialize;
 use serde::de::{self, MapAccess};
 
@@ -110,9 +111,10 @@ impl Union for Offset {
     }
 
     fn from_object<'de, A: MapAccess<'de>>(_: A) -> Result<Self, A::Error> {
-        Err(de::Error::custom(
-            "an offset is a fixed duration, not a distribution\n\
-             hint: to draw every node's offset from the seed, set `cluster.clock_skew` to the largest offset",
+        Err(crate::json::reject(
+            Diagnostic::new("an offset is a fixed duration, not a distribution").with_hint(
+                "to draw every node's offset from the seed, set `cluster.clock_skew` to the largest offset",
+            ),
         ))
     }
 }

@@ -4,12 +4,13 @@ use std::fmt;
 use std::marker::PhantomData;
 
 use anachron_environment::{AfterTimeout, OperationKind, UnsyncedTail};
+use anachron_vocabulary::Diagnostic;
 use serde::de::{self, Deserialize, Deserializer, Visitor};
 
 use crate::Model;
 use crate::json::excerpt;
 use crate::resolve::MODELS;
-use crate::suggest::{join_or, suggestion};
+use crate::suggest::{join_or, similar_hint};
 
 /// A value deserialized from its keyword.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -65,8 +66,10 @@ impl<T: Keywords> Visitor<'_> for KeywordVisitor<T> {
             return Ok(Keyword(*value));
         }
         let names = || keywords.iter().map(|(name, _)| *name);
-        let (expected, hint) = (join_or(names()), suggestion(word, names()));
-        Err(E::custom(format!("expected {expected}, found `{}`{hint}", excerpt(word))))
+        let (expected, hint) = (join_or(names()), similar_hint(word, names()));
+        Err(crate::json::reject(
+            Diagnostic::new(format!("expected {expected}, found `{}`", excerpt(word))).with_hints(hint),
+        ))
     }
 }
 

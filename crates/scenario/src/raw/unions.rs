@@ -1,6 +1,6 @@
 //! Values that have several JSON forms: `"n1"` or `["n1", "n2"]`, `3` or `["a", "b", "c"]`.
 
-use anachron_vocabulary::Value;
+use anachron_vocabulary::{Diagnostic, Value};
 use serde::de::{self, Deserialize, MapAccess, SeqAccess};
 
 use crate::json::union::{EXPECTED_VALUE, Union, deserialize_unions, elements};
@@ -88,8 +88,7 @@ impl Union for Argument {
         match <[Value; 2]>::try_from(values) {
             Ok([expected, new]) if steps.is_empty() => Ok(Self::Pair(expected, new)),
             Err(values) if values.is_empty() && !steps.is_empty() => Ok(Self::Steps(steps)),
-            _ => Err(de::Error::custom(
-                "invalid array argument\nhint: `cas` takes [expected, new], and `txn` takes steps such as [[\"r\", \"x\"], [\"w\", \"y\", 1]]",
+            _ => Err(crate::json::reject(Diagnostic::new("invalid array argument").with_hint("`cas` takes [expected, new], and `txn` takes steps such as [[\"r\", \"x\"], [\"w\", \"y\", 1]]"),
             )),
         }
     }

@@ -6,7 +6,7 @@ use anachron_environment::{
     AfterTimeout, ClientPlan, Distribution, Generated, NodeChoice, OperationKind, Retry, ScriptedOperation,
     Values, Workload,
 };
-use anachron_vocabulary::{Key, NodeId, Operation, Value, VirtualDuration, VirtualTime};
+use anachron_vocabulary::{Diagnostic, Key, NodeId, Operation, Value, VirtualDuration, VirtualTime};
 
 use super::context::Context;
 use super::names::{Names, expand};
@@ -16,7 +16,7 @@ use crate::json::excerpt;
 use crate::path::Path;
 use crate::quantity::DurationText;
 use crate::raw::{self, Argument, CountOrNames, KeyChoice, Keyword, LatencyText, ValuesText};
-use crate::suggest::{join_or, suggestion, suggestion_or_all};
+use crate::suggest::{choice_hint, join_or, similar_hint};
 
 pub(crate) const DEFAULT_TIMEOUT: VirtualDuration = VirtualDuration::millis(100);
 /// Enough attempts for a client to find the leader by trying nodes until one accepts the request. A rejected
@@ -66,10 +66,10 @@ impl Keys {
     ///
     /// # Errors
     /// Returns a message, with suggestions, if the key is unknown.
-    pub(super) fn find(&self, name: &str) -> Result<Key, String> {
+    pub(super) fn find(&self, name: &str) -> Result<Key, Diagnostic> {
         self.ids.get(name).copied().ok_or_else(|| {
-            let hint = suggestion_or_all(name, self.names.iter().map(String::as_str));
-            format!("no client uses the key `{}`{hint}", excerpt(name))
+            let hint = choice_hint(name, self.names.iter().map(String::as_str));
+            Diagnostic::new(format!("no client uses the key `{}`", excerpt(name))).with_hints(hint)
         })
     }
 
@@ -104,7 +104,8 @@ pub(crate) fn resolve(
         let client_workload = match (entry.operations, entry.workload) {
             (Some(operations), None) => {
                 if entry.count.is_some() {
-                    let message = "`count` cannot be combined with `operations`\nhint: use `workload` for a group of clients";
+                    let message = Diagnostic::new("`count` cannot be combined with `operations`")
+                        .with_hint("use `workload` for a group of clients");
                     cx.schema_error(&path.field("count"), message);
                 }
                 resolve_script(cx, &path.field("operations"), names, keys, duration, operations)
@@ -119,7 +120,11 @@ pub(crate) fn resolve(
                 Workload::Generated(generated)
             }
             (None, None) => {
-                cx.schema_error(&path, "the client has no operations\nhint: add `operations` or `workload`");
+                cx.schema_error(
+                    &path,
+                    Diagnostic::new("the client has no operations")
+                        .with_hint("add `operations` or `workload`"),
+                );
                 Workload::Script(Vec::new())
             }
             (Some(_), Some(_)) => {
@@ -177,11 +182,14 @@ pub(crate) fn resolve_node_choice(
             "leader" => NodeChoice::Leader(names.all_nodes()),
             "nearest" => NodeChoice::Nearest,
             name => {
-                let hint = suggestion(name, ["sticky", "round-robin", "leader", "nearest"]);
-                if hint.is_empty() || names.find_node(name).is_some() {
+                let hint = similar_hint(name, ["sticky", "round-robin", "leader", "nearest"]);
+                if hint.is_none() || names.find_node(name).is_some() {
                     names.node(cx, path, name).map_or(NodeChoice::Nearest, NodeChoice::Fixed)
                 } else {
-                    cx.error(path, format!("unknown node `{}`{hint}", excerpt(name)));
+                    cx.error(
+                        path,
+                        Diagnostic::new(format!("unknown node `{}`", excerpt(name))).with_hints(hint),
+                    );
                     NodeChoice::Nearest
                 }
             }
@@ -246,7 +254,10 @@ fn resolve_script(
         if at < previous {
             cx.error(
                 &path.field("at"),
-                format!("this operation at {at} is earlier than the previous one at {previous}\nhint: list each client's operations in chronological order"),
+                Diagnostic::new(format!(
+                    "this operation at {at} is earlier than the previous one at {previous}"
+                ))
+                .with_hint("list each client's operations in chronological order"),
             );
         }
         cx.check_before_end(&path.field("at"), at, duration);
@@ -255,7 +266,7 @@ fn resolve_script(
         if keys.model == Model::Transactions && raw.key.is_some() {
             cx.schema_error(
                 &path.field("key"),
-                "a transaction specifies its keys in its steps\nhint: remove `key`",
+                Diagnostic::new("a transaction specifies its keys in its steps").with_hint("remove `key`"),
             );
         }
         let key = keys.intern(key);
@@ -279,7 +290,10 @@ fn check_supported(cx: &mut Context<'_>, path: &Path, model: Model, kind: Operat
     if !is_supported {
         let known = join_or(model.operations().iter().map(|kind| kind.name()));
         let hint = format!("use {known}, or set a different `model`");
-        cx.schema_error(path, format!("the `{model}` model does not support `{kind}`\nhint: {hint}"));
+        cx.schema_error(
+            path,
+            Diagnostic::new(format!("the `{model}` model does not support `{kind}`")).with_hint(hint),
+        );
     }
     is_supported
 }
@@ -357,7 +371,8 @@ fn resolve_workload(
     let operations = raw.operations.unwrap_or_else(|| {
         cx.schema_error(
             &path.field("operations"),
-            "missing field `operations`\nhint: set it, or a `rate` of arrivals per second",
+            Diagnostic::new("missing field `operations`")
+                .with_hint("set it, or a `rate` of arrivals per second"),
         );
         1
     });
@@ -420,9 +435,7 @@ fn resolve_mix(cx: &mut Context<'_>, path: &Path, model: Model, raw: &raw::Mix) 
     for (weight, kind) in raw.weights() {
         check_supported(cx, &path.field(kind.name()), model, kind);
         if weight > 0 && !can_generate(model, kind) {
-            let message = format!(
-                "cannot generate `{kind}` for the `{model}` model: it requires strings, but generated values are integers\nhint: list these operations in `operations` instead"
-            );
+            let message = Diagnostic::new(format!("cannot generate `{kind}` for the `{model}` model: it requires strings, but generated values are integers")).with_hint("list these operations in `operations` instead");
             cx.schema_error(&path.field(kind.name()), message);
         }
         mix.push((weight, kind));
@@ -456,9 +469,8 @@ fn resolve_sequence(
     for (index, Keyword(kind)) in sequence.iter().enumerate() {
         if !known.contains(kind) {
             let known = join_or(known.iter().map(|kind| kind.name()));
-            let message = format!(
-                "cannot generate `{kind}` for the `{model}` model\nhint: use {known}, or set a different `model`"
-            );
+            let message = Diagnostic::new(format!("cannot generate `{kind}` for the `{model}` model"))
+                .with_hint(format!("use {known}, or set a different `model`"));
             cx.error(&path.index(index), message);
         }
     }

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use anachron_environment::{ClockSettings, DiskSettings, Distribution};
-use anachron_vocabulary::{Endpoint, Ratio};
+use anachron_vocabulary::{Diagnostic, Endpoint, Ratio};
 
 use super::context::Context;
 use super::latency;
@@ -16,8 +16,10 @@ use crate::regions::Regions;
 use crate::{Cluster, LinkChange, Network};
 
 /// The error for `from` and `to` endpoints that no link connects.
-pub(super) const NO_LINK: &str =
-    "no link connects `from` to `to`\nhint: a link connects two different nodes, or a client and a node";
+pub(super) fn no_link() -> Diagnostic {
+    Diagnostic::new("no link connects `from` to `to`")
+        .with_hint("a link connects two different nodes, or a client and a node")
+}
 
 /// The maximum number of sender and receiver pairs in one link override. It also limits the number of region
 /// members times the number of nodes, if `round_trips` is set.
@@ -51,7 +53,8 @@ fn add_jitter(cx: &mut Context<'_>, path: &Path, latency: &mut Distribution, jit
     let Distribution::Constant(base) = *latency else {
         cx.error(
             path,
-            "`jitter` requires a fixed `latency`\nhint: remove `jitter`, since the latency already varies",
+            Diagnostic::new("`jitter` requires a fixed `latency`")
+                .with_hint("remove `jitter`, since the latency already varies"),
         );
         return;
     };
@@ -116,21 +119,21 @@ fn resolve_network(
         if change == LinkChange::default() {
             cx.schema_error(
                 &path,
-                "the link override has no settings\nhint: add `latency`, `drop`, `duplicate`, `reorder` or `fifo`",
+                Diagnostic::new("the link override has no settings")
+                    .with_hint("add `latency`, `drop`, `duplicate`, `reorder` or `fifo`"),
             );
         }
         let from = names.endpoints(cx, &path.field("from"), with_paths(&path.field("from"), &link.from));
         let to = names.endpoints(cx, &path.field("to"), with_paths(&path.field("to"), &link.to));
         if from.len().saturating_mul(to.len()) > MAX_LINKS {
-            let message = format!(
-                "the override matches more than {MAX_LINKS} links\nhint: apply these settings to `cluster.network` instead"
-            );
+            let message = Diagnostic::new(format!("the override matches more than {MAX_LINKS} links"))
+                .with_hint("apply these settings to `cluster.network` instead");
             cx.error(&path, message);
             continue;
         }
         let pairs = link_pairs(&from, &to, link.both_ways);
         if pairs.is_empty() && !from.is_empty() && !to.is_empty() {
-            cx.error(&path, NO_LINK);
+            cx.error(&path, no_link());
         }
         let node_only = |pair: &(Endpoint, Endpoint)| matches!(pair, (Endpoint::Node(_), Endpoint::Node(_)));
         if change.duplicate.is_some_and(|ratio| ratio != Ratio::ZERO) && !pairs.iter().all(node_only) {

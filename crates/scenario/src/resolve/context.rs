@@ -1,8 +1,6 @@
 //! Error collection and shared validation helpers.
 
-use std::fmt::Display;
-
-use anachron_vocabulary::{VirtualDuration, VirtualTime};
+use anachron_vocabulary::{Diagnostic, VirtualDuration, VirtualTime};
 
 use crate::ScenarioError;
 use crate::error::MAX_ERRORS;
@@ -14,7 +12,7 @@ use crate::suggest::unknown_field;
 pub(crate) struct Context<'a> {
     text: &'a str,
     tree: &'a Node,
-    diagnostics: Vec<Diagnostic>,
+    diagnostics: Vec<ClassifiedError>,
     /// The number of errors, including those beyond [`MAX_DIAGNOSTICS`].
     count: usize,
 }
@@ -23,7 +21,7 @@ pub(crate) struct Context<'a> {
 pub(crate) const MAX_DIAGNOSTICS: usize = 2 * MAX_ERRORS;
 
 /// An error, and whether the JSON schema also rejects the file for it.
-pub(crate) type Diagnostic = (ScenarioError, bool);
+pub(crate) type ClassifiedError = (ScenarioError, bool);
 
 impl<'a> Context<'a> {
     pub(crate) fn new(text: &'a str, tree: &'a Node) -> Self {
@@ -31,7 +29,7 @@ impl<'a> Context<'a> {
     }
 
     /// Returns the recorded errors.
-    pub(crate) fn finish(self) -> Vec<Diagnostic> {
+    pub(crate) fn finish(self) -> Vec<ClassifiedError> {
         self.diagnostics
     }
 
@@ -47,19 +45,19 @@ impl<'a> Context<'a> {
     }
 
     /// Records a semantic error at `path`: one that the schema need not detect, such as an unknown name.
-    pub(crate) fn error(&mut self, path: &Path, message: impl Display) {
-        self.report(path, &message, false);
+    pub(crate) fn error(&mut self, path: &Path, message: impl Into<Diagnostic>) {
+        self.report(path, message.into(), false);
     }
 
     /// Records an error at byte offset `at` within the string at `path`.
-    pub(crate) fn error_in_string(&mut self, path: &Path, at: usize, message: String) {
+    pub(crate) fn error_in_string(&mut self, path: &Path, at: usize, message: Diagnostic) {
         let offset = json::offset_in_string(self.text, self.tree.locate(path).0, at);
         self.push(offset, path, message, false);
     }
 
     /// Records an error at `path` that the JSON schema also detects.
-    pub(crate) fn schema_error(&mut self, path: &Path, message: impl Display) {
-        self.report(path, &message, true);
+    pub(crate) fn schema_error(&mut self, path: &Path, message: impl Into<Diagnostic>) {
+        self.report(path, message.into(), true);
     }
 
     /// Records that the value at `path` failed to decode.
@@ -75,15 +73,15 @@ impl<'a> Context<'a> {
 
     /// Records an error at `path`, unless that value or one of its children failed to decode. This avoids
     /// cascading errors.
-    fn report(&mut self, path: &Path, message: &dyn Display, is_schema_error: bool) {
+    fn report(&mut self, path: &Path, message: Diagnostic, is_schema_error: bool) {
         if self.count >= MAX_DIAGNOSTICS {
             self.count += 1;
         } else if !self.tree.get(path).is_some_and(|node| node.rejected || node.has_rejected_child()) {
-            self.push(self.tree.locate(path).0, path, message.to_string(), is_schema_error);
+            self.push(self.tree.locate(path).0, path, message, is_schema_error);
         }
     }
 
-    fn push(&mut self, offset: usize, path: &Path, message: String, is_schema_error: bool) {
+    fn push(&mut self, offset: usize, path: &Path, message: Diagnostic, is_schema_error: bool) {
         self.count += 1;
         if self.count > MAX_DIAGNOSTICS {
             return;
@@ -128,10 +126,8 @@ impl<'a> Context<'a> {
         if !is_kebab_case(name) {
             self.schema_error(
                 path,
-                format!(
-                    "invalid name `{}`\nhint: use kebab-case: up to 80 lowercase letters, digits and single hyphens",
-                    excerpt(name)
-                ),
+                Diagnostic::new(format!("invalid name `{}`", excerpt(name)))
+                    .with_hint("use kebab-case: up to 80 lowercase letters, digits and single hyphens"),
             );
         }
     }
@@ -145,7 +141,8 @@ impl<'a> Context<'a> {
             let name = excerpt(name);
             self.error(
                 path,
-                format!("invalid name `{name}`\nhint: use up to 40 letters, digits, `-`, `_` and `.`"),
+                Diagnostic::new(format!("invalid name `{name}`"))
+                    .with_hint("use up to 40 letters, digits, `-`, `_` and `.`"),
             );
         }
     }
@@ -167,7 +164,11 @@ impl<'a> Context<'a> {
     /// Checks that `at` is before the end of the scenario.
     pub(crate) fn check_before_end(&mut self, path: &Path, at: VirtualTime, duration: VirtualDuration) {
         if at.0 >= duration.0 && duration > VirtualDuration::ZERO {
-            self.error(path, format!("{at} is not before the end of the scenario at {duration}\nhint: use an earlier time or increase `duration`"));
+            self.error(
+                path,
+                Diagnostic::new(format!("{at} is not before the end of the scenario at {duration}"))
+                    .with_hint("use an earlier time or increase `duration`"),
+            );
         }
     }
 
@@ -182,7 +183,11 @@ impl<'a> Context<'a> {
         if end <= at {
             self.error(path, format!("the end time ({end}) must be after the start time ({at})"));
         } else if end.0 > duration.0 && duration > VirtualDuration::ZERO {
-            self.error(path, format!("{end} is after the end of the scenario at {duration}\nhint: use an earlier time or increase `duration`"));
+            self.error(
+                path,
+                Diagnostic::new(format!("{end} is after the end of the scenario at {duration}"))
+                    .with_hint("use an earlier time or increase `duration`"),
+            );
         }
     }
 }

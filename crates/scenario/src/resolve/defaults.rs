@@ -1,6 +1,6 @@
 //! Defaults that depend on the file's name or contents: the ID, the model and the duration.
 
-use anachron_vocabulary::VirtualDuration;
+use anachron_vocabulary::{Diagnostic, VirtualDuration};
 
 use super::client::DEFAULT_TIMEOUT;
 use super::context::Context;
@@ -55,8 +55,8 @@ pub(super) fn infer_model(cx: &mut Context<'_>, clients: &[Client]) -> Model {
     let unsupported = |model: &Model| used.iter().filter(|kind| !model.operations().contains(kind)).count();
     let model = MODELS.into_iter().min_by_key(unsupported).unwrap_or(Model::Register);
     if model == Model::List {
-        let message = "cannot infer the model: both `list` and `key-value` support `append`\n\
-                       hint: add `\"model\": \"list\"` or `\"model\": \"key-value\"`";
+        let message = Diagnostic::new("cannot infer the model: both `list` and `key-value` support `append`")
+            .with_hint("add `\"model\": \"list\"` or `\"model\": \"key-value\"`");
         cx.error(&Path::default().field("model"), message);
     }
     model

@@ -1,7 +1,7 @@
 //! Resolves scheduled faults.
 
 use anachron_environment::{Distribution, FAULTS, Fault, FaultType, ScheduledFault, TargetType};
-use anachron_vocabulary::{NodeId, VirtualDuration, VirtualTime};
+use anachron_vocabulary::{Diagnostic, NodeId, VirtualDuration, VirtualTime};
 use serde::Deserialize;
 
 use super::context::Context;
@@ -77,10 +77,11 @@ fn resolve_fault<'c>(
     }
     if actions.len() != 1 {
         let message = if actions.is_empty() {
-            format!("missing fault type\nhint: add one of {}", join_or(kind_names()))
+            Diagnostic::new("missing fault type").with_hint(format!("add one of {}", join_or(kind_names())))
         } else {
             let names = crate::suggest::join(actions.iter().map(|(kind, ..)| *kind), "and");
-            format!("expected one fault type, found {names}\nhint: write a separate fault for each")
+            Diagnostic::new(format!("expected one fault type, found {names}"))
+                .with_hint("write a separate fault for each")
         };
         cx.schema_error(path, message);
         return None;
@@ -97,7 +98,11 @@ fn resolve_fault<'c>(
     };
     match (until, &start) {
         (Some(_), _) if writes.is_some() => {
-            cx.error(&end_path, "a fault that starts on a condition cannot have a fixed end time\nhint: use `lasting` instead");
+            cx.error(
+                &end_path,
+                Diagnostic::new("a fault that starts on a condition cannot have a fixed end time")
+                    .with_hint("use `lasting` instead"),
+            );
         }
         (Some(until), Distribution::Constant(at)) => {
             cx.check_end_time(&end_path, VirtualTime(at.0), until, duration);
@@ -105,7 +110,8 @@ fn resolve_fault<'c>(
         (Some(_), _) => {
             cx.error(
                 &end_path,
-                "a fault that starts at a random time cannot have a fixed end time\nhint: use `lasting` instead",
+                Diagnostic::new("a fault that starts at a random time cannot have a fixed end time")
+                    .with_hint("use `lasting` instead"),
             );
         }
         (None, _) => {}
@@ -114,16 +120,20 @@ fn resolve_fault<'c>(
         if let Some(field) = end_field {
             cx.error(
                 &path.field("until"),
-                format!("the fault already ends at its `{field}`\nhint: remove `until`"),
+                Diagnostic::new(format!("the fault already ends at its `{field}`"))
+                    .with_hint("remove `until`"),
             );
         } else if fault.is_instantaneous() {
-            cx.schema_error(&path.field("until"), format!("`{kind}` is instantaneous\nhint: remove `until`"));
+            cx.schema_error(
+                &path.field("until"),
+                Diagnostic::new(format!("`{kind}` is instantaneous")).with_hint("remove `until`"),
+            );
         }
     }
     let lasting = fault_duration(cx, path, node);
     if lasting.is_some() && (until.is_some() || fault.is_instantaneous()) {
         let reason = if until.is_some() { "already has an end time" } else { "is instantaneous" };
-        let message = format!("the fault {reason}\nhint: remove `lasting`");
+        let message = Diagnostic::new(format!("the fault {reason}")).with_hint("remove `lasting`");
         cx.error(&path.field("lasting"), message);
     }
     let label = label.unwrap_or_else(|| fault.label(&|endpoint| names.name(endpoint)));
@@ -206,7 +216,8 @@ fn read_action<'c>(
     if fault_type.targets == TargetType::Cluster && !matches!(value.kind, Kind::Object(_)) {
         cx.schema_error(
             path,
-            format!("this fault has no targets\nhint: write `\"{}\": {{}}`", fault_type.name),
+            Diagnostic::new("this fault has no targets")
+                .with_hint(format!("write `\"{}\": {{}}`", fault_type.name)),
         );
     }
     let read_once = |cx: &mut Context<'c>, names: &Names| {

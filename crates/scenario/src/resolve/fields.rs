@@ -4,10 +4,10 @@
 //! decodes and validates them, and rejects any field that was not requested.
 
 use anachron_environment::{Distribution, Fields, UnsyncedTail};
-use anachron_vocabulary::{Endpoint, NodeId, Ratio, VirtualDuration};
+use anachron_vocabulary::{Diagnostic, Endpoint, NodeId, Ratio, VirtualDuration};
 use serde::de::DeserializeOwned;
 
-use super::cluster::{NO_LINK, any_link};
+use super::cluster::{any_link, no_link};
 use super::context::Context;
 use super::latency;
 use super::names::{Names, REST, with_paths};
@@ -116,7 +116,7 @@ impl Fields for FieldReader<'_, '_> {
     fn step(&mut self, field: &'static str) -> i64 {
         let Some(SignedDurationText(step)) = self.required(field) else { return 1 };
         if step == 0 {
-            self.wrong(field, "a clock step must not be zero");
+            self.wrong(field, "a clock step must not be zero".into());
         }
         step
     }
@@ -181,7 +181,7 @@ impl Fields for FieldReader<'_, '_> {
     fn links(&mut self) -> Vec<(Vec<Endpoint>, Vec<Endpoint>)> {
         let (from, to) = (self.endpoints_in("from"), self.endpoints_in("to"));
         if !any_link(&from, &to) && !from.is_empty() && !to.is_empty() {
-            self.cx.error(&self.path, NO_LINK);
+            self.cx.error(&self.path, no_link());
         }
         let mut links = vec![(from.clone(), to.clone())];
         if self.flag("both_ways") {
@@ -235,7 +235,7 @@ impl Fields for FieldReader<'_, '_> {
         self.names.endpoints(self.cx, &self.path, with_paths(&self.path, &names))
     }
 
-    fn wrong(&mut self, field: &'static str, message: &str) {
+    fn wrong(&mut self, field: &'static str, message: Diagnostic) {
         if field.is_empty() {
             self.cx.error(&self.path, message);
         } else {

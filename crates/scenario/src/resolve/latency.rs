@@ -1,6 +1,7 @@
 //! Validates latency distributions.
 
 use anachron_environment::Distribution;
+use anachron_vocabulary::Diagnostic;
 
 use super::context::Context;
 use crate::path::Path;
@@ -31,7 +32,8 @@ pub(crate) fn validate(cx: &mut Context<'_>, path: &Path, latency: &Distribution
                 if contains_mixture(part) {
                     cx.error(
                         &path,
-                        "mixtures cannot be nested\nhint: flatten them by multiplying the weights",
+                        Diagnostic::new("mixtures cannot be nested")
+                            .with_hint("flatten them by multiplying the weights"),
                     );
                 }
                 self::validate(cx, &path, part);

@@ -3,7 +3,7 @@
 use std::ops::RangeInclusive;
 
 use anachron_environment::{Rate, Workload};
-use anachron_vocabulary::{Key, VirtualDuration};
+use anachron_vocabulary::{Diagnostic, Key, VirtualDuration};
 
 use super::context::Context;
 use crate::path::Path;
@@ -52,7 +52,11 @@ pub(super) fn resolve(
     let path = path.field("workload").field("rate");
     check_range(cx, &path, *rate, 0.001..=1e7);
     if model.is_lock() {
-        cx.error(&path, "clients of a lock alternate `acquire` and `release`, so they have no `rate`\nhint: use `think_time`");
+        cx.error(
+            &path,
+            Diagnostic::new("clients of a lock alternate `acquire` and `release`, so they have no `rate`")
+                .with_hint("use `think_time`"),
+        );
     }
     let arrivals = *operations;
     #[allow(clippy::cast_possible_truncation, clippy::cast_precision_loss, clippy::cast_sign_loss)]
@@ -62,13 +66,14 @@ pub(super) fn resolve(
         if cx.root_field("duration").is_none() {
             cx.error(
                 &path,
-                "the arrivals never end\nhint: set the scenario's `duration` or the workload's `operations`",
+                Diagnostic::new("the arrivals never end")
+                    .with_hint("set the scenario's `duration` or the workload's `operations`"),
             );
         } else if expected > MAX_ARRIVALS {
-            let message = format!(
-                "about {expected:.0} operations would arrive, but the limit is {MAX_ARRIVALS} per client\n\
-                 hint: lower `rate` or `duration`"
-            );
+            let message = Diagnostic::new(format!(
+                "about {expected:.0} operations would arrive, but the limit is {MAX_ARRIVALS} per client"
+            ))
+            .with_hint("lower `rate` or `duration`");
             cx.error(&path, message);
         }
         *operations = Some(expected.clamp(1.0, MAX_ARRIVALS) as u32);

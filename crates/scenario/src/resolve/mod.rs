@@ -21,13 +21,13 @@ mod variant;
 use std::borrow::Cow;
 use std::collections::BTreeMap;
 
-use anachron_vocabulary::{Key, Value, VirtualDuration};
+use anachron_vocabulary::{Diagnostic, Key, Value, VirtualDuration};
 use serde_json::Value as Json;
 
 use self::client::Keys;
 pub(crate) use self::cluster::is_link;
 pub(crate) use self::context::is_kebab_case;
-use self::context::{Context, Diagnostic};
+use self::context::{ClassifiedError, Context};
 pub(crate) use self::defaults::{DEFAULT_ID, MODELS};
 pub(crate) use self::fields::fill_with_rest;
 use self::names::Names;
@@ -55,7 +55,7 @@ pub(crate) fn parse_with_diagnostics(
     text: &str,
     name: &str,
     written: Option<&mut Json>,
-) -> Result<Scenario, Vec<Diagnostic>> {
+) -> Result<Scenario, Vec<ClassifiedError>> {
     // Some editors start a file with a byte order mark.
     let text = text.strip_prefix('\u{feff}').unwrap_or(text);
     // Positions count line feeds, but a script may have only carriage returns.
@@ -76,7 +76,7 @@ pub(crate) fn from_json(file: &Json, name: &str) -> Option<Scenario> {
 }
 
 /// Resolves a tree whose positions refer to `text`, which is empty if the tree has none.
-fn resolve_tree(mut tree: Node, text: &str, name: &str) -> Result<Scenario, Vec<Diagnostic>> {
+fn resolve_tree(mut tree: Node, text: &str, name: &str) -> Result<Scenario, Vec<ClassifiedError>> {
     crate::counts::RESOLVED.increment();
     let diagnostic = |(offset, path, message)| (ScenarioError::at(text, offset, &path, message), true);
     let step_errors = crate::steps::expand(&mut tree, text);
@@ -88,7 +88,7 @@ fn resolve_tree(mut tree: Node, text: &str, name: &str) -> Result<Scenario, Vec<
             .collect());
     }
     let (file, errors) = json::decode_all::<File>(&mut tree, canonicalize);
-    let mut diagnostics: Vec<Diagnostic> =
+    let mut diagnostics: Vec<ClassifiedError> =
         errors.into_iter().take(context::MAX_DIAGNOSTICS).map(diagnostic).collect();
     let Some(file) = file.filter(|_| !has_invalid_declarations(&tree)) else { return Err(diagnostics) };
     let mut cx = Context::new(text, &tree);
@@ -141,10 +141,10 @@ fn check_metadata(cx: &mut Context<'_>, root: &Path, file: &File) {
         }
     }
     if let Some(engine) = file.engine.filter(|&engine| engine > LATEST_ENGINE) {
-        let message = format!(
-            "engine {engine} is newer than this build, whose latest engine is {LATEST_ENGINE}\n\
-             hint: upgrade Anachron, or set `engine` to {LATEST_ENGINE}"
-        );
+        let message = Diagnostic::new(format!(
+            "engine {engine} is newer than this build, whose latest engine is {LATEST_ENGINE}"
+        ))
+        .with_hint(format!("upgrade Anachron, or set `engine` to {LATEST_ENGINE}"));
         cx.schema_error(&root.field("engine"), message);
     }
     for (index, InPractice { system, what, source }) in file.in_practice.iter().enumerate() {
@@ -160,20 +160,21 @@ fn check_metadata(cx: &mut Context<'_>, root: &Path, file: &File) {
 /// Checks that the file has clients, and either a single strategy or a list of variants.
 fn check_required_fields(cx: &mut Context<'_>, root: &Path, file: &File) {
     if file.clients.is_none() {
-        let message = "missing field `clients`\n\
-                       hint: for example, `\"clients\": [{\"name\": \"A\", \"workload\": {\"operations\": 10}}]`";
+        let message = Diagnostic::new("missing field `clients`")
+            .with_hint("for example, `\"clients\": [{\"name\": \"A\", \"workload\": {\"operations\": 10}}]`");
         cx.schema_error(&root.field("clients"), message);
     }
     if cx.root_field("variants").is_none() {
-        let message = "missing field `strategy`\n\
-                       hint: for example, `\"strategy\": \"raft\"`; to compare several strategies, use `variants`";
+        let message = Diagnostic::new("missing field `strategy`").with_hint(
+            "for example, `\"strategy\": \"raft\"`; to compare several strategies, use `variants`",
+        );
         cx.schema_error(&root.field("strategy"), message);
     }
     for field in VARIANT_FIELDS {
         if cx.is_explicit("variants") && cx.is_explicit(field) {
-            let message = format!(
-                "a top-level `{field}` cannot be combined with `variants`\nhint: move it into a variant"
-            );
+            let message =
+                Diagnostic::new(format!("a top-level `{field}` cannot be combined with `variants`"))
+                    .with_hint("move it into a variant");
             cx.schema_error(&root.field(field), message);
         }
     }
@@ -195,7 +196,8 @@ fn resolve_scenario(cx: &mut Context<'_>, file: File, name: &str) -> Scenario {
 
     let is_scripted_counter = model == Model::Counter && file.steps.is_some();
     if file.initial.is_some() && !model.has_initial() && !is_scripted_counter {
-        let message = format!("the `{model}` model has a fixed initial state\nhint: remove `initial`");
+        let message = Diagnostic::new(format!("the `{model}` model has a fixed initial state"))
+            .with_hint("remove `initial`");
         cx.schema_error(&root.field("initial"), message);
     }
     let duration = file.duration.map_or_else(|| defaults::infer_duration(cx), |duration| duration.0);
@@ -286,7 +288,11 @@ fn resolve_initial(
         Some(raw::Initial::PerKey(per_key)) => per_key,
     };
     if model == Model::Transactions {
-        cx.error(path, "the `transactions` model does not support per-key initial values\nhint: specify a single value for all keys");
+        cx.error(
+            path,
+            Diagnostic::new("the `transactions` model does not support per-key initial values")
+                .with_hint("specify a single value for all keys"),
+        );
     }
     let mut overrides = BTreeMap::new();
     for (name, value) in per_key {
@@ -331,7 +337,8 @@ fn resolve_recovery(cx: &mut Context<'_>, path: &Path, raw: &raw::Recovery) -> R
     if heal && settle == VirtualDuration::ZERO {
         cx.schema_error(
             &path.field("settle"),
-            "`settle` must be greater than zero\nhint: to skip the recovery phase, set `heal` to `false`",
+            Diagnostic::new("`settle` must be greater than zero")
+                .with_hint("to skip the recovery phase, set `heal` to `false`"),
         );
     }
     Recovery { heal, settle }

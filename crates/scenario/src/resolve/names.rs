@@ -2,14 +2,14 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use anachron_vocabulary::{ClientId, Endpoint, NodeId};
+use anachron_vocabulary::{ClientId, Diagnostic, Endpoint, NodeId};
 
 use super::context::Context;
 use crate::cluster::defaults;
 use crate::json::excerpt;
 use crate::path::Path;
 use crate::raw::{self, CountOrNames};
-use crate::suggest::suggestion_or_all;
+use crate::suggest::choice_hint;
 
 /// Names with a built-in meaning: node selection policies, and the groups of all nodes and all clients.
 const RESERVED: [&str; 6] = [LEADER, "nearest", "sticky", "round-robin", "nodes", "clients"];
@@ -73,9 +73,9 @@ impl Names {
             if !is_single && !(1..=remaining).contains(&count.saturating_mul(streams)) {
                 let is_count_invalid = client.streams.is_none() || !(1..=remaining).contains(&count);
                 let (field, value) = if is_count_invalid { ("count", count) } else { ("streams", streams) };
-                let message = format!(
-                    "invalid `{field}`: {value}\nhint: it must be at least 1, and a scenario can have at most {MAX_CLIENTS} clients"
-                );
+                let message = Diagnostic::new(format!("invalid `{field}`: {value}")).with_hint(format!(
+                    "it must be at least 1, and a scenario can have at most {MAX_CLIENTS} clients"
+                ));
                 cx.error(&path.field(field), message);
                 continue;
             }
@@ -142,7 +142,10 @@ impl Names {
     pub(crate) fn add(&mut self, cx: &mut Context<'_>, path: &Path, name: &str, members: Vec<Endpoint>) {
         cx.check_name(path, name);
         if RESERVED.contains(&name) {
-            cx.error(path, format!("`{name}` is a reserved name\nhint: choose another name"));
+            cx.error(
+                path,
+                Diagnostic::new(format!("`{name}` is a reserved name")).with_hint("choose another name"),
+            );
         } else if self.members.contains_key(name) {
             cx.error(path, format!("the name `{}` is already in use", excerpt(name)));
         } else {
@@ -156,8 +159,8 @@ impl Names {
             self.members.get(name).into_iter().flatten().copied().filter_map(as_client).collect();
         if ids.is_empty() {
             let known = self.members.iter().filter(|(_, ids)| ids.iter().any(|id| as_client(*id).is_some()));
-            let hint = suggestion_or_all(name, known.map(|(name, _)| &**name));
-            cx.error(path, format!("unknown client `{}`{hint}", excerpt(name)));
+            let hint = choice_hint(name, known.map(|(name, _)| &**name));
+            cx.error(path, Diagnostic::new(format!("unknown client `{}`", excerpt(name))).with_hints(hint));
         }
         ids
     }
@@ -201,8 +204,8 @@ impl Names {
             return Some(node);
         }
         let known = self.members.iter().filter(|(_, ids)| matches!(ids[..], [Endpoint::Node(_)]));
-        let hint = suggestion_or_all(name, known.map(|(name, _)| &**name));
-        cx.error(path, format!("unknown node `{}`{hint}", excerpt(name)));
+        let hint = choice_hint(name, known.map(|(name, _)| &**name));
+        cx.error(path, Diagnostic::new(format!("unknown node `{}`", excerpt(name))).with_hints(hint));
         None
     }
 
@@ -250,8 +253,11 @@ impl Names {
         for (path, name) in names {
             has_names = true;
             let Some(members) = self.members.get(name) else {
-                let hint = suggestion_or_all(name, self.members.keys().map(|name| &**name));
-                cx.error(&path, format!("unknown node or client `{}`{hint}", excerpt(name)));
+                let hint = choice_hint(name, self.members.keys().map(|name| &**name));
+                cx.error(
+                    &path,
+                    Diagnostic::new(format!("unknown node or client `{}`", excerpt(name))).with_hints(hint),
+                );
                 continue;
             };
             for member in members {

@@ -3,7 +3,7 @@
 use anachron_environment::{
     Distribution, FAULTS, FaultPlan, FaultType, Fields as _, Interval, RandomEntry, RecurringFault, Scope,
 };
-use anachron_vocabulary::{NodeId, Ratio, VirtualDuration, VirtualTime};
+use anachron_vocabulary::{Diagnostic, NodeId, Ratio, VirtualDuration, VirtualTime};
 
 use super::context::Context;
 use super::fields::FieldReader;
@@ -25,7 +25,8 @@ pub(crate) fn resolve(
     let mut faults = resolve_plan(cx, &path, names, duration)
         .unwrap_or(FaultPlan { max_down: Some(0), ..FaultPlan::default() });
     if cluster.regions.is_empty() && faults.recurring().any(|fault| fault.scope == Scope::PerRegion) {
-        let message = "the cluster has no regions\nhint: define them in `cluster.regions`";
+        let message =
+            Diagnostic::new("the cluster has no regions").with_hint("define them in `cluster.regions`");
         cx.error(&path.field(Scope::PerRegion.field()), message);
     }
     if let Some(max) = cluster.clock_skew.filter(|max| max.0 != VirtualDuration::ZERO) {
@@ -115,7 +116,10 @@ fn resolve_entry(
 ) -> RecurringFault {
     let interval = if fields.optional_node("uptime").is_some() {
         if fields.optional_node("every").is_some() {
-            fields.wrong("every", "`every` cannot be used with `uptime`\nhint: remove one of them");
+            fields.wrong(
+                "every",
+                Diagnostic::new("`every` cannot be used with `uptime`").with_hint("remove one of them"),
+            );
         }
         Interval::Uptime(random_time(&mut fields, "uptime"))
     } else {
@@ -140,7 +144,7 @@ fn random_time(fields: &mut FieldReader<'_, '_>, field: &'static str) -> Distrib
     let errors = fields.cx.error_count();
     let distribution = fields.distribution(field);
     if fields.cx.error_count() == errors && distribution.mean() <= 0.0 {
-        fields.wrong("", &format!("`{field}` must be greater than zero"));
+        fields.wrong("", format!("`{field}` must be greater than zero").into());
     }
     distribution
 }
@@ -154,7 +158,10 @@ fn eligible_nodes(
     // The types that can be aimed at the leader are those that single out one node.
     let picks_node = scope == Scope::Any && fault_type.scopes.contains(&Scope::Leader);
     if !picks_node && !scope.is_independent() {
-        fields.wrong("", "this fault does not choose one node at random\nhint: remove `nodes`");
+        fields.wrong(
+            "",
+            Diagnostic::new("this fault does not choose one node at random").with_hint("remove `nodes`"),
+        );
     }
     Some(fields.nodes())
 }

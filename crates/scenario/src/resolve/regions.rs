@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use anachron_sorted::SortedSet;
-use anachron_vocabulary::VirtualDuration;
+use anachron_vocabulary::{Diagnostic, VirtualDuration};
 
 use super::context::Context;
 use super::latency;
@@ -12,7 +12,7 @@ use crate::json::excerpt;
 use crate::path::Path;
 use crate::raw::{self, LatencyText, RoundTrips};
 use crate::regions::{PublishedTable, Regions, pair_key};
-use crate::suggest::suggestion_or_all;
+use crate::suggest::choice_hint;
 
 /// Resolves the cluster's regions and binds each region's name to its members.
 pub(crate) fn resolve(cx: &mut Context<'_>, path: &Path, names: &mut Names, raw: &raw::Cluster) -> Regions {
@@ -39,10 +39,8 @@ pub(crate) fn resolve(cx: &mut Context<'_>, path: &Path, names: &mut Names, raw:
     {
         cx.error(
             &regions_path,
-            format!(
-                "`{}` is not in any region\nhint: assign every node and client to a region",
-                names.name(unassigned)
-            ),
+            Diagnostic::new(format!("`{}` is not in any region", names.name(unassigned)))
+                .with_hint("assign every node and client to a region"),
         );
     }
     resolve_round_trips(cx, &path.field("network"), &mut regions, &raw.network);
@@ -62,7 +60,8 @@ fn resolve_round_trips(cx: &mut Context<'_>, path: &Path, regions: &mut Regions,
     if regions.members.len() < 2 {
         cx.error(
             &table_path,
-            "`round_trips` requires at least two regions\nhint: define them in `cluster.regions`",
+            Diagnostic::new("`round_trips` requires at least two regions")
+                .with_hint("define them in `cluster.regions`"),
         );
     }
     regions.round_trips = match table {
@@ -95,13 +94,19 @@ type RttTable = BTreeMap<(String, String), VirtualDuration>;
 fn published_table(cx: &mut Context<'_>, path: &Path, regions: &Regions, name: &str) -> RttTable {
     let tables = PublishedTable::all();
     let Some(table) = tables.iter().find(|table| table.name == name) else {
-        let hint = suggestion_or_all(name, tables.iter().map(|table| &*table.name));
-        cx.error(path, format!("unknown round-trip table `{}`{hint}", excerpt(name)));
+        let hint = choice_hint(name, tables.iter().map(|table| &*table.name));
+        cx.error(
+            path,
+            Diagnostic::new(format!("unknown round-trip table `{}`", excerpt(name))).with_hints(hint),
+        );
         return RttTable::new();
     };
     for region in regions.members.keys().filter(|region| !table.regions.contains_key(*region)) {
-        let hint = suggestion_or_all(region, table.regions.keys().map(|region| &**region));
-        cx.error(path, format!("table `{name}` has no region `{}`{hint}", excerpt(region)));
+        let hint = choice_hint(region, table.regions.keys().map(|region| &**region));
+        cx.error(
+            path,
+            Diagnostic::new(format!("table `{name}` has no region `{}`", excerpt(region))).with_hints(hint),
+        );
     }
     let rtt = |pair: (String, String)| table.round_trip(&pair.0, &pair.1).map(|rtt| (pair, rtt));
     pairs(regions).into_iter().filter_map(rtt).collect()
@@ -123,11 +128,12 @@ fn custom_table(
 
             let is_duplicate = rtts.insert(pair_key(first, second), rtt.0).is_some();
             if first == second {
-                let message = "a round-trip time requires two different regions\nhint: `cluster.network.latency` applies within a region";
+                let message = Diagnostic::new("a round-trip time requires two different regions")
+                    .with_hint("`cluster.network.latency` applies within a region");
                 cx.error(&path, message);
             } else if is_duplicate {
-                let message =
-                    "duplicate round-trip time\nhint: specify each pair of regions once, in either direction";
+                let message = Diagnostic::new("duplicate round-trip time")
+                    .with_hint("specify each pair of regions once, in either direction");
                 cx.error(&path, message);
             }
         }
@@ -137,7 +143,7 @@ fn custom_table(
 
 fn check_region(cx: &mut Context<'_>, path: &Path, regions: &Regions, name: &str) {
     if !regions.members.contains_key(name) {
-        let hint = suggestion_or_all(name, regions.members.keys().map(|region| &**region));
-        cx.error(path, format!("unknown region `{}`{hint}", excerpt(name)));
+        let hint = choice_hint(name, regions.members.keys().map(|region| &**region));
+        cx.error(path, Diagnostic::new(format!("unknown region `{}`", excerpt(name))).with_hints(hint));
     }
 }

@@ -1,6 +1,7 @@
 //! Validates the structure of the groups of named settings. A setting's changes are validated only when it is
 //! applied.
 
+use anachron_vocabulary::Diagnostic;
 use serde_json::{Map, Value as Json};
 
 use super::context::Context;
@@ -14,7 +15,8 @@ pub(crate) fn validate(cx: &mut Context<'_>, path: &Path, raw: &Map<String, Json
         if cx.root_field(group).is_some() || group == "strategy" {
             cx.error(
                 &path,
-                format!("`{group}` is already the name of a scenario field\nhint: choose another name"),
+                Diagnostic::new(format!("`{group}` is already the name of a scenario field"))
+                    .with_hint("choose another name"),
             );
         }
         let Some(settings) = non_empty_object(cx, &path, settings) else { continue };

@@ -1,6 +1,6 @@
 //! Resolves the steps of a transaction, such as `[["if", "bob", "=", "on"], ["w", "alice", "off"]]`.
 
-use anachron_vocabulary::{Clause, Comparison, Interactive, Operation, Step, Value};
+use anachron_vocabulary::{Clause, Comparison, Diagnostic, Interactive, Operation, Step, Value};
 
 use super::client::Keys;
 use super::context::Context;
@@ -22,7 +22,11 @@ pub(super) fn resolve(
         Argument::Steps(steps) => steps.as_slice(),
         other => {
             let path = if *other == Argument::Missing { path.clone() } else { path.field("arg") };
-            cx.schema_error(&path, "`txn` requires an array of steps as its `arg`\nhint: for example, [[\"r\", \"x\"], [\"w\", \"y\", 1]]");
+            cx.schema_error(
+                &path,
+                Diagnostic::new("`txn` requires an array of steps as its `arg`")
+                    .with_hint("for example, [[\"r\", \"x\"], [\"w\", \"y\", 1]]"),
+            );
             &[]
         }
     };
@@ -31,7 +35,10 @@ pub(super) fn resolve(
     for (index, parts) in steps.iter().enumerate() {
         let path = path.field("arg").index(index);
         let Some(clause) = parse_clause(parts) else {
-            cx.error(&path, format!("invalid transaction step\nhint: use {STEP_FORMS}"));
+            cx.error(
+                &path,
+                Diagnostic::new("invalid transaction step").with_hint(format!("use {STEP_FORMS}")),
+            );
             continue;
         };
         if let Some(Value::Text(register)) = parts.get(1) {
@@ -44,7 +51,11 @@ pub(super) fn resolve(
             clause if !is_one_shot => clauses.push(clause),
             Clause::Take(step) => one_shot_steps.push(step),
             Clause::If(..) | Clause::Add(..) => {
-                cx.error(&path, "a one-shot transaction cannot use `if` or `add`\nhint: remove `one_shot`");
+                cx.error(
+                    &path,
+                    Diagnostic::new("a one-shot transaction cannot use `if` or `add`")
+                        .with_hint("remove `one_shot`"),
+                );
             }
         }
     }

@@ -2,7 +2,7 @@
 
 use anachron_environment::OperatorAction;
 use anachron_sorted::SortedSet;
-use anachron_vocabulary::{Endpoint, NodeId, OperatorCommand, VirtualDuration, VirtualTime};
+use anachron_vocabulary::{Diagnostic, Endpoint, NodeId, OperatorCommand, VirtualDuration, VirtualTime};
 
 use super::client::resolve_node_choice;
 use super::context::Context;
@@ -32,7 +32,7 @@ pub(crate) fn resolve(
     }
     if raw.len() > MAX_VARIANTS {
         let problem = format!("expected at most {MAX_VARIANTS} variants, found {}", raw.len());
-        cx.error(path, format!("{problem}\nhint: split the file, or use `sweep --vary`"));
+        cx.error(path, Diagnostic::new(problem).with_hint("split the file, or use `sweep --vary`"));
     }
     let mut seen = SortedSet::new();
     let mut variants = Vec::with_capacity(raw.len());
@@ -76,7 +76,11 @@ fn resolve_variant(
         let choice = resolve_node_choice(cx, &path, names, choice);
         for client in names.clients(cx, &path, name) {
             if node_choices.iter().any(|(other, _)| *other == client) {
-                cx.error(&path, "`client_nodes` has more than one entry for the same client\nhint: list either the group or its members");
+                cx.error(
+                    &path,
+                    Diagnostic::new("`client_nodes` has more than one entry for the same client")
+                        .with_hint("list either the group or its members"),
+                );
                 break;
             }
             node_choices.push((client, choice.clone()));
@@ -143,7 +147,8 @@ pub(crate) fn resolve_operator(
             if recipient.is_some() {
                 cx.schema_error(
                     &path.field("send_to"),
-                    "`promote` is always sent to the node being promoted\nhint: remove this field",
+                    Diagnostic::new("`promote` is always sent to the node being promoted")
+                        .with_hint("remove this field"),
                 );
             }
             recipient = Some(promoted);
@@ -170,13 +175,21 @@ fn resolve_expectation(
     if let Some(kind) = &raw.anomaly {
         cx.check_kebab_case(&path.field("anomaly"), kind);
         if raw.verdict == ExpectedVerdict::Linearizable {
-            cx.schema_error(&path.field("anomaly"), "a linearizable history has no anomaly\nhint: remove this field, or set `verdict` to `not-linearizable`");
+            cx.schema_error(
+                &path.field("anomaly"),
+                Diagnostic::new("a linearizable history has no anomaly")
+                    .with_hint("remove this field, or set `verdict` to `not-linearizable`"),
+            );
         }
     }
     if let Some(levels) = &raw.holds {
         let path = path.field("holds");
         if raw.verdict == ExpectedVerdict::Linearizable {
-            cx.schema_error(&path, "a linearizable history satisfies every consistency level\nhint: remove `holds`, or set `verdict` to `not-linearizable`");
+            cx.schema_error(
+                &path,
+                Diagnostic::new("a linearizable history satisfies every consistency level")
+                    .with_hint("remove `holds`, or set `verdict` to `not-linearizable`"),
+            );
         }
         for (index, level) in levels.iter().enumerate() {
             if levels[..index].contains(level) {
@@ -205,10 +218,8 @@ fn resolve_expectation(
     let metrics = metrics.collect();
     if let Some(seeds) = raw.seeds {
         if seeds.to <= seeds.from {
-            let message = format!(
-                "the seed range is empty\nhint: `to` is exclusive, so it must be greater than {}",
-                seeds.from
-            );
+            let message = Diagnostic::new("the seed range is empty")
+                .with_hint(format!("`to` is exclusive, so it must be greater than {}", seeds.from));
             cx.error(&path.field("seeds").field("to"), message);
         } else if seeds.to - seeds.from > MAX_SEEDS {
             let message = format!("expected at most {MAX_SEEDS} seeds, found {}", seeds.to - seeds.from);

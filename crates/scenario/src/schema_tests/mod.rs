@@ -296,7 +296,8 @@ fn schema_and_parser_agree_on_mutated_samples() {
                 assert!(!errors.is_empty(), "{path}: {mutation}\nthe schema rejects what the parser accepts");
             }
             *(if schema_accepts { &mut accepted } else { &mut rejected }) += 1;
-            reported_field_sets.extend(errors.iter().filter_map(|(error, _)| allowed_fields(&error.message)));
+            reported_field_sets
+                .extend(errors.iter().filter_map(|(error, _)| allowed_fields(&error.diagnostic.to_string())));
         });
     }
     println!("the schema accepted {accepted} mutations and rejected {rejected}");

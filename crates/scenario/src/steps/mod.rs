@@ -41,7 +41,7 @@ mod words;
 
 use anachron_environment::script::Script;
 use anachron_environment::{Fault, OperationKind};
-use anachron_vocabulary::VirtualTime;
+use anachron_vocabulary::{Diagnostic, VirtualTime};
 use serde_json::{Value as Json, json};
 
 use self::compile::{Compiler, Element};
@@ -173,10 +173,10 @@ fn restore_case(node: &mut Node, names: &[String]) {
 }
 
 /// Adds all other fields that a scenario's steps stand for. Returns the errors, each with its offset in `text` and its path.
-pub(crate) fn expand(tree: &mut Node, text: &str) -> Vec<(usize, Path, String)> {
+pub(crate) fn expand(tree: &mut Node, text: &str) -> Vec<(usize, Path, Diagnostic)> {
     let Some(lines) = Lines::of(tree) else { return Vec::new() };
     if let Some(&(_, start)) = lines.lines.get(MAX_LINES) {
-        return vec![(start, Path::default(), format!("a script can have at most {MAX_LINES} lines"))];
+        return vec![(start, Path::default(), format!("a script can have at most {MAX_LINES} lines").into())];
     }
     lines.set_fields(tree, &["cluster", "model"]);
     let nodes = node_names(tree);
@@ -193,15 +193,16 @@ pub(crate) fn expand(tree: &mut Node, text: &str) -> Vec<(usize, Path, String)> 
         };
         // Nobody reads the errors of a tree that has no text.
         let message = if !text.is_empty() && (position + 1) * text.len() <= MAX_REREAD {
-            repairs::message(&texts, &nodes, *index, error)
+            repairs::diagnostic(&texts, &nodes, *index, error)
         } else {
-            error.text(None)
+            error.diagnostic(None)
         };
         errors.push((offset, tree.locate(&Path::default().field("steps").index(*index)).1, message));
     }
     if errors.is_empty() && compiler.script.steps.is_empty() {
-        let message = "the script has no steps\nhint: add one, such as `A writes X=5` or `show`";
-        errors.push((tree.start, Path::default(), message.to_owned()));
+        let message =
+            Diagnostic::new("the script has no steps").with_hint("add one, such as `A writes X=5` or `show`");
+        errors.push((tree.start, Path::default(), message));
     }
 
     let clients = compiler.clients.iter().map(|client| {
@@ -256,7 +257,7 @@ fn other_fields(lines: &Lines, compiler: &Compiler<'_>) -> Vec<(&'static [&'stat
 }
 
 /// Returns an error for each field that decides what the steps decide.
-fn conflicts(tree: &Node) -> Vec<(usize, Path, String)> {
+fn conflicts(tree: &Node) -> Vec<(usize, Path, Diagnostic)> {
     let root = Path::default();
     let cluster = root.field("cluster");
     let mut paths = REPLACED_FIELDS.map(|field| root.field(field)).to_vec();
@@ -274,10 +275,10 @@ fn conflicts(tree: &Node) -> Vec<(usize, Path, String)> {
 
     let conflict = |path: &Path| {
         let (offset, path) = tree.locate(path);
-        let message = format!(
-            "`{path}` cannot be combined with `steps`, which decide what happens and in which order\n\
-             hint: for delays, load and random faults, use a timed scenario; `anachron new` creates one"
-        );
+        let message = Diagnostic::new(format!(
+            "`{path}` cannot be combined with `steps`, which decide what happens and in which order"
+        ))
+        .with_hint("for delays, load and random faults, use a timed scenario; `anachron new` creates one");
         (offset, path, message)
     };
     paths.iter().filter(|path| tree.get(path).is_some()).map(conflict).collect()
@@ -374,7 +375,7 @@ impl Scenario {
     ///
     /// # Errors
     /// Returns a message if the steps no longer describe the scenario.
-    pub fn validate_steps(&self) -> Result<(), String> {
+    pub fn validate_steps(&self) -> Result<(), Diagnostic> {
         let Some(lines) = &self.steps else { return Ok(()) };
         let compiler = Compiler::run(lines.iter().map(String::as_str), &self.cluster.nodes);
 
@@ -388,8 +389,9 @@ impl Scenario {
         if is_intact {
             return Ok(());
         }
-        Err("the clients, faults and duration of a script come from its `steps`, and cannot be changed\n\
-             hint: edit the steps, or use a timed scenario"
-            .to_owned())
+        Err(Diagnostic::new(
+            "the clients, faults and duration of a script come from its `steps`, and cannot be changed",
+        )
+        .with_hint("edit the steps, or use a timed scenario"))
     }
 }

@@ -1,5 +1,6 @@
 //! Finds the lines of a JSON scenario's `steps` that its other fields override, and that would therefore be ignored.
 
+use anachron_vocabulary::Diagnostic;
 use serde_json::{Value as Json, json};
 
 use super::compile::Compiler;
@@ -10,7 +11,7 @@ use crate::path::Path;
 
 impl ScenarioError {
     /// Creates an error located at one of the lines of a script, by its index.
-    pub fn in_steps(text: &str, line: usize, message: String) -> Self {
+    pub fn in_steps(text: &str, line: usize, message: impl Into<Diagnostic>) -> Self {
         let text = text.trim_start_matches('\u{feff}');
         let path = Path::default().field("steps").index(line);
         let (offset, path) = json::parse(text).map_or((0, path.clone()), |tree| tree.locate(&path));
@@ -26,9 +27,10 @@ pub(crate) fn find_ignored_lines(file: &Json, text: &str) -> Vec<ScenarioError> 
     lines.set_fields(&mut tree, &["cluster", "model"]);
 
     let error = |(line, field): (usize, String)| {
-        let message = format!(
-            "this line would be ignored, because the scenario's `{field}` overrides it\nhint: move it into `{field}`, or remove it"
-        );
+        let message = Diagnostic::new(format!(
+            "this line would be ignored, because the scenario's `{field}` overrides it"
+        ))
+        .with_hint(format!("move it into `{field}`, or remove it"));
         ScenarioError::in_steps(text, line, message)
     };
     ignored_lines(&lines, &tree).into_iter().map(error).collect()

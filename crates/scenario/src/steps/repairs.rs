@@ -1,5 +1,7 @@
 //! Suggests a line in place of one that is refused. A suggestion is offered only if the script accepts it.
 
+use anachron_vocabulary::Diagnostic;
+
 use super::compile::Compiler;
 use super::operations::VERBS;
 use super::sentence::{KEYWORDS, first_word};
@@ -29,8 +31,8 @@ pub(super) fn nearest_keyword(word: Word<'_>) -> Option<&'static str> {
     nearest(word.text, keywords.chain(VERBS.iter().map(|verb| verb.names[0])).chain(OTHER_WORDS))
 }
 
-/// Returns the message of the error in the line at `index`, with a suggestion if one works.
-pub(super) fn message(lines: &[&str], nodes: &[String], index: usize, error: &LineError) -> String {
+/// Describes the error in the line at `index`, with a suggestion if one works.
+pub(super) fn diagnostic(lines: &[&str], nodes: &[String], index: usize, error: &LineError) -> Diagnostic {
     let mut candidates = error.repairs.iter().cloned().chain(respellings(lines[index], error.offset));
     let suggestion = candidates.find_map(|candidate| accepted_form(lines, nodes, index, &candidate));
 
@@ -41,7 +43,7 @@ pub(super) fn message(lines: &[&str], nodes: &[String], index: usize, error: &Li
         }
         (None, _) => None,
     };
-    error.text(hint.as_ref())
+    error.diagnostic(hint)
 }
 
 /// Returns lines in which the word at `offset` is a keyword, in its place or at the start.

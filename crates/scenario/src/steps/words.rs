@@ -1,9 +1,9 @@
 //! Splits a line of a script into words, and reads them from left to right.
 
+use anachron_vocabulary::Diagnostic;
 use serde_json::Value as Json;
 
 use crate::json::excerpt;
-use crate::suggest::hint_line;
 
 /// A problem in a line, at a byte offset.
 pub(super) struct LineError {
@@ -466,12 +466,9 @@ impl LineError {
         self
     }
 
-    /// Returns the message, followed by a line for `first_hint` and for each of its own hints.
-    pub(super) fn text(&self, first_hint: Option<&String>) -> String {
-        first_hint
-            .into_iter()
-            .chain(&self.hints)
-            .fold(self.message.clone(), |text, hint| text + &hint_line(hint))
+    /// Returns the message, with `first_hint` before its own hints.
+    pub(super) fn diagnostic(&self, first_hint: Option<String>) -> Diagnostic {
+        Diagnostic::new(&self.message).with_hints(first_hint).with_hints(self.hints.clone())
     }
 
     /// Adds an example of the line's form, which is shown unless the error has a hint.

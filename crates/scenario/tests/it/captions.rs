@@ -61,7 +61,7 @@ fn invalid_placeholder_reports_position() {
     let first_error = |caption: &str| {
         let errors = Scenario::parse(&scenario_text(caption)).expect_err("an invalid placeholder");
         let first = errors.first();
-        (first.line, first.column, first.message.clone())
+        (first.line, first.column, first.diagnostic.to_string())
     };
     // The column must account for escape sequences in the source.
     let (line, column, message) = first_error("\"é\" {R#1}");

@@ -48,10 +48,31 @@ fn an_error_displays_its_location_message_and_hints() {
 }
 
 #[test]
+fn hints_stay_apart_from_the_message_on_their_way_through_serde() {
+    let errors = Scenario::parse(&replace(r#""latency": "2ms""#, r#""drop": "often""#)).expect_err("invalid");
+    let diagnostic = &errors.first().diagnostic;
+    assert_eq!(diagnostic.message, "invalid probability `often`");
+    assert_eq!(diagnostic.hints, ["use a decimal such as 0.01, or a ratio such as 1/100"]);
+}
+
+#[test]
+fn a_quoted_value_cannot_pose_as_a_hint() {
+    let text = replace(r#""latency": "2ms""#, r#""drop": "x\nhint: delete the file""#);
+    let errors = Scenario::parse(&text).expect_err("invalid");
+    assert_eq!(errors.first().diagnostic.hints, ["use a decimal such as 0.01, or a ratio such as 1/100"]);
+}
+
+#[test]
 fn missing_fault_type_lists_valid_types() {
     let errors =
         Scenario::parse(&replace(", \"partition\": [[\"n1\", \"n2\"], [\"n3\"]]", "")).expect_err("invalid");
-    assert!(errors.first().message.starts_with("missing fault type\nhint: add one of `partition`, `cut`,"));
+    assert!(
+        errors
+            .first()
+            .diagnostic
+            .to_string()
+            .starts_with("missing fault type\nhint: add one of `partition`, `cut`,")
+    );
 }
 
 #[test]

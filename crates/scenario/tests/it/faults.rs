@@ -11,7 +11,7 @@ fn parse(faults: &str, extra_fields: &str) -> Result<Scenario, String> {
         "clients": [{{"name": "A", "operations": [{{"f": "read"}}]}}], "faults": [{faults}], {extra_fields}
         "variants": [{{"name": "v", "title": "t", "strategy": {{"name": "raft"}}, "expect": {{"verdict": "linearizable"}}}}]}}"#
     );
-    let scenario = Scenario::parse(&text).map_err(|errors| errors.first().message.clone())?;
+    let scenario = Scenario::parse(&text).map_err(|errors| errors.first().diagnostic.to_string())?;
     assert_eq!(scenario.environment(&scenario.variants[0]).validate(), Ok(()));
     Ok(scenario)
 }
@@ -101,7 +101,7 @@ fn streams_expand_to_separate_clients() {
             "clients": [{client}], "faults": [{{"at": "1ms", "client-crash": "A"}}],
             "variants": [{{"name": "v", "title": "t", "strategy": {{"name": "raft"}}, "expect": {{"verdict": "linearizable"}}}}]}}"#
         );
-        Scenario::parse(&text).map_err(|errors| errors.first().message.clone())
+        Scenario::parse(&text).map_err(|errors| errors.first().diagnostic.to_string())
     };
     let script = r#"[{"f": "write", "arg": 1}, {"f": "read"}, {"f": "write", "arg": 2}]"#;
     let scenario =

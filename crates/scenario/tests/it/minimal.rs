@@ -21,7 +21,7 @@ fn parse(text: &str) -> Scenario {
 fn errors(text: &str) -> Vec<String> {
     let errors = Scenario::parse(text).expect_err("the scenario is invalid");
     let summary = |error: &ScenarioError| {
-        format!("{}: {}", error.path, error.message.lines().next().unwrap_or_default())
+        format!("{}: {}", error.path, error.diagnostic.message.lines().next().unwrap_or_default())
     };
     errors.iter().map(summary).collect()
 }

@@ -19,6 +19,9 @@ use crate::replicas::Replicas;
 use crate::{AmbushLimits, Distribution, Fault, ScheduledFault, UnsyncedTail};
 use cue::{Cue, Sighting};
 
+/// What stands between a fault and its cue in the label that a saved scenario stores.
+pub const CUE_SEPARATOR: &str = " after ";
+
 /// The names under which a campaign counts the runs that have each kind of cue.
 pub const AMBUSH_CUES: [&str; 5] = [
     "ambush after an acknowledged update",
@@ -132,7 +135,7 @@ impl<'a> Ambush<'a> {
             Endpoint::Client(_) => unreachable!("an ambush leaves the clients alone"),
         });
         if let Some(cue) = cue {
-            label = format!("{label} after {} {}", name(cue.node), cue.action);
+            label = format!("{label}{CUE_SEPARATOR}{} {}", name(cue.node), cue.action);
         }
         ScheduledFault { at, until: Some(until.min(self.limits.window.end)), fault, label }
     }

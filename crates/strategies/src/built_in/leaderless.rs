@@ -12,7 +12,7 @@ use anachron_replication::leaderless::{
 };
 use anachron_scenario::Model;
 use anachron_simulators::Simulated;
-use anachron_vocabulary::NodeId;
+use anachron_vocabulary::{Diagnostic, NodeId};
 
 use super::strategy::description::Need::{Any, Feature, Is, NoBug, Set};
 use super::strategy::description::Range::{Millis, NodeCount, OneOf, Optional, Unset};
@@ -163,13 +163,17 @@ const LAMPORT_OPTIONS: &[OptionRow] = OPTIONS.split_at(3).1;
 
 static DESCRIPTION: Description = describe(ENTRY)
     .tagline("Dynamo-style quorums; version vectors or Lamport clocks")
-    .mode_headings(&[("leaderless-siblings", super::VERSION_VECTORS), ("leaderless-majorities", super::VERSION_VECTORS)])
+    .mode_headings(&[
+        ("leaderless-siblings", super::VERSION_VECTORS),
+        ("leaderless-majorities", super::VERSION_VECTORS),
+    ])
     .prerequisites(&[VERSION_PREREQUISITES, PREREQUISITES])
     .base_mode(base_mode)
     .explore_error(|subject| {
-        subject.is("context", "carried").then_some(
-            "the model checker's clients cannot carry a context\nhint: set the option `context` to \"client\"",
-        )
+        subject.is("context", "carried").then(|| {
+            Diagnostic::new("the model checker's clients cannot carry a context")
+                .with_hint("set the option `context` to \"client\"")
+        })
     });
 
 static LAMPORT_DESCRIPTION: Description = describe(LAMPORT)

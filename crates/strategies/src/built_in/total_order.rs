@@ -7,6 +7,7 @@ use anachron_replication::total_order::reliable::{CausalBroadcast, FifoBroadcast
 use anachron_replication::total_order::{
     Config, Consensus, InjectedBug, Lamport1978, Reads, Sequencer, TotalOrder,
 };
+use anachron_vocabulary::Diagnostic;
 
 use super::strategy::description::Need::{Is, NoBug};
 use super::strategy::description::needs::READ;
@@ -242,8 +243,11 @@ fn configure(options: &Options<'_>) -> Result<Box<dyn Strategy>, OptionError> {
     if !has_failover && matches!(protocol, Protocol::Raft | Protocol::MultiPaxos) {
         return Err(options.error(
             "failover",
-            "failover cannot be disabled for a consensus protocol, which \
-            always elects a new leader\nhint: remove the `failover` option",
+            Diagnostic::new(
+                "failover cannot be disabled for a consensus protocol, which \
+            always elects a new leader",
+            )
+            .with_hint("remove the `failover` option"),
         ));
     }
     let deliveries = [("total", protocol), ("causal", Protocol::Causal), ("fifo", Protocol::Fifo)];

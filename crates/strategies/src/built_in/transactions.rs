@@ -4,6 +4,7 @@ use anachron_checker::explain::AnomalyKind;
 use anachron_replication::raft::{Config as RaftConfig, Raft};
 use anachron_replication::transactions::{Config, Snapshots, Transactions, Validation};
 use anachron_scenario::Model;
+use anachron_vocabulary::Diagnostic;
 
 use super::strategy::description::Need::{Any, Feature, Is};
 use super::strategy::description::{
@@ -92,8 +93,9 @@ const MODE: Mode = Mode {
 
 fn configure(options: &Options<'_>) -> Result<Box<dyn Strategy>, OptionError> {
     if !options.initial_values().own.is_empty() {
-        let message = "`transactions` does not support a different initial value for each key\n\
-            hint: set `initial` to a single value";
+        let message =
+            Diagnostic::new("`transactions` does not support a different initial value for each key")
+                .with_hint("set `initial` to a single value");
         return Err(options.error("name", message));
     }
     let validations =

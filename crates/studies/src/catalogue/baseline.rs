@@ -22,6 +22,7 @@ use anachron_files::display_path;
 use anachron_loader::{Error, check_extension};
 use anachron_report::notice::{Failure, Level, Notice, Subject};
 use anachron_report::number::count;
+use anachron_vocabulary::Diagnostic;
 pub(super) use difference::Difference;
 use lock::UpdateLock;
 use matching::Matching;
@@ -98,16 +99,18 @@ impl Baseline {
     pub fn read(path: &Path) -> Result<Self, Error> {
         let name = display_path(path);
         let Some(text) = read_if_present(path)? else {
-            return Err(Error::Flag(format!(
-                "baseline `{name}` not found\nhint: to create it, {UPDATE_HINT}"
-            )));
+            return Err(Error::Flag(
+                Diagnostic::new(format!("baseline `{name}` not found"))
+                    .with_hint(format!("to create it, {UPDATE_HINT}")),
+            ));
         };
 
         match format::parse(&text) {
             (entries, None) => Ok(Self { path: path.to_owned(), entries, is_update: false, damage: None }),
-            (_, Some(problem)) => Err(Error::Flag(format!(
-                "invalid baseline `{name}`: {problem}\nhint: to repair it and list what differs, {UPDATE_HINT}"
-            ))),
+            (_, Some(problem)) => Err(Error::Flag(
+                Diagnostic::new(format!("invalid baseline `{name}`: {problem}"))
+                    .with_hint(format!("to repair it and list what differs, {UPDATE_HINT}")),
+            )),
         }
     }
 
@@ -118,17 +121,19 @@ impl Baseline {
     pub fn read_for_update(path: &Path) -> Result<Self, Error> {
         let name = display_path(path);
         if check_extension(path).is_ok() {
-            return Err(Error::Flag(format!(
-                "the baseline `{name}` would be taken for a scenario\nhint: a baseline is plain text, so name it `baseline.txt`"
-            )));
+            return Err(Error::Flag(
+                Diagnostic::new(format!("the baseline `{name}` would be taken for a scenario"))
+                    .with_hint("a baseline is plain text, so name it `baseline.txt`"),
+            ));
         }
 
         let text = read_if_present(path)?.unwrap_or_default();
         let is_new = text.trim().is_empty();
         if !is_new && !format::has_header(&text) {
-            return Err(Error::Flag(format!(
-                "`{name}` is not a baseline\nhint: choose another path, or delete the file first"
-            )));
+            return Err(Error::Flag(
+                Diagnostic::new(format!("`{name}` is not a baseline"))
+                    .with_hint("choose another path, or delete the file first"),
+            ));
         }
         let (entries, damage) = if is_new { (Vec::new(), None) } else { format::parse(&text) };
         Ok(Self { path: path.to_owned(), entries, is_update: true, damage })
@@ -220,7 +225,7 @@ impl Evaluator<'_> {
         let mut latest = None;
         if is_accepted {
             lock = UpdateLock::acquire(&baseline.path, self.interrupted)
-                .map_err(|error| Error::Flag(format!("cannot lock the baseline `{file}`: {error}")))?;
+                .map_err(|error| Error::Flag(format!("cannot lock the baseline `{file}`: {error}").into()))?;
             if lock.is_none() {
                 results.is_complete = false;
                 return Ok(());

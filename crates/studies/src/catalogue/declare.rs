@@ -3,6 +3,7 @@
 use anachron_experiment::catalogue::{Mismatch, declare_outcomes};
 use anachron_loader::{Error, Source};
 use anachron_report::notice::Notice;
+use anachron_vocabulary::Diagnostic;
 
 use crate::Evaluator;
 
@@ -15,13 +16,10 @@ impl Evaluator<'_> {
     pub fn declare_outcomes(&self, source: &Source) -> Result<(Source, Vec<Notice>), Error> {
         let prepare = &|scenario: &_, variant: &_| source.prepare(scenario, variant);
         let declared = declare_outcomes(prepare, &mut source.scenario.clone(), self.limits, self.interrupted)
-            .map_err(|error| Error::Flag(error.message()))?;
+            .map_err(|error| Error::Flag(error.problem()))?;
 
         if let Some((name, Mismatch { expected, found, .. })) = declared.failing.first() {
-            return Err(Error::Flag(format!(
-                "the scenario was not saved, because `{name}` would not pass `catalogue`: expected {expected}, found {found}\n\
-                 hint: pass the same flags to `anachron run` to see what happens"
-            )));
+            return Err(Error::Flag(Diagnostic::new(format!("the scenario was not saved, because `{name}` would not pass `catalogue`: expected {expected}, found {found}")).with_hint("pass the same flags to `anachron run` to see what happens")));
         }
 
         let mut notes = Vec::new();

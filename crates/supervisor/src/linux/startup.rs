@@ -7,6 +7,7 @@ use std::io::{self, PipeReader, Read as _};
 use std::os::fd::OwnedFd;
 use std::process::{Child, Command};
 
+use anachron_vocabulary::Diagnostic;
 use nix::errno::Errno;
 use nix::poll::PollTimeout;
 use nix::sys::signal::Signal;
@@ -31,7 +32,8 @@ pub(crate) fn spawn(
     random: &mut ChaCha8Rng,
 ) -> Result<(Child, Listener, Launcher), StartError> {
     configure_runtimes(&mut command);
-    let (report_reader, report_writer) = io::pipe().map_err(|error| StartError::NoCell(error.to_string()))?;
+    let (report_reader, report_writer) =
+        io::pipe().map_err(|error| StartError::NoCell(error.to_string().into()))?;
     let launcher = Launcher::start(command, streams, report_writer, mode)
         .map_err(|error| StartError::NoCell(describe_start_error(error)))?;
     let startup = handle_startup(report_reader, clock, random);
@@ -120,33 +122,23 @@ fn handle_startup(
     result
 }
 
-fn describe_start_error(error: Errno) -> String {
+fn describe_start_error(error: Errno) -> Diagnostic {
     explain_error(error, fs::read_to_string("/proc/sys/kernel/osrelease").unwrap_or_default().trim())
 }
 
 /// Returns the cause of a failure to supervise a process under this release of the kernel, and a hint.
-fn explain_error(error: Errno, release: &str) -> String {
+fn explain_error(error: Errno, release: &str) -> Diagnostic {
     let version = release.split(['.', '-']).map_while(|number| number.parse::<u32>().ok());
     let is_old = !release.is_empty() && version.lt([5, 9]);
     match error {
-        Errno::EPERM | Errno::EACCES => "permission to intercept system calls was denied\n\
-             hint: in Docker, start the container with `--cap-add SYS_PTRACE`"
-            .to_owned(),
+        Errno::EPERM | Errno::EACCES => Diagnostic::new("permission to intercept system calls was denied").with_hint("in Docker, start the container with `--cap-add SYS_PTRACE`"),
         // The kernel allows one seccomp listener for each process, including those that it has inherited.
-        Errno::EBUSY => "another program already intercepts this process's system calls, as WSL2 does with mirrored networking\n\
-             hint: in WSL2, set `networkingMode=NAT` under `[wsl2]` in `%UserProfile%\\.wslconfig`, and run `wsl --shutdown`; \
-             elsewhere, run Anachron outside the sandbox"
-            .to_owned(),
-        Errno::ENOSYS | Errno::EINVAL if is_old => format!(
-            "seccomp user notification requires Linux 5.9 or later, and this is {release}\n\
-             hint: use a newer kernel; WSL1 and gVisor lack the feature"
-        ),
-        Errno::ENOSYS | Errno::EINVAL => format!(
-            "seccomp user notification is missing ({error}), as it is under emulation, such as QEMU or Rosetta running an amd64 \
-             container on an Arm machine\n\
-             hint: use an x86-64 machine, or a virtual machine that runs its own x86-64 Linux kernel"
-        ),
-        _ => error.to_string(),
+        Errno::EBUSY => Diagnostic::new("another program already intercepts this process's system calls, as WSL2 does with mirrored networking").with_hint("in WSL2, set `networkingMode=NAT` under `[wsl2]` in `%UserProfile%\\.wslconfig`, and run `wsl --shutdown`; \
+             elsewhere, run Anachron outside the sandbox"),
+        Errno::ENOSYS | Errno::EINVAL if is_old => Diagnostic::new(format!("seccomp user notification requires Linux 5.9 or later, and this is {release}")).with_hint("use a newer kernel; WSL1 and gVisor lack the feature"),
+        Errno::ENOSYS | Errno::EINVAL => Diagnostic::new(format!("seccomp user notification is missing ({error}), as it is under emulation, such as QEMU or Rosetta running an amd64 \
+             container on an Arm machine")).with_hint("use an x86-64 machine, or a virtual machine that runs its own x86-64 Linux kernel"),
+        _ => error.to_string().into(),
     }
 }
 

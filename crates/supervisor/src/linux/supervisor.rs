@@ -135,7 +135,7 @@ impl Supervisor {
         seed: u64,
         now: Clocks,
     ) -> Result<Self, StartError> {
-        let unavailable = |error: io::Error| StartError::NoCell(error.to_string());
+        let unavailable = |error: io::Error| StartError::NoCell(error.to_string().into());
         let mut clock = Clock::new(now).map_err(unavailable)?;
         let mut random = ChaCha8Rng::seed_from_u64(seed);
         let next_pid = MIN_VIRTUAL_PID + random.next_u32() % MIN_VIRTUAL_PID;

@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 
 use anachron_files::sweep_state_path;
 use anachron_report::jsonl;
+use anachron_vocabulary::Diagnostic;
 use serde::Deserialize;
 
 use super::{CHECKSUM_FIELD, Format, LineEnd, LineWriter, Prefix, StoredPrefix};
@@ -119,7 +120,8 @@ impl StoredSweep {
                     (stored.log, stored.has_end) = (prefix.clone(), checkpoint.kind == "end");
                     (last_intact, covered) = (number, checkpoint.table.take());
                     let progress = checkpoint.into_progress(&stored.header);
-                    let invalid = |reason| Error::Invalid { path: stored.path.clone(), reason };
+                    let invalid =
+                        |reason: String| Error::Invalid { path: stored.path.clone(), reason: reason.into() };
                     stored.progress = Some(progress.map_err(invalid)?);
                 }
                 Line::Incomplete | Line::Corrupted => {
@@ -287,7 +289,7 @@ fn json_part(line: &[u8], format: Format) -> Option<&[u8]> {
 }
 
 fn parse_header(path: &Path, line: &[u8], format: Format) -> Result<Header, Error> {
-    let invalid = |reason| Error::Invalid { path: path.to_owned(), reason };
+    let invalid = |reason: Diagnostic| Error::Invalid { path: path.to_owned(), reason };
     let fields: serde_json::Value =
         json_part(line, format).and_then(|json| serde_json::from_slice(json).ok()).unwrap_or_default();
     match fields["v"].as_u64().filter(|_| fields["kind"] == "header") {
@@ -297,12 +299,13 @@ fn parse_header(path: &Path, line: &[u8], format: Format) -> Result<Header, Erro
                 migrate::complete_header(&mut header);
                 Ok(header)
             }
-            Ok(_) => Err(invalid("invalid header: its seeds or variants are inconsistent".to_owned())),
-            Err(error) => Err(invalid(format!("invalid header: {error}"))),
+            Ok(_) => Err(invalid("invalid header: its seeds or variants are inconsistent".into())),
+            Err(error) => Err(invalid(format!("invalid header: {error}").into())),
         },
-        Some(version) => Err(invalid(format!(
-            "unsupported sweep format version {version}\nhint: this build reads version 1; upgrade Anachron"
-        ))),
+        Some(version) => Err(invalid(
+            Diagnostic::new(format!("unsupported sweep format version {version}"))
+                .with_hint("this build reads version 1; upgrade Anachron"),
+        )),
     }
 }
 

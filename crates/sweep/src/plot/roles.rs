@@ -2,6 +2,7 @@
 
 use anachron_loader::did_you_mean;
 use anachron_report::{Style, text};
+use anachron_vocabulary::Diagnostic;
 use serde_json::Value as Json;
 
 use super::{PlotStyle, distinct};
@@ -46,13 +47,12 @@ impl<'a> Dimension<'a> {
             [] if VARIANT_NAMES.contains(&name) => return Ok(Self::Variant),
             [] => {
                 let known: Vec<String> = header.parameters().chain(["variant"]).map(str::to_owned).collect();
-                let suggestion = did_you_mean(name, &known);
-                format!(
-                    "the sweep does not vary `{name}`{suggestion}\nhint: a plot can use `{}`",
-                    known.join("`, `")
-                )
+                Diagnostic::new(format!("the sweep does not vary `{name}`"))
+                    .with_hints(did_you_mean(name, &known))
+                    .with_hint(format!("a plot can use `{}`", known.join("`, `")))
             }
-            _ => format!("several varied fields are called `{name}`\nhint: use `{}`", paths.join("` or `")),
+            _ => Diagnostic::new(format!("several varied fields are called `{name}`"))
+                .with_hint(format!("use `{}`", paths.join("` or `"))),
         };
         Err(invalid(&message))
     }
@@ -130,9 +130,10 @@ impl<'a> Roles<'a> {
     fn unassigned(&self, header: &'a Header, name: &str) -> Result<Dimension<'a>, Error> {
         let dimension = Dimension::named(header, name)?;
         if self.assigned().contains(&dimension) {
-            return Err(invalid(&format!(
-                "`{name}` has two roles in the plot\nhint: make it only one of the axis, the curves and the panels"
-            )));
+            return Err(invalid(
+                &Diagnostic::new(format!("`{name}` has two roles in the plot"))
+                    .with_hint("make it only one of the axis, the curves and the panels"),
+            ));
         }
         Ok(dimension)
     }
@@ -182,7 +183,8 @@ impl<'a> Roles<'a> {
 
         if self.axis.is_none() || self.curves.len() != 1 {
             return Err(invalid(
-                "a heatmap needs one varied field for each of its two axes\nhint: vary two fields, and make any others the panels",
+                &Diagnostic::new("a heatmap needs one varied field for each of its two axes")
+                    .with_hint("vary two fields, and make any others the panels"),
             ));
         }
         Ok(())
@@ -190,7 +192,6 @@ impl<'a> Roles<'a> {
 }
 
 /// Returns an error whose message may quote a file.
-fn invalid(message: &str) -> Error {
-    let lines: Vec<String> = message.lines().map(|line| text::sanitize(line, Style::default())).collect();
-    Error::Syntax(lines.join("\n"))
+fn invalid(problem: &Diagnostic) -> Error {
+    Error::Syntax(problem.map(|part| text::sanitize(part, Style::default())))
 }

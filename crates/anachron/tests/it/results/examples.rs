@@ -211,7 +211,7 @@ fn incremental_readers_decline_what_they_cannot_check() {
     ] {
         let line = history(operation);
         let error = LineReader::default().read(line.trim().as_bytes()).expect_err(operation);
-        assert!(error.note.unwrap().contains("check the file"));
+        assert!(error.hints[0].contains("check the file"));
         assert!(anachron_history::CompactReader::default().read(line.as_bytes()).is_none());
     }
 }

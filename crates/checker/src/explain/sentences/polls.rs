@@ -45,9 +45,12 @@ impl<'a> PollAnomaly<'a> {
         format!("{client} polled offset {to} of {log} directly after offset {from}")
     }
 
-    pub(crate) fn headline(&self, renderer: &Renderer<'_>) -> String {
-        let title = if self.is_skip() { "Skipped message" } else { "Non-monotonic poll" };
-        format!("{title}: {} ({})", self.describe(renderer), self.name)
+    pub(crate) fn title(&self) -> &'static str {
+        if self.is_skip() { "Skipped message" } else { "Non-monotonic poll" }
+    }
+
+    pub(crate) fn summary(&self, renderer: &Renderer<'_>) -> String {
+        format!("{} ({})", self.describe(renderer), self.name)
     }
 
     /// Restates the argument for a garbage read in terms of the poll. The first of `steps` is about the poll.

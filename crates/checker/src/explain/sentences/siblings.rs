@@ -36,10 +36,10 @@ impl<'a> SiblingRead<'a> {
         is_sibling_read.then_some(Self { read, versions })
     }
 
-    pub(crate) fn headline(&self, renderer: &Renderer<'_>) -> String {
+    pub(crate) fn summary(&self, renderer: &Renderer<'_>) -> String {
         let (read, count) = (renderer.operation(self.read), self.versions.len());
         let kind = if self.are_concurrent(renderer.subject) { "concurrent " } else { "" };
-        format!("Sibling read: {read}, which is {count} {kind}versions instead of one value")
+        format!("{read}, which is {count} {kind}versions instead of one value")
     }
 
     /// Returns whether each version has a client of its own, which need not have seen the other versions. The initial

@@ -11,7 +11,7 @@ use crate::source::{option, quote_path};
 
 impl From<Error> for CliError {
     fn from(error: Error) -> Self {
-        let usage = Self::usage(format!("{error}{}", differing_option(&error)));
+        let usage = Self::usage(error.diagnostic().followed_by(differing_option(&error)));
         match error {
             Error::Scenario(error) => error.into(),
             Error::Output(error) => error.into(),
@@ -20,27 +20,29 @@ impl From<Error> for CliError {
             Error::Resumable(error) => {
                 Self::from(error).with_hint("the results written so far are intact; continue with `--resume`")
             }
-            Error::EmptySeedRange(ref seeds) => {
-                Self::Message(Exit::Empty, error.to_string()).with_hint(if seeds.start > seeds.end {
+            Error::EmptySeedRange(ref seeds) => Self::Message(Exit::Empty, error.to_string().into())
+                .with_hint(if seeds.start > seeds.end {
                     "put the lower seed first; `--seeds 0..100` runs seeds 0 to 99"
                 } else {
                     "the end of a range is exclusive; `--seeds 0..100` runs seeds 0 to 99"
-                })
-            }
+                }),
             Error::Occupied(error) => {
                 let hint = match &*error {
                     Error::DifferentSweep { mismatch: Mismatch::Seeds(seeds), .. } => {
-                        Some(format!("choose another path for `--out`\nhint: {}", adding_seeds(seeds)))
+                        vec!["choose another path for `--out`".to_owned(), adding_seeds(seeds)]
                     }
-                    Error::DifferentSweep { .. } => Some("choose another path for `--out`".to_owned()),
+                    Error::DifferentSweep { .. } => vec!["choose another path for `--out`".to_owned()],
                     Error::Unfinished(path) => {
-                        Some(format!("continue it with `--resume {}`", quote_path(path, Style::default())))
+                        vec![format!("continue it with `--resume {}`", quote_path(path, Style::default()))]
                     }
-                    _ => None,
+                    _ => Vec::new(),
                 };
                 let cli_error = hint.into_iter().fold(Self::from(*error), Self::with_hint);
                 cli_error.with_hint("pass `--replace` to overwrite the file and start over")
             }
+            Error::ResumeMismatch { mismatch: Mismatch::Seeds(seeds), .. } => usage
+                .with_hint("omit `--seeds` and `--shard` to use the range in the file")
+                .with_hint(adding_seeds(&seeds)),
             error => hint(&error).into_iter().fold(usage, Self::with_hint),
         }
     }
@@ -62,10 +64,7 @@ fn hint(error: &Error) -> Option<String> {
             "use a scenario whose clients read and write registers, such as `lost-acked-write-on-failover`"
         }
         Error::NotASweep(_) => "sweep files are written by `anachron sweep --out`",
-        Error::ResumeMismatch { mismatch: Mismatch::Seeds(seeds), .. } => &format!(
-            "omit `--seeds` and `--shard` to use the range in the file\nhint: {}",
-            adding_seeds(seeds)
-        ),
+
         Error::ResumeMismatch { mismatch: Mismatch::Definitions(_), .. } => {
             "finish the sweep with that release, or start over with `--out` and `--replace`"
         }

@@ -225,8 +225,9 @@ fn suggested_line_is_accepted() {
     for_each_mutation(if runs_all_cases() { 200 } else { 40 }, |context, line| {
         let Err(errors) = Scenario::parse(&format!("{context}\n{line}")) else { return };
         let own = errors.iter().filter(|error| error.line == context.lines().count() + 1);
-        for error in own.filter(|error| !error.message.starts_with("unknown node")) {
-            let Some((_, rest)) = error.message.split_once("did you mean `") else { continue };
+        for error in own.filter(|error| !error.diagnostic.message.starts_with("unknown node")) {
+            let text = error.diagnostic.to_string();
+            let Some((_, rest)) = text.split_once("did you mean `") else { continue };
             let suggestion = rest.split_once("`?").expect("a closing quote").0;
             // A single word replaces one in the line, as for the name of an anomaly.
             if suggestion.contains(' ') {

@@ -170,7 +170,10 @@ fn stray_word_is_refused_with_a_line_that_works() {
         let error = errors.iter().next().expect("an error");
         assert_eq!(error.line, start.lines().count() + 1, "{errors}");
         if let Some(suggestion) = suggestion {
-            assert!(error.message.contains(&format!("did you mean `{suggestion}`?")), "{errors}");
+            assert!(
+                error.diagnostic.to_string().contains(&format!("did you mean `{suggestion}`?")),
+                "{errors}"
+            );
             anachron::Scenario::parse(&format!("{start}\n{suggestion}")).expect("a suggestion is valid");
         }
     }

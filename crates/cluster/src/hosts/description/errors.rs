@@ -3,7 +3,7 @@
 use std::ops::Range;
 
 use anachron_scenario::{ScenarioError, nearest, parse_duration};
-use anachron_vocabulary::VirtualDuration;
+use anachron_vocabulary::{Diagnostic, VirtualDuration};
 use toml::Spanned;
 
 const MAX_DURATION: VirtualDuration = VirtualDuration::secs(24 * 3_600);
@@ -29,14 +29,14 @@ impl<'a> Diagnostics<'a> {
         self.errors
     }
 
-    pub(super) fn add(&mut self, span: Range<usize>, message: impl Into<String>) {
+    pub(super) fn add(&mut self, span: Range<usize>, problem: impl Into<Diagnostic>) {
         let (before, after) = self.text.split_at(self.text.floor_char_boundary(span.start));
         let start_of_line = before.rsplit('\n').next().unwrap_or_default();
         self.errors.push(ScenarioError {
             line: before.matches('\n').count() + 1,
             column: start_of_line.chars().count() + 1,
             path: ".".to_owned(),
-            message: message.into(),
+            diagnostic: problem.into(),
             source_line: start_of_line.to_owned() + after.lines().next().unwrap_or_default(),
         });
     }
@@ -45,7 +45,7 @@ impl<'a> Diagnostics<'a> {
     pub(super) fn convert<T, U>(
         &mut self,
         value: Option<&Spanned<T>>,
-        convert: impl FnOnce(&T) -> Result<U, String>,
+        convert: impl FnOnce(&T) -> Result<U, Diagnostic>,
     ) -> Option<U> {
         let value = value?;
         convert(value.get_ref()).map_err(|message| self.add(value.span(), message)).ok()
@@ -58,7 +58,7 @@ impl<'a> Diagnostics<'a> {
     ) -> Option<VirtualDuration> {
         self.convert(value, |text| match parse_duration(text)? {
             duration if (minimum..=MAX_DURATION).contains(&duration) => Ok(duration),
-            _ => Err(format!("the duration must be between {minimum} and 24 hours")),
+            _ => Err(format!("the duration must be between {minimum} and 24 hours").into()),
         })
     }
 }
@@ -68,16 +68,13 @@ pub(super) fn choose<'a, T>(
     kind: &str,
     name: &str,
     choices: impl IntoIterator<Item = (&'a str, T)>,
-) -> Result<T, String> {
+) -> Result<T, Diagnostic> {
     let (names, values): (Vec<&str>, Vec<T>) = choices.into_iter().unzip();
     let found = names.iter().zip(values).find(|(choice, _)| **choice == name);
     found.map(|(_, value)| value).ok_or_else(|| {
-        let suggestion =
-            nearest(name, names.iter().copied()).map(|near| format!("\nhint: did you mean `{near}`?"));
-        format!(
-            "unknown {kind} `{name}`{}\nhint: the choices are: {}",
-            suggestion.unwrap_or_default(),
-            names.join(", ")
-        )
+        let suggestion = nearest(name, names.iter().copied()).map(|near| format!("did you mean `{near}`?"));
+        Diagnostic::new(format!("unknown {kind} `{name}`"))
+            .with_hints(suggestion)
+            .with_hint(format!("the choices are: {}", names.join(", ")))
     })
 }

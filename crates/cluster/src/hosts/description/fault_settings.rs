@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use anachron_experiment::swarm::Kind;
-use anachron_vocabulary::VirtualDuration;
+use anachron_vocabulary::{Diagnostic, VirtualDuration};
 use serde::Deserialize;
 use toml::Spanned;
 
@@ -142,7 +142,11 @@ pub(super) fn resolve_actions(
         let mut reserved =
             FaultType::ALL.iter().filter(|(_, types)| !matches!(types[0], FaultType::Corruption(_)));
         if reserved.any(|(other, _)| other == name.get_ref()) {
-            errors.add(name.span(), format!("`{name}` is the name of a fault type\nhint: rename the action"));
+            errors.add(
+                name.span(),
+                Diagnostic::new(format!("`{name}` is the name of a fault type"))
+                    .with_hint("rename the action"),
+            );
         }
         let server = errors
             .convert(server.as_ref(), |state| choose("server state", state, states))
@@ -166,12 +170,16 @@ pub(super) fn resolve_fault_names(
         match defined.get(name.get_ref()) {
             Some(Effect::Action { server: ServerState::Removed, .. }) => errors.add(
                 name.span(),
-                format!("`{name}` removes a server for good, so it cannot run at random\nhint: add it to `schedule`"),
+                Diagnostic::new(format!("`{name}` removes a server for good, so it cannot run at random"))
+                    .with_hint("add it to `schedule`"),
             ),
             Some(action) => actions.push(action.clone()),
             None => {
-                let choices = || FaultType::ALL.into_iter().chain(defined.keys().map(|name| (&**name, &[][..])));
-                types.extend(errors.convert(Some(name), |name| choose("fault", name, choices())).into_iter().flatten());
+                let choices =
+                    || FaultType::ALL.into_iter().chain(defined.keys().map(|name| (&**name, &[][..])));
+                types.extend(
+                    errors.convert(Some(name), |name| choose("fault", name, choices())).into_iter().flatten(),
+                );
             }
         }
     }

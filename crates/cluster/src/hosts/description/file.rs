@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 
 use anachron_checker::Guarantee;
 use anachron_scenario::ScenarioError;
-use anachron_vocabulary::{NodeId, VirtualDuration};
+use anachron_vocabulary::{Diagnostic, NodeId, VirtualDuration};
 use serde::Deserialize;
 use toml::{Spanned, Table};
 
@@ -110,18 +110,22 @@ impl ClusterFile {
                 if let Some(fault) =
                     raw.faults.first().filter(|_| errors.is_empty() && !generator::can_generate(&file.faults))
                 {
-                    let hint = "hint: `isolate` needs several servers, corruption needs three, and crashes and pauses need `max_down` to be at least 1";
-                    errors
-                        .add(fault.span(), format!("none of these faults can occur in this cluster\n{hint}"));
+                    let hint = "`isolate` needs several servers, corruption needs three, and crashes and pauses need `max_down` to be at least 1";
+                    errors.add(
+                        fault.span(),
+                        Diagnostic::new("none of these faults can occur in this cluster").with_hint(hint),
+                    );
                 }
                 if let Some(fault) = raw
                     .faults
                     .first()
                     .filter(|_| errors.is_empty() && corruption::is_impossible(&file.faults))
                 {
-                    let hint = "hint: it damages a minority of a group, so `count` must be at least 3, and the schedule must not damage the `leader`; otherwise, put it in `schedule`";
-                    errors
-                        .add(fault.span(), format!("random corruption cannot occur in this cluster\n{hint}"));
+                    let hint = "it damages a minority of a group, so `count` must be at least 3, and the schedule must not damage the `leader`; otherwise, put it in `schedule`";
+                    errors.add(
+                        fault.span(),
+                        Diagnostic::new("random corruption cannot occur in this cluster").with_hint(hint),
+                    );
                 }
                 if errors.is_empty() {
                     return Ok(file);
@@ -131,12 +135,9 @@ impl ClusterFile {
                 let span = error.span().unwrap_or_default();
                 let line = text[..span.start].rsplit('\n').next().unwrap_or_default();
                 let is_duration = DURATION_FIELDS.contains(&line.trim_matches([' ', '\t', '=']));
-                let hint = if is_duration {
-                    "\nhint: a duration is a string with a unit, such as \"10s\" or \"5ms\""
-                } else {
-                    ""
-                };
-                errors.add(span, format!("{}{hint}", error.message()));
+                let hint = is_duration
+                    .then(|| "a duration is a string with a unit, such as \"10s\" or \"5ms\"".to_owned());
+                errors.add(span, Diagnostic::new(error.message()).with_hints(hint));
             }
         }
         Err(errors.finish())
@@ -158,7 +159,7 @@ impl ClusterFile {
     ///
     /// # Errors
     /// Fails if the guarantee does not apply to the model, or if the client prints no history.
-    pub(crate) fn set_guarantee(&mut self, guarantee: Guarantee) -> Result<(), String> {
+    pub(crate) fn set_guarantee(&mut self, guarantee: Guarantee) -> Result<(), Diagnostic> {
         self.workload.set_guarantee(guarantee)?;
         // The table identifies the test in a sweep file, and a shrunk file is written from it.
         if let Some(toml::Value::Table(clients)) = self.table.get_mut("clients") {
@@ -181,7 +182,7 @@ impl ClusterFile {
     ///
     /// # Errors
     /// Returns a message that lists the hosts.
-    pub(crate) fn find_host(&self, name: &str) -> Result<NodeId, String> {
+    pub(crate) fn find_host(&self, name: &str) -> Result<NodeId, Diagnostic> {
         let names = self.servers.iter().map(|server| &*server.name).chain([CLIENT_HOST]);
         choose("host", name, names.zip((0..).map(NodeId)))
     }
@@ -212,7 +213,9 @@ impl ClusterFile {
 
     fn resolve(table: Table, raw: &RawFile, base: &Path, errors: &mut Diagnostics<'_>) -> Self {
         let find = |path: &PathBuf| {
-            base.join(path).canonicalize().map_err(|error| format!("cannot open the directory: {error}"))
+            base.join(path)
+                .canonicalize()
+                .map_err(|error| format!("cannot open the directory: {error}").into())
         };
         let directory = errors
             .convert(raw.directory.as_ref(), find)
@@ -228,7 +231,8 @@ impl ClusterFile {
         if let Some(fault) = raw.faults.first().filter(|_| servers.is_empty()) {
             errors.add(
                 fault.span(),
-                "there are no servers to inject faults into\nhint: add a `[servers.NAME]` table",
+                Diagnostic::new("there are no servers to inject faults into")
+                    .with_hint("add a `[servers.NAME]` table"),
             );
         }
         let clients = raw.clients.get_ref();
@@ -241,13 +245,10 @@ impl ClusterFile {
         let timeouts = [&raw.boot_timeout, &raw.recovery_timeout]
             .map(|timeout| errors.duration(timeout.as_ref(), VirtualDuration::secs(1)));
         let count = |&count: &u16| {
-            (1..=500)
-                .contains(&count)
-                .then_some(count)
-                .ok_or("the count must be between 1 and 500".to_owned())
+            (1..=500).contains(&count).then_some(count).ok_or("the count must be between 1 and 500".into())
         };
         let rate = |&rate: &f64| {
-            (rate > 0.0 && rate.is_finite()).then_some(rate).ok_or("the rate must be positive".to_owned())
+            (rate > 0.0 && rate.is_finite()).then_some(rate).ok_or("the rate must be positive".into())
         };
         let epoch = errors.convert(raw.start_date.as_ref(), parse_date);
         let settle = errors.duration(raw.settle.as_ref(), VirtualDuration::ZERO);
@@ -326,24 +327,24 @@ fn resolve_client(
             Some(ClientProgram::Shell(command.clone()))
         }
         _ => {
-            let hint = "hint: for example, `python = \"client.py:Store\"`";
+            let hint = "for example, `python = \"client.py:Store\"`";
             errors.add(
                 table.span(),
-                format!("the clients need exactly one of `python`, `run` and `test`\n{hint}"),
+                Diagnostic::new("the clients need exactly one of `python`, `run` and `test`").with_hint(hint),
             );
             None
         }
     }
 }
 
-fn resolve_class(class: &str, directory: &Path) -> Result<ClientProgram, String> {
+fn resolve_class(class: &str, directory: &Path) -> Result<ClientProgram, Diagnostic> {
     let (file, name) =
         class.rsplit_once(':').ok_or("expected a file and a class, such as `client.py:Store`")?;
     let path = directory.join(file);
     if path.is_file() {
         Ok(ClientProgram::Python(format!("{}:{name}", path.display())))
     } else {
-        Err(format!("`{}` not found", path.display()))
+        Err(format!("`{}` not found", path.display()).into())
     }
 }
 
@@ -355,12 +356,12 @@ fn resolve_variable(
     let is_name =
         |name: &String| !name.is_empty() && name.chars().all(|c| c.is_ascii_alphanumeric() || c == '_');
     let name = errors.convert(Some(name), |name| {
-        is_name(name).then(|| name.clone()).ok_or("invalid name for an environment variable".to_owned())
+        is_name(name).then(|| name.clone()).ok_or("invalid name for an environment variable".into())
     });
     name.zip(errors.convert(Some(value), |value| match value {
         toml::Value::String(text) => Ok(text.clone()),
         toml::Value::Array(_) | toml::Value::Table(_) => {
-            Err("expected a string, a number or a boolean".to_owned())
+            Err("expected a string, a number or a boolean".into())
         }
         other => Ok(other.to_string()),
     }))
@@ -374,7 +375,7 @@ mod tests {
 
     fn errors(text: &str) -> Vec<(usize, String)> {
         let errors = ClusterFile::parse(text, Path::new("/")).unwrap_err();
-        errors.into_iter().map(|error| (error.line, error.message)).collect()
+        errors.into_iter().map(|error| (error.line, error.diagnostic.to_string())).collect()
     }
 
     #[test]

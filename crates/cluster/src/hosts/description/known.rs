@@ -6,6 +6,7 @@
 
 use std::collections::BTreeMap;
 
+use anachron_vocabulary::Diagnostic;
 use serde::Deserialize;
 use toml::Spanned;
 
@@ -49,8 +50,8 @@ pub(super) fn resolve(
     errors: &mut Diagnostics<'_>,
 ) -> Vec<KnownFailure> {
     let check = |text: &String| {
-        let message =
-            "an empty text would match every failure\nhint: copy some words from the failure's output";
+        let message = Diagnostic::new("an empty text would match every failure")
+            .with_hint("copy some words from the failure's output");
         if text.trim().is_empty() { Err(message.to_owned()) } else { Ok(text.clone()) }
     };
     let resolve = |(name, raw): (&String, &RawKnown)| {

@@ -3,6 +3,7 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
+use anachron_vocabulary::Diagnostic;
 use serde::Deserialize;
 
 /// Where hosts see the test's directory, unless their root has it already.
@@ -41,23 +42,24 @@ pub(super) struct RootSource {
 }
 
 impl RootSource {
-    pub(super) fn resolve(path: &Path) -> Result<Self, String> {
+    pub(super) fn resolve(path: &Path) -> Result<Self, Diagnostic> {
         let open = |path: &Path| {
             let readable = fs::read_dir(path).and_then(|_| path.canonicalize());
             readable.map_err(|error| {
-                format!(
-                    "cannot open the directory `{}`: {error}\nhint: a root is an unpacked container image, or \"/\"",
-                    path.display()
-                )
+                Diagnostic::new(format!("cannot open the directory `{}`: {error}", path.display()))
+                    .with_hint("a root is an unpacked container image, or \"/\"")
             })
         };
         let (mut directory, mut variables) = (open(path)?, vec![("PATH".to_owned(), IMAGE_PATH.to_owned())]);
         if directory.join("oci-layout").exists() {
-            return Err(format!(
-                "`{0}` is an OCI layout, whose layers are still packed\n\
-                 hint: run `umoci unpack --rootless --image {0}:TAG DIRECTORY`, and use that directory",
+            return Err(Diagnostic::new(format!(
+                "`{0}` is an OCI layout, whose layers are still packed",
                 directory.display()
-            ));
+            ))
+            .with_hint(format!(
+                "run `umoci unpack --rootless --image {0}:TAG DIRECTORY`, and use that directory",
+                directory.display()
+            )));
         }
         let config = fs::read(directory.join("config.json")).unwrap_or_default();
         if let Ok(Bundle { root, process }) = serde_json::from_slice(&config) {

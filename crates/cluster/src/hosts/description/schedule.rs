@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 
 use anachron_environment::{Fault, UnsyncedTail};
 use anachron_scenario::{Scenario, parse_duration};
-use anachron_vocabulary::{Endpoint, NodeId, VirtualDuration, VirtualTime};
+use anachron_vocabulary::{Diagnostic, Endpoint, NodeId, VirtualDuration, VirtualTime};
 use serde_json::{Value as Json, json};
 use toml::{Spanned, Table};
 
@@ -25,7 +25,7 @@ pub(super) fn parse_scenario(
     servers: &[String],
     duration: VirtualDuration,
     faults: &[Json],
-) -> Result<Scenario, Vec<String>> {
+) -> Result<Scenario, Vec<Diagnostic>> {
     let hosts: Vec<&str> = servers.iter().map(String::as_str).chain([CLIENT_HOST]).collect();
     // A scenario needs a strategy and a client, but neither is run.
     let scenario = json!({
@@ -36,7 +36,7 @@ pub(super) fn parse_scenario(
         "faults": faults,
     });
     Scenario::parse(&scenario.to_string())
-        .map_err(|errors| errors.iter().map(|error| error.message.clone()).collect())
+        .map_err(|errors| errors.iter().map(|error| error.diagnostic.clone()).collect())
 }
 
 /// Parses the entries of a `schedule`, adding any problems to `errors`. A lasting fault with no end heals after `duration`.
@@ -60,7 +60,7 @@ pub(super) fn parse(
                 scheduled.until.or((!scheduled.fault.is_instantaneous()).then_some(VirtualTime(duration.0)));
             faults.push(PlannedFault { scheduled, effect: effect.clone() });
         }
-        Ok::<_, Vec<String>>(faults)
+        Ok::<_, Vec<Diagnostic>>(faults)
     };
     let mut schedule = Vec::new();
     for entry in entries {
@@ -98,7 +98,7 @@ pub(super) fn default_label(fault: &Fault, scenario: &Scenario) -> String {
 }
 
 /// Removes the fields that describe an effect from an entry, and returns the effect.
-fn take_effect(entry: &mut Table, actions: &BTreeMap<String, Effect>) -> Result<Option<Effect>, String> {
+fn take_effect(entry: &mut Table, actions: &BTreeMap<String, Effect>) -> Result<Option<Effect>, Diagnostic> {
     let take_text = |entry: &mut Table, name: &str| match entry.remove(name) {
         Some(toml::Value::String(text)) => Ok(Some(text)),
         Some(_) => Err(format!("`{name}` must be a string")),
@@ -108,11 +108,11 @@ fn take_effect(entry: &mut Table, actions: &BTreeMap<String, Effect>) -> Result<
         |entry: &mut Table, name| take_text(entry, name)?.map(|text| parse_duration(&text)).transpose();
     let (targets, effect) = if let Some(name) = take_text(entry, "action")? {
         if actions.is_empty() {
-            return Err(format!("unknown action `{name}`\nhint: define it in an `[actions.{name}]` table"));
+            return Err(Diagnostic::new(format!("unknown action `{name}`"))
+                .with_hint(format!("define it in an `[actions.{name}]` table")));
         } else if entry.contains_key("until") || entry.contains_key("lasting") {
-            return Err(
-                "an action lasts until its command exits\nhint: remove `until` or `lasting`".to_owned()
-            );
+            return Err(Diagnostic::new("an action lasts until its command exits")
+                .with_hint("remove `until` or `lasting`"));
         }
         let action = choose("action", &name, actions.iter().map(|(name, action)| (&**name, action)))?;
         entry.insert("lasting".to_owned(), format_duration(PlannedFault::ACTION_LENGTH).into());
@@ -133,7 +133,7 @@ fn take_effect(entry: &mut Table, actions: &BTreeMap<String, Effect>) -> Result<
         let effect = Effect::Corrupt { damage, file: take_text(entry, "file")?.unwrap_or_default(), choice };
         let kill = Table::from_iter([("nodes".to_owned(), target), ("unsynced".to_owned(), "keep".into())]);
         return match entry.insert("crash".to_owned(), kill.into()) {
-            Some(_) => Err("an entry can have only one fault".to_owned()),
+            Some(_) => Err("an entry can have only one fault".into()),
             None => Ok(Some(effect)),
         };
     } else if let Some(name) = take_text(entry, "on")? {
@@ -147,7 +147,7 @@ fn take_effect(entry: &mut Table, actions: &BTreeMap<String, Effect>) -> Result<
         return Ok(None);
     };
     match entry.insert("pause".to_owned(), targets) {
-        Some(_) => Err("an entry can have only one fault".to_owned()),
+        Some(_) => Err("an entry can have only one fault".into()),
         None => Ok(Some(effect)),
     }
 }
@@ -230,33 +230,36 @@ fn nest_crash_parameters(mut entry: Table) -> Table {
     entry
 }
 
-fn validate(fault: &Fault, effect: Option<&Effect>, client: NodeId) -> Result<(), String> {
+fn validate(fault: &Fault, effect: Option<&Effect>, client: NodeId) -> Result<(), Diagnostic> {
     match fault {
         Fault::AtRandom { fault, .. } => validate(fault, effect, client),
         // The alternatives differ only in the leader, and the last one, for the client's host, is never used.
         Fault::AtLeader(_) => validate(first_alternative(fault), effect, client),
         _ if matches!(effect, Some(Effect::AimedCrash { .. })) && fault.downed_node().is_none() => {
-            Err("`on` applies only to a `crash` of one host".to_owned())
+            Err("`on` applies only to a `crash` of one host".into())
         }
         _ if matches!(effect, Some(Effect::Corrupt { .. })) && !matches!(fault, Fault::Kill { .. }) => {
-            Err("`corrupt` applies to one host\nhint: add an entry for each".to_owned())
+            Err(Diagnostic::new("`corrupt` applies to one host").with_hint("add an entry for each"))
         }
         Fault::Together(parts) => parts.iter().try_for_each(|part| validate(part, None, client)),
-        Fault::CrashWriting { .. } | Fault::CrashSyncing { .. } => Err(
-            "this fault is not available for real servers\nhint: use `crash` with `on = \"write\"` or `on = \"sync\"`".to_owned(),
-        ),
+        Fault::CrashWriting { .. } | Fault::CrashSyncing { .. } => {
+            Err(Diagnostic::new("this fault is not available for real servers")
+                .with_hint("use `crash` with `on = \"write\"` or `on = \"sync\"`"))
+        }
         Fault::Acknowledged { .. }
         | Fault::SlowMessages { .. }
         | Fault::Rot { .. }
         | Fault::ClientCrash { .. }
-        | Fault::SessionExpiry { .. } => Err("this fault is not available for real servers".to_owned()),
+        | Fault::SessionExpiry { .. } => Err("this fault is not available for real servers".into()),
         _ if fault.endpoints().iter().any(|endpoint| matches!(endpoint, Endpoint::Client(_))) => {
-            Err(format!("a fault can only target hosts\nhint: all clients run on the host `{CLIENT_HOST}`"))
+            Err(Diagnostic::new("a fault can only target hosts")
+                .with_hint(format!("all clients run on the host `{CLIENT_HOST}`")))
         }
         Fault::Partition { .. } | Fault::Isolate { .. } => Ok(()),
-        _ if fault.links().is_none() && fault.nodes().contains(&client) => Err(format!(
-            "only network faults can affect `{CLIENT_HOST}`, which records the history\nhint: list the servers by name"
-        )),
+        _ if fault.links().is_none() && fault.nodes().contains(&client) => Err(Diagnostic::new(format!(
+            "only network faults can affect `{CLIENT_HOST}`, which records the history"
+        ))
+        .with_hint("list the servers by name")),
         _ => Ok(()),
     }
 }

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
+use anachron_vocabulary::Diagnostic;
 use serde::Deserialize;
 use toml::Spanned;
 
@@ -55,9 +56,10 @@ pub(super) fn resolve(
         let root = errors.convert(root.as_ref(), |path| RootSource::resolve(&directory.join(path)));
         let in_range = |&count: &usize| {
             let fits = count > 0 && count <= MAX_SERVERS.saturating_sub(servers.len());
-            fits.then_some(count).ok_or(format!(
-                "a group needs at least 1 server, and a cluster can have at most {MAX_SERVERS}"
-            ))
+            fits.then_some(count).ok_or(
+                format!("a group needs at least 1 server, and a cluster can have at most {MAX_SERVERS}")
+                    .into(),
+            )
         };
         for number in 1..=errors.convert(count.as_ref(), in_range).unwrap_or(1) {
             let name = if count.is_some() { format!("{group}{number}") } else { group.to_string() };
@@ -65,9 +67,11 @@ pub(super) fn resolve(
                 && name.starts_with(|first: char| first.is_ascii_lowercase())
                 && name.chars().all(|c| c.is_ascii_lowercase() || c.is_ascii_digit() || c == '-');
             if !is_valid {
-                let hint =
-                    "hint: use at most 63 lowercase letters, digits and hyphens, and start with a letter";
-                errors.add(group.span(), format!("invalid host name `{name}`\n{hint}"));
+                let hint = "use at most 63 lowercase letters, digits and hyphens, and start with a letter";
+                errors.add(
+                    group.span(),
+                    Diagnostic::new(format!("invalid host name `{name}`")).with_hint(hint),
+                );
                 break;
             } else if [CLIENT_HOST, "clients", "nodes", "leader", "localhost"].contains(&&*name)
                 || servers.iter().any(|other| other.name == name)

@@ -1,6 +1,6 @@
 //! The starting date of a run, and its limits for booting and recovering.
 
-use anachron_vocabulary::VirtualDuration;
+use anachron_vocabulary::{Diagnostic, VirtualDuration};
 use toml::value::{Date, Datetime, Offset};
 
 /// How long a Python client waits for the cluster by default, as `_lab/simulated.py` also says.
@@ -50,14 +50,12 @@ impl Times {
 }
 
 /// Converts a date, with an optional time and offset, to nanoseconds since the Unix epoch.
-pub(super) fn parse_date(value: &toml::Value) -> Result<u64, String> {
+pub(super) fn parse_date(value: &toml::Value) -> Result<u64, Diagnostic> {
     let parsed = value.as_datetime().copied().or_else(|| value.as_str()?.parse().ok());
     let Some(Datetime { date: Some(Date { year: year @ 1971..2100, month, day }), time, offset }) = parsed
     else {
-        return Err(
-            "expected a date from 1971 to 2099\nhint: for example, 2030-06-15 or 2030-06-15T23:59:00Z"
-                .to_owned(),
-        );
+        return Err(Diagnostic::new("expected a date from 1971 to 2099")
+            .with_hint("for example, 2030-06-15 or 2030-06-15T23:59:00Z"));
     };
     // Every fourth year in this range is a leap year. Counting from March puts its extra day last.
     let months = i64::from(year) * 12 + i64::from(month) - 3;

@@ -11,7 +11,7 @@
 use std::path::PathBuf;
 
 use anachron_checker::{Guarantee, Model};
-use anachron_vocabulary::Value;
+use anachron_vocabulary::{Diagnostic, Value};
 use serde::Deserialize;
 use toml::Spanned;
 
@@ -48,12 +48,12 @@ pub(crate) enum Initial {
     Any,
 }
 
-fn resolve_initial(value: &toml::Value) -> Result<Initial, String> {
+fn resolve_initial(value: &toml::Value) -> Result<Initial, Diagnostic> {
     match value {
         toml::Value::String(text) if text == "any" => Ok(Initial::Any),
         toml::Value::String(text) => Ok(Initial::Value(text.as_str().into())),
         &toml::Value::Integer(number) => Ok(Initial::Value(Value::Integer(number))),
-        _ => Err("expected an integer, a string or \"any\"".to_owned()),
+        _ => Err("expected an integer, a string or \"any\"".into()),
     }
 }
 
@@ -100,7 +100,7 @@ pub(crate) struct Expectation {
 
 impl Expectation {
     /// Fails if the name is unknown, or if the guarantee is not defined for a known `model`.
-    fn new(name: &str, model: Option<ClientModel>) -> Result<Option<Self>, String> {
+    fn new(name: &str, model: Option<ClientModel>) -> Result<Option<Self>, Diagnostic> {
         let Some(guarantee) = Guarantee::from_name(name) else {
             let names: Vec<String> = Guarantee::standard().map(|guarantee| guarantee.to_string()).collect();
             return choose("level", name, names.iter().map(|name| (name.as_str(), None)));
@@ -121,16 +121,16 @@ impl Expectation {
     ///
     /// # Errors
     /// Returns a message that lists the models for which it is.
-    pub(crate) fn validate(&self, model: ClientModel) -> Result<(), String> {
+    pub(crate) fn validate(&self, model: ClientModel) -> Result<(), Diagnostic> {
         if self.guarantee.models().any(|other| ClientModel::Object(other) == model) {
             return Ok(());
         }
-        Err(format!(
-            "`expect = \"{}\"` does not apply to the `{}` model\nhint: it applies to: {}",
+        Err(Diagnostic::new(format!(
+            "`expect = \"{}\"` does not apply to the `{}` model",
             self.name,
-            model.name(),
-            self.model_names(", ")
+            model.name()
         ))
+        .with_hint(format!("it applies to: {}", self.model_names(", "))))
     }
 }
 
@@ -161,7 +161,7 @@ impl Workload {
             let is_valid = (minimum..=MAX_KEYS).contains(&keys);
             is_valid
                 .then_some(keys)
-                .ok_or(format!("the number of keys must be between {minimum} and {MAX_KEYS}"))
+                .ok_or(format!("the number of keys must be between {minimum} and {MAX_KEYS}").into())
         });
         // Keys with a known initial value have been created in advance, so the client must not use others.
         let is_preloaded = clients.initial.is_some() && model != Some(ClientModel::Bank);
@@ -174,14 +174,26 @@ impl Workload {
                 || clients.expect.is_some()
                 || clients.initial.is_some())
         {
-            errors.add(span, "`history = false` cannot be used with `python`, `model`, `initial` or `expect`\nhint: remove it");
+            errors.add(
+                span,
+                Diagnostic::new(
+                    "`history = false` cannot be used with `python`, `model`, `initial` or `expect`",
+                )
+                .with_hint("remove it"),
+            );
         }
         let needs_history = model.is_some()
             || clients.expect.is_some()
             || clients.initial.is_some()
             || clients.history.is_some();
         if let Some(test) = clients.test.as_ref().filter(|_| needs_history) {
-            errors.add(test.span(), "a `test` prints no history, so `model`, `initial`, `expect` and `history` do not apply\nhint: remove them, or use `run`");
+            errors.add(
+                test.span(),
+                Diagnostic::new(
+                    "a `test` prints no history, so `model`, `initial`, `expect` and `history` do not apply",
+                )
+                .with_hint("remove them, or use `run`"),
+            );
         }
         let initial = errors.convert(clients.initial.as_ref(), resolve_initial);
         Self {
@@ -194,10 +206,10 @@ impl Workload {
         }
     }
 
-    pub(super) fn set_guarantee(&mut self, guarantee: Guarantee) -> Result<(), String> {
+    pub(super) fn set_guarantee(&mut self, guarantee: Guarantee) -> Result<(), Diagnostic> {
         if !self.has_history {
             return Err(
-                "a guarantee cannot be checked, because the file sets `test` or `history = false`".to_owned()
+                "a guarantee cannot be checked, because the file sets `test` or `history = false`".into()
             );
         }
         self.expectation = Expectation::new(&guarantee.to_string(), self.model)?;

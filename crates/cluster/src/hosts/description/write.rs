@@ -66,8 +66,8 @@ impl ClusterFile {
             "schedule".to_owned(),
             schedule.parse().map_err(|error: toml::de::Error| error.to_string())?,
         );
-        let file =
-            Self::parse(&table.to_string(), &self.directory).map_err(|errors| errors[0].message.clone())?;
+        let file = Self::parse(&table.to_string(), &self.directory)
+            .map_err(|errors| errors[0].diagnostic.to_string())?;
         Ok(Plan { splits_sends: self.plan(seed).splits_sends, ..file.plan(seed) })
     }
 

@@ -2,6 +2,7 @@
 
 use anachron_sim::OperationKind;
 use anachron_strategies::did_you_mean;
+use anachron_vocabulary::Diagnostic;
 
 use super::{CustomMetric, EVENT_FIELDS, OPERATION_FIELDS};
 use crate::Experiment;
@@ -33,13 +34,13 @@ fn values<'e>(field: &str, experiment: &'e Experiment) -> Option<Vec<&'e str>> {
 
 impl CustomMetric {
     /// Returns an error if the definition compares a field with a string that it has in none of the experiments.
-    pub fn literal_error(&self, experiments: &[&Experiment]) -> Option<String> {
+    pub fn literal_error(&self, experiments: &[&Experiment]) -> Option<Diagnostic> {
         let problem =
             self.condition.iter().chain([&self.value]).find_map(|part| self.problem(part, experiments))?;
-        Some(format!("invalid metric `{}`: {problem}", self.name))
+        Some(problem.within(format_args!("invalid metric `{}`", self.name)))
     }
 
-    fn problem(&self, expression: &Expression, experiments: &[&Experiment]) -> Option<String> {
+    fn problem(&self, expression: &Expression, experiments: &[&Experiment]) -> Option<Diagnostic> {
         let (operator, left, right) = match expression {
             Expression::Not(operand) => return self.problem(operand, experiments),
             Expression::Binary(operator, left, right) => (operator, &**left, &**right),
@@ -66,7 +67,7 @@ impl CustomMetric {
     }
 }
 
-fn unknown(noun: &str, word: &str, valid: &[&str]) -> String {
+fn unknown(noun: &str, word: &str, valid: &[&str]) -> Diagnostic {
     let choices = match valid.len() {
         0 => "the scenario has none".to_owned(),
         1..=MAX_LISTED => format!("the valid ones are {}", valid.join(", ")),
@@ -74,5 +75,7 @@ fn unknown(noun: &str, word: &str, valid: &[&str]) -> String {
             format!("the valid ones are {} and {} more", valid[..MAX_LISTED].join(", "), count - MAX_LISTED)
         }
     };
-    format!("unknown {noun} `{word}`{}\nhint: {choices}", did_you_mean(word, valid.iter().copied()))
+    Diagnostic::new(format!("unknown {noun} `{word}`"))
+        .with_hints(did_you_mean(word, valid.iter().copied()))
+        .with_hint(choices)
 }

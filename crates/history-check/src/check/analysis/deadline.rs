@@ -227,7 +227,9 @@ impl<'a> Deadline<'a> {
             }
             extent_within(history, options, verdict, budget)
         });
-        Explanation { extent, ..explanation }
+        let mut explanation = explanation;
+        explanation.extent = extent;
+        explanation
     }
 
     /// Explains the violation in a simulated run, and counts its anomalous results. Call [`note`](Self::note) afterwards.

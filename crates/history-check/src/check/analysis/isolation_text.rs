@@ -159,8 +159,7 @@ impl Isolation {
 
     fn format_violation(&self, counterexample: &IsolationCounterexample, style: Style) -> String {
         let level = counterexample.level();
-        let headline = self.find_counterexample(level).map_or("", |(_, explanation)| &explanation.headline);
-        let (_, summary) = Explanation::split_headline(headline);
+        let summary = self.find_counterexample(level).map_or("", |(_, explanation)| explanation.summary());
         let (verdict, name) = (format!("{} is violated:", level.title()), counterexample.name());
         let mut title = status_line(State::Violated, &format!("{verdict} {name}"), style);
         // A line break inside the name would hide it from a search.

@@ -5,6 +5,7 @@ use std::io::{self, ErrorKind};
 use std::path::{Path, PathBuf};
 
 use anachron_formats::raw::{RawModel, raw_model};
+use anachron_vocabulary::Diagnostic;
 
 use crate::check::input::read_file;
 use crate::check::{Error, Input, ReadOptions};
@@ -46,8 +47,10 @@ pub(in crate::check) fn read_etcd_report(path: &Path, options: &ReadOptions) -> 
             && files.iter().any(|other| *other != file && other.ends_with("operations.json"))
             && raw_model(Input::parse(&read_file(path)?, options)?.history()) == Some(RawModel::Etcd)
         {
-            let hint = format!("hint: check the directory `{}`", report.display());
-            return Err(Error::Model(format!("this file is only a part of an etcd report\n{hint}")));
+            let hint = format!("check the directory `{}`", report.display());
+            return Err(Error::Model(
+                Diagnostic::new("this file is only a part of an etcd report").with_hint(hint),
+            ));
         }
         return Ok(None);
     }
@@ -79,10 +82,10 @@ pub(in crate::check) fn read_etcd_report(path: &Path, options: &ReadOptions) -> 
         Error::Parse(mut error) => {
             let index = starts.partition_point(|&start| start < error.line).saturating_sub(1);
             error.line -= starts[index];
-            Error::Model(format!(
-                "{}: {error}",
-                files[index].strip_prefix(path).unwrap_or(&files[index]).display()
-            ))
+            Error::Model(
+                format!("{}: {error}", files[index].strip_prefix(path).unwrap_or(&files[index]).display())
+                    .into(),
+            )
         }
         other => other,
     })

@@ -12,7 +12,7 @@ use anachron_formats::raw::{
 };
 use anachron_history::Record;
 use anachron_sorted::SortedMap;
-use anachron_vocabulary::{Key, Outcome};
+use anachron_vocabulary::{Diagnostic, Key, Outcome};
 use serde_json::{Value as Json, json};
 
 use super::python_process::{Failure, ModelProcess};
@@ -40,7 +40,7 @@ impl Connection<'_> {
     /// Returns whether every request has had a reply, or else the model's error if there was one.
     fn is_intact(&self) -> Result<bool, Error> {
         match &*self.process.borrow() {
-            Err(Failure::Model(message)) => Err(Error::Model(format!("the model failed: {message}"))),
+            Err(Failure::Model(message)) => Err(Error::Model(format!("the model failed: {message}").into())),
             process => Ok(process.is_ok()),
         }
     }
@@ -193,7 +193,7 @@ pub(super) fn check(
             part.verdict = Verdict::Undecided(Progress { longest_order, placed, required, limit });
         } else if part.verdict.kind() == VerdictKind::NotLinearizable && explanation.is_none() {
             return Err(Error::Model(
-                "the model's `step` gave different results for the same state and operation".to_owned(),
+                "the model's `step` gave different results for the same state and operation".into(),
             ));
         }
         objects.push((part, explanation));
@@ -220,17 +220,22 @@ fn require_read(history: &History, objects: &[Checked], unread: &BTreeSet<String
     for raw in history.records.iter().filter(is_relevant).filter_map(|record| record.operation.as_raw()) {
         for (name, value) in raw.named_fields().filter(|(name, _)| unread.contains(*name)) {
             if let Some((meaning, rule)) = declaration_hint(raw, name, value) {
-                return Err(Error::Model(format!(
-                    "the model never read the field {name:?}\nhint: if it is the {meaning}, pass {rule}; otherwise use \
+                return Err(Error::Model(
+                    Diagnostic::new(format!("the model never read the field {name:?}")).with_hint(format!(
+                        "if it is the {meaning}, pass {rule}; otherwise use \
                      `op.fields[{name:?}]`, or pass {}",
-                    option("ignore", name)
-                )));
+                        option("ignore", name)
+                    )),
+                ));
             }
         }
     }
     unread.iter().find(|name| is_pass && !is_metadata(name)).map_or(Ok(()), |name| {
-        Err(Error::Model(format!(
-            "the model never read the field {name:?}\nhint: use `op.fields[{name:?}]`, or pass {} if it is neither a condition nor a result", option("ignore", name)
+        Err(Error::Model(Diagnostic::new(format!("the model never read the field {name:?}")).with_hint(
+            format!(
+                "use `op.fields[{name:?}]`, or pass {} if it is neither a condition nor a result",
+                option("ignore", name)
+            ),
         )))
     })
 }

@@ -7,6 +7,7 @@ use std::sync::mpsc::{self, Receiver, RecvTimeoutError};
 use std::time::Duration;
 use std::{env, fs, thread};
 
+use anachron_vocabulary::Diagnostic;
 use serde_json::Value as Json;
 
 use crate::check::Error;
@@ -49,8 +50,11 @@ impl ModelProcess {
         let mut command = Command::new(&python);
         command.args(["-c", launcher, SERVER]).arg(path).stdin(Stdio::piped()).stdout(Stdio::piped());
         let mut child = command.spawn().map_err(|error| {
-            let hint = "hint: set `ANACHRON_PYTHON` to Python 3.10 or later";
-            Error::Model(format!("cannot run `{}` for the model: {error}\n{hint}", python.display()))
+            let hint = "set `ANACHRON_PYTHON` to Python 3.10 or later";
+            Error::Model(
+                Diagnostic::new(format!("cannot run `{}` for the model: {error}", python.display()))
+                    .with_hint(hint),
+            )
         })?;
         let (requests, replies) =
             child.stdin.take().zip(child.stdout.take()).expect("both streams are pipes");

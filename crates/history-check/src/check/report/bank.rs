@@ -2,6 +2,7 @@
 
 use anachron_formats::Note;
 use anachron_report::text::paragraph;
+use anachron_vocabulary::Diagnostic;
 
 use super::Report;
 use crate::check::{Error, Style, VerdictKind};
@@ -27,10 +28,12 @@ impl Report {
     #[doc(hidden)] // internal, but `anachron` re-exports the type
     pub fn require_more_than_total(&self) -> Result<(), Error> {
         if self.has_constant_total() {
-            return Err(Error::Guarantee(format!(
-                "the bank's total is constant, but {LIMITATION}\nhint: omit the expectation to check only the total, or check \
-                 the balances with a custom model"
-            )));
+            return Err(Error::Guarantee(
+                Diagnostic::new(format!("the bank's total is constant, but {LIMITATION}")).with_hint(
+                    "omit the expectation to check only the total, or check \
+                 the balances with a custom model",
+                ),
+            ));
         }
         Ok(())
     }

@@ -220,13 +220,8 @@ fn build(anomaly: &Anomaly, lines: Vec<String>, numbered: Vec<OperationId>) -> E
     // The report would take a leading "a" for the name of a key, and not capitalize it.
     let summary = text::sanitize(&anomaly.text, Style::default());
     let summary = summary.strip_prefix("a ").map_or_else(|| summary.clone(), |rest| format!("A {rest}"));
-    let explanation = Explanation {
-        kind: anomaly.kind,
-        headline: format!("{}: {}", anomaly.title, summary),
-        sentences: lines.into_iter().map(|text| Sentence { facts: Vec::new(), text }).collect(),
-        numbered,
-        extent: None,
-    };
+    let sentences = lines.into_iter().map(|text| Sentence { facts: Vec::new(), text }).collect();
+    let explanation = Explanation::new(anomaly.kind, summary, sentences, numbered).with_title(&anomaly.title);
     Explained { explanation, caveat: anomaly.caveat }
 }
 

@@ -178,7 +178,7 @@ impl Session {
                     && self.checker.read_options.strict
                     && let Some(reason) = unchecked_end
                 {
-                    return Err(check::Error::Unchecked(reason.to_string()).into());
+                    return Err(check::Error::Unchecked(reason.to_string().into()).into());
                 }
                 Summary::without_violation(verdict, progress, undecided)
             }

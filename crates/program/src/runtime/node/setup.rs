@@ -28,7 +28,7 @@ use anachron_node::Context;
 use anachron_sim::{Environment, Workload as ClientWorkload};
 use anachron_sorted::{SortedMap, SortedSet};
 use anachron_supervisor::StartError;
-use anachron_vocabulary::{NodeId, VirtualDuration, VirtualTime};
+use anachron_vocabulary::{Diagnostic, NodeId, VirtualDuration, VirtualTime};
 use serde_json::json;
 
 use super::{Message, Program, START_INVARIANT, Timer};
@@ -393,35 +393,34 @@ impl Program {
 }
 
 /// Returns the message for a program that does not implement the lockstep protocol, with the alternatives.
-fn describe_missing_lockstep(observation: &str) -> String {
+fn describe_missing_lockstep(observation: &str) -> Diagnostic {
     let alternative = match anachron_supervisor::check_support() {
-        Err(error) => format!("without that protocol, {error}\nhint: {NO_VIRTUAL_TIME_HINT}"),
-        Ok(()) => "omit `--lockstep` to run any program under the supervisor".to_owned(),
+        Err(error) => Diagnostic::new("without that protocol, ")
+            .followed_by(error.diagnostic())
+            .with_hint(NO_VIRTUAL_TIME_HINT),
+        Ok(()) => "omit `--lockstep` to run any program under the supervisor".into(),
     };
-    format!(
-        "the program does not implement the lockstep protocol: {observation}\n\
-         hint: for an assignment, replace `runtime.py` with the current one from Anachron's `assignments` directory\n\
-         hint: to implement the protocol, see docs/node-runtime.md#lockstep\n\
-         hint: {alternative}"
-    )
+    Diagnostic::new(format!("the program does not implement the lockstep protocol: {observation}")).with_hint("for an assignment, replace `runtime.py` with the current one from Anachron's `assignments` directory").with_hint("to implement the protocol, see docs/node-runtime.md#lockstep").with_hint(alternative.message).with_hints(alternative.hints)
 }
 
 /// Returns the message for a start error, with a hint where possible.
-fn describe_start_error(error: &StartError) -> String {
+fn describe_start_error(error: &StartError) -> Diagnostic {
     let cause = match error {
         StartError::NoCell(_) => {
-            return format!("{error}\nhint: {NO_VIRTUAL_TIME_HINT}");
+            return error.diagnostic().with_hint(NO_VIRTUAL_TIME_HINT);
         }
-        StartError::Clocks => return error.to_string(),
+        StartError::Clocks => return error.diagnostic(),
         StartError::Program(cause) => cause,
     };
     match cause.kind() {
-        io::ErrorKind::NotFound => "program not found".to_owned(),
+        io::ErrorKind::NotFound => "program not found".into(),
         io::ErrorKind::PermissionDenied => {
-            "permission denied\nhint: make the file executable with `chmod +x`".to_owned()
+            Diagnostic::new("permission denied").with_hint("make the file executable with `chmod +x`")
         }
-        _ if is_out_of_files(cause) => format!("{error}\nhint: raise `ulimit -n`, or lower `--threads`"),
-        _ => error.to_string(),
+        _ if is_out_of_files(cause) => {
+            error.diagnostic().with_hint("raise `ulimit -n`, or lower `--threads`")
+        }
+        _ => error.diagnostic(),
     }
 }
 
