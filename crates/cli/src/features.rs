@@ -18,7 +18,7 @@ pub(crate) fn refuse_missing_command(arguments: &[OsString]) -> Result<(), clap:
     for (name, feature, is_enabled) in OPTIONAL_COMMANDS {
         if !is_enabled && selects(arguments, name) {
             let message = describe_missing(&format!("the command `{name}`"), feature);
-            return Err(clap::Error::raw(ErrorKind::InvalidSubcommand, message + "\n"));
+            return Err(clap::Error::raw(ErrorKind::InvalidSubcommand, format!("{message}\n")));
         }
     }
     Ok(())
@@ -32,13 +32,14 @@ fn selects(arguments: &[OsString], command: &str) -> bool {
 }
 
 /// Says that `subject` needs a feature that this build lacks, and how to get it.
-pub(crate) fn describe_missing(subject: &str, feature: &str) -> String {
+pub(crate) fn describe_missing(subject: &str, feature: &str) -> anachron::Diagnostic {
     let hint = if crate::CUSTOM_NAME.get().is_some() {
         format!("in Cargo.toml, add `features = [\"{feature}\"]` to the dependency `anachron-cli`")
     } else {
         "omit `--no-default-features` from the cargo command".to_owned()
     };
-    format!("{subject} needs the feature `{feature}`, which this build lacks\nhint: {hint}")
+    anachron::Diagnostic::new(format!("{subject} needs the feature `{feature}`, which this build lacks"))
+        .with_hint(hint)
 }
 
 /// Stands in for the arguments of `site` and `test`, whose definitions need their features.

@@ -334,8 +334,7 @@ impl Source {
         let mut drawn = self.clone();
         drawn.options = self.options_with_chaos();
         drawn.set_document(
-            Document::of_scenario(&case.scenario)
-                .map_err(|error| undrawable(seed, error.to_string().into()))?,
+            Document::of_scenario(&case.scenario).map_err(|error| undrawable(seed, error.into()))?,
             None,
         );
         drawn.scenario.clone_from(&case.scenario);

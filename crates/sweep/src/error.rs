@@ -130,14 +130,16 @@ impl Error {
             Self::Scenario(error) => error.diagnostic(),
             Self::Syntax(problem) => problem.clone(),
             Self::Invalid { path, reason } => reason.clone().within(display_path(path)),
-            Self::UnknownSettings { name, available } => {
-                Diagnostic::new(format!("the scenario's `settings` field has no list named `{name}`"))
-                    .with_hints(did_you_mean(name, available))
-            }
-            Self::UnknownMetric { name, available } => {
-                Diagnostic::new(format!("this scenario has no metric named `{name}`"))
-                    .with_hints(did_you_mean(name, available))
-            }
+            Self::UnknownSettings { name, available } => Diagnostic::new(format!(
+                "the scenario's `settings` field has no list named `{}`",
+                display_path(name.as_ref())
+            ))
+            .with_hints(did_you_mean(name, available)),
+            Self::UnknownMetric { name, available } => Diagnostic::new(format!(
+                "this scenario has no metric named `{}`",
+                display_path(name.as_ref())
+            ))
+            .with_hints(did_you_mean(name, available)),
             Self::MetricNotCollected { name, available } => {
                 Diagnostic::new(format!("the sweep did not collect `{}`", display_path(name.as_ref())))
                     .with_hints(did_you_mean(name, available))

@@ -59,7 +59,7 @@ fn custom_scenarios(args: &SiteArgs, output: &Output) -> Result<Vec<PathBuf>, Cl
         );
     }
     let found = scenario_files(directory, |notice| output.notify(notice));
-    let mut files = found.map_err(|error| CliError::usage(error.to_string()))?;
+    let mut files = found.map_err(|error| CliError::usage(error.diagnostic()))?;
     files.iter().try_for_each(|file| check_extension(file))?;
     if let Ok(copies) = args.dir.join("scenarios").canonicalize()
         && !directory.canonicalize().is_ok_and(|directory| directory.starts_with(&copies))

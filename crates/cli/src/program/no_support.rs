@@ -5,6 +5,7 @@
 use std::ffi::OsString;
 use std::{fmt, io};
 
+use anachron::Diagnostic;
 use anachron::runs::Report;
 use anachron::scenarios::Source;
 use anachron::studies::Evaluator;
@@ -23,15 +24,21 @@ use crate::output::Output;
 #[derive(Debug)]
 pub(crate) struct Error;
 
+impl Error {
+    pub(crate) fn diagnostic(&self) -> Diagnostic {
+        features::describe_missing("`--bin`", "programs")
+    }
+}
+
 impl fmt::Display for Error {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        formatter.write_str(&features::describe_missing("`--bin`", "programs"))
+        self.diagnostic().fmt(formatter)
     }
 }
 
 impl From<Error> for CliError {
     fn from(error: Error) -> Self {
-        Self::usage(error.to_string())
+        Self::usage(error.diagnostic())
     }
 }
 

@@ -23,7 +23,7 @@ mod plan;
 pub(crate) mod quantity;
 mod variant;
 
-use anachron_vocabulary::Key;
+use anachron_vocabulary::{Diagnostic, Key};
 use serde_json::{Map, Value as Json, json};
 
 use self::names::Names;
@@ -35,10 +35,16 @@ use crate::{Recovery, Scenario, SimulationOverrides};
 /// An error for a scenario that the file format cannot represent.
 #[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
 #[error("{0}")]
-pub struct WriteError(String);
+pub struct WriteError(Diagnostic);
+
+impl From<WriteError> for Diagnostic {
+    fn from(error: WriteError) -> Self {
+        error.0
+    }
+}
 
 impl WriteError {
-    fn new(message: impl Into<String>) -> Self {
+    fn new(message: impl Into<Diagnostic>) -> Self {
         Self(message.into())
     }
 }
@@ -95,11 +101,11 @@ pub(crate) fn exact_file(scenario: &Scenario) -> Option<Json> {
 /// Returns why no file represents a normalized scenario.
 fn explain_failure(scenario: &Scenario) -> WriteError {
     match to_json(scenario, true).map(|file| Scenario::parse(&layout::format_file(&file))) {
-        Ok(Ok(parsed)) => WriteError(format!(
+        Ok(Ok(parsed)) => WriteError::new(format!(
             "the scenario file format cannot represent this scenario's {}",
             first_difference(scenario, &parsed)
         )),
-        Ok(Err(errors)) => WriteError(errors.to_string()),
+        Ok(Err(errors)) => WriteError(errors.diagnostic()),
         Err(error) => error,
     }
 }
