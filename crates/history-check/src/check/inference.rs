@@ -376,7 +376,10 @@ mod tests {
             (vec![r#""f":"push","arg":1"#, r#""f":"acquire""#], "(acquire, push)"),
         ] {
             let error = inferred(&lines).expect_err("the history is ambiguous");
-            assert!(error.contains(expected) && error.contains("`.model("), "{error}");
+            assert!(
+                error.to_string().contains(expected) && error.to_string().contains("`.model("),
+                "{error}"
+            );
         }
     }
 

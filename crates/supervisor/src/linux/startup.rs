@@ -153,7 +153,7 @@ mod tests {
         {
             let text = explain_error(Errno::ENOSYS, release);
             assert_eq!(
-                (text.contains("5.9 or later"), text.contains("emulation")),
+                (text.message.contains("5.9 or later"), text.message.contains("emulation")),
                 (is_old, !is_old),
                 "{release}"
             );
