@@ -9,6 +9,7 @@ use anachron_files::display_path;
 use anachron_report::Style;
 use anachron_report::text::sanitize;
 use anachron_scenario::did_you_mean;
+use anachron_vocabulary::Diagnostic;
 
 /// An error from reading, writing, selecting or plotting the results of a sweep.
 #[derive(Debug, thiserror::Error)]
@@ -16,19 +17,13 @@ use anachron_scenario::did_you_mean;
 #[allow(missing_docs)] // the messages document the fields
 pub enum Error {
     /// No row has the selected variant.
-    #[error(
-        "scenario `{scenario}` has no variant `{}`{}\nhint: available variants: {}",
-        sanitize(name, Style::default()), did_you_mean(name, available), available.join(", ")
-    )]
+    #[error("{}", self.diagnostic())]
     UnknownVariant { scenario: String, name: String, available: Vec<String> },
     /// The expected verdict, a selection of rows or the style of a plot is invalid.
     #[error("{0}")]
-    Syntax(String),
+    Syntax(Diagnostic),
     /// A saved sweep has no metric with this name.
-    #[error(
-        "the sweep did not collect `{}`{}\nhint: it has {}",
-        display_path(name.as_ref()), did_you_mean(name, available), list_metrics(available)
-    )]
+    #[error("{}", self.diagnostic())]
     MetricNotCollected { name: String, available: Vec<String> },
     /// The baseline selects a value of a field that is not varied.
     #[error("the baseline `{baseline}` refers to a field that is not varied")]
@@ -43,20 +38,17 @@ pub enum Error {
     #[error("the sweep file `{}` is missing or empty", display_path(.0))]
     NotFound(PathBuf),
     /// The file's extension is not that of a sweep file.
-    #[error("unsupported extension for the sweep file `{}`\nhint: use a name that ends in .jsonl or .csv", display_path(.0))]
+    #[error("{}", self.diagnostic())]
     Extension(PathBuf),
     /// A CSV file has no state file next to it.
-    #[error(
-        "`{}` is not a sweep file, or its state file `{}` is missing\nhint: keep a sweep's CSV file and its state file together",
-        display_path(.0), display_path(&output::sweep_state_path(.0))
-    )]
+    #[error("{}", self.diagnostic())]
     StateMissing(PathBuf),
     /// The file does not start with the header of a sweep.
     #[error("{}: not a sweep file", display_path(.0))]
     NotASweep(PathBuf),
     /// The file is corrupted, inconsistent, or from a later release.
-    #[error("{}: {reason}", display_path(path))]
-    Invalid { path: PathBuf, reason: String },
+    #[error("{}", self.diagnostic())]
+    Invalid { path: PathBuf, reason: Diagnostic },
     /// An output file cannot be written.
     #[error(transparent)]
     Output(#[from] output::Error),
@@ -64,15 +56,10 @@ pub enum Error {
     #[error(transparent)]
     Resumable(output::Error),
     /// The file's extension is not that of a supported image format.
-    #[error("unsupported image format for `{}`\nhint: use the extension .svg, .pdf or .png", display_path(.0))]
+    #[error("{}", self.diagnostic())]
     ImageFormat(PathBuf),
     /// The SVG converter is not installed.
-    #[error(
-        "cannot write `{}`: PDF and PNG output requires `rsvg-convert`\n\
-         hint: install librsvg2-bin (Debian) or librsvg (Homebrew, conda-forge)\n\
-         hint: SVG output needs no other tools; use the extension .svg",
-        display_path(.0)
-    )]
+    #[error("{}", self.diagnostic())]
     ConverterMissing(PathBuf),
     /// The SVG converter failed.
     #[error("`rsvg-convert` failed: {0}")]
@@ -80,6 +67,44 @@ pub enum Error {
 }
 
 impl Error {
+    /// Returns what `Display` prints, with its hints apart.
+    pub fn diagnostic(&self) -> Diagnostic {
+        match self {
+            Self::Syntax(problem) => problem.clone(),
+            Self::UnknownVariant { scenario, name, available } => Diagnostic::new(format!("scenario `{scenario}` has no variant `{}`", sanitize(name, Style::default())))
+                .with_hints(did_you_mean(name, available))
+                .with_hint(format!("available variants: {}", available.join(", "))),
+            Self::Invalid { path, reason } => reason.clone().within(display_path(path)),
+            Self::MetricNotCollected { name, available } => {
+                Diagnostic::new(format!("the sweep did not collect `{}`", display_path(name.as_ref())))
+                    .with_hints(did_you_mean(name, available))
+                    .with_hint(format!("it has {}", list_metrics(available)))
+            }
+            Self::Extension(path) => {
+                Diagnostic::new(format!("unsupported extension for the sweep file `{}`", display_path(path)))
+                    .with_hint("use a name that ends in .jsonl or .csv")
+            }
+            Self::StateMissing(path) => {
+                let (file, state) = (display_path(path), display_path(&output::sweep_state_path(path)));
+                Diagnostic::new(format!(
+                    "`{file}` is not a sweep file, or its state file `{state}` is missing"
+                ))
+                .with_hint("keep a sweep's CSV file and its state file together")
+            }
+            Self::ImageFormat(path) => {
+                Diagnostic::new(format!("unsupported image format for `{}`", display_path(path)))
+                    .with_hint("use the extension .svg, .pdf or .png")
+            }
+            Self::ConverterMissing(path) => Diagnostic::new(format!(
+                "cannot write `{}`: PDF and PNG output requires `rsvg-convert`",
+                display_path(path)
+            ))
+            .with_hint("install librsvg2-bin (Debian) or librsvg (Homebrew, conda-forge)")
+            .with_hint("SVG output needs no other tools; use the extension .svg"),
+            _ => self.to_string().into(),
+        }
+    }
+
     /// Returns a function that converts an error from reading a file.
     pub fn reading(path: &Path) -> impl Fn(io::Error) -> Self + Copy {
         move |error| Self::Read { path: path.to_owned(), error }

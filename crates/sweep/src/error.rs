@@ -8,6 +8,7 @@ use anachron_files::display_path;
 use anachron_loader as scenarios;
 use anachron_loader::did_you_mean;
 use anachron_sweep_output::{Error as ResultsError, Mismatch};
+use anachron_vocabulary::Diagnostic;
 
 /// An error from planning, running or merging a sweep.
 #[derive(Debug, thiserror::Error)]
@@ -27,17 +28,17 @@ pub enum Error {
     #[error("`{0}` is varied more than once")]
     DuplicateParameter(String),
     /// A parameter without values does not name one of the scenario's lists of settings.
-    #[error("the scenario's `settings` field has no list named `{name}`{}", did_you_mean(name, available))]
+    #[error("{}", self.diagnostic())]
     UnknownSettings { name: String, available: Vec<String> },
     /// The scenario has no metric with this name.
-    #[error("this scenario has no metric named `{name}`{}", did_you_mean(name, available))]
+    #[error("{}", self.diagnostic())]
     UnknownMetric { name: String, available: Vec<String> },
     /// No strategy has a mode with this name.
-    #[error("unknown mode `{}`{}", display_path(name.as_ref()), did_you_mean(name, available))]
+    #[error("{}", self.diagnostic())]
     UnknownMode { name: String, available: Vec<&'static str> },
     /// A custom metric or another option is invalid.
     #[error("{0}")]
-    Syntax(String),
+    Syntax(Diagnostic),
     /// The scenario's model is not a register or a key-value store, which a comparison requires.
     #[error("`compare` does not support the `{0}` model")]
     UnsupportedModel(anachron_scenario::Model),
@@ -68,21 +69,51 @@ pub enum Error {
     #[error("cannot merge `{}`: {problem}", display_path(path))]
     Merge { path: PathBuf, first: PathBuf, problem: MergeProblem },
     /// The files to merge leave a gap.
-    #[error("seeds {0:?} are missing\nhint: add the file that covers them")]
+    #[error("{}", self.diagnostic())]
     MissingSeeds(Range<u64>),
     /// The list of files to merge is empty.
     #[error("no files to merge")]
     NothingToMerge,
     /// Merging cannot convert CSV to JSON Lines.
-    #[error(
-        "the output file `{}` has a different format from the input files\nhint: give it the same extension as the input files",
-        display_path(.0)
-    )]
+    #[error("{}", self.diagnostic())]
     OutputFormat(PathBuf),
 
     /// A campaign cannot run this mode, for example because the strategy rejects its cluster size.
     #[error("cannot test mode `{mode}`: {reason}")]
     UnsupportedMode { mode: &'static str, reason: String },
+}
+
+impl Error {
+    /// Returns what `Display` prints, with its hints apart.
+    pub fn diagnostic(&self) -> Diagnostic {
+        match self {
+            Self::Scenario(error) => error.diagnostic(),
+            Self::Results(error) => error.diagnostic(),
+            Self::Syntax(problem) => problem.clone(),
+            Self::UnknownSettings { name, available } => Diagnostic::new(format!(
+                "the scenario's `settings` field has no list named `{}`",
+                display_path(name.as_ref())
+            ))
+            .with_hints(did_you_mean(name, available)),
+            Self::UnknownMetric { name, available } => Diagnostic::new(format!(
+                "this scenario has no metric named `{}`",
+                display_path(name.as_ref())
+            ))
+            .with_hints(did_you_mean(name, available)),
+            Self::UnknownMode { name, available } => {
+                Diagnostic::new(format!("unknown mode `{}`", display_path(name.as_ref())))
+                    .with_hints(did_you_mean(name, available))
+            }
+            Self::MissingSeeds(seeds) => Diagnostic::new(format!("seeds {seeds:?} are missing"))
+                .with_hint("add the file that covers them"),
+            Self::OutputFormat(path) => Diagnostic::new(format!(
+                "the output file `{}` has a different format from the input files",
+                display_path(path)
+            ))
+            .with_hint("give it the same extension as the input files"),
+            _ => self.to_string().into(),
+        }
+    }
 }
 
 impl From<scenarios::MissingGenerator> for Error {

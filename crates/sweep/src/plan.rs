@@ -20,6 +20,7 @@ use anachron_sweep_output::replay::Replay;
 use anachron_sweep_output::saved_notes::When;
 use anachron_sweep_output::tally::Tally;
 use anachron_sweep_output::{Error as ResultsError, metrics};
+use anachron_vocabulary::Diagnostic;
 
 use super::build_id::build_id;
 use super::describe::{
@@ -144,9 +145,9 @@ impl Sweep {
         let (anomalies, measured): (Vec<_>, Vec<_>) =
             header.metrics.iter().cloned().partition(|name| !metrics::anomalies::expand(name).is_empty());
         if header.chaos.is_some() && !(measured.is_empty() && header.custom_metrics.is_empty()) {
-            let message = "metrics need the same environment for every seed\n\
-                           hint: remove `--chaos`, or remove the metrics to plot the rate of violations";
-            return Err(Error::Syntax(message.to_owned()));
+            let message = Diagnostic::new("metrics need the same environment for every seed")
+                .with_hint("remove `--chaos`, or remove the metrics to plot the rate of violations");
+            return Err(Error::Syntax(message));
         }
         if header.statistics.is_empty() {
             let experiments: Vec<&Experiment> = rows.iter().map(|row| &row.experiment).collect();
@@ -406,15 +407,15 @@ fn read_finished(path: &Path, header: &Header) -> Result<Option<StoredSweep>, Er
     match (&stored.progress, &stored.corruption) {
         // The file does not record its time, so a longer search would pass on the seeds of a shorter one.
         (Some(progress), _) if progress.is_complete && old.is_unlimited() => {
-            let reason = "it already holds a search that was limited by time\nhint: add seeds with `--resume` and `--time`";
-            Err(ResultsError::Invalid { path, reason: reason.to_owned() }.into())
+            let reason = Diagnostic::new("it already holds a search that was limited by time")
+                .with_hint("add seeds with `--resume` and `--time`");
+            Err(ResultsError::Invalid { path, reason }.into())
         }
         (Some(progress), _) if progress.is_complete => Ok(Some(stored)),
         (None, Some(reason)) => Err(ResultsError::Invalid {
             path,
-            reason: format!("{reason}\nhint: restore the file from a backup"),
-        }
-        .into()),
+            reason: Diagnostic::new(reason).with_hint("restore the file from a backup"),
+        }.into()),
         _ => Err(Error::Unfinished(path)),
     }
 }
