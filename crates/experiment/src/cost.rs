@@ -93,8 +93,8 @@ pub fn measure(entry: &StrategyEntry, mode: &Mode, nodes: u16) -> Result<Costs, 
         "variants": [{"name": "v", "title": "-", "expect": {"verdict": "linearizable"},
             "strategy": {"name": entry.name, "options": options}}],
     });
-    let scenario = Scenario::resolve(&scenario_json)
-        .map_err(|errors| ExperimentError::World(errors.diagnostic()))?;
+    let scenario =
+        Scenario::resolve(&scenario_json).map_err(|errors| ExperimentError::World(errors.diagnostic()))?;
     let experiment =
         Experiment::with_strategies(std::slice::from_ref(entry), &scenario, &scenario.variants[0])?;
     let (_, events) = experiment.strategy.run_observed(&with_storm_limit(&experiment.environment(1)));

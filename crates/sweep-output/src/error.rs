@@ -71,9 +71,12 @@ impl Error {
     pub fn diagnostic(&self) -> Diagnostic {
         match self {
             Self::Syntax(problem) => problem.clone(),
-            Self::UnknownVariant { scenario, name, available } => Diagnostic::new(format!("scenario `{scenario}` has no variant `{}`", sanitize(name, Style::default())))
-                .with_hints(did_you_mean(name, available))
-                .with_hint(format!("available variants: {}", available.join(", "))),
+            Self::UnknownVariant { scenario, name, available } => Diagnostic::new(format!(
+                "scenario `{scenario}` has no variant `{}`",
+                sanitize(name, Style::default())
+            ))
+            .with_hints(did_you_mean(name, available))
+            .with_hint(format!("available variants: {}", available.join(", "))),
             Self::Invalid { path, reason } => reason.clone().within(display_path(path)),
             Self::MetricNotCollected { name, available } => {
                 Diagnostic::new(format!("the sweep did not collect `{}`", display_path(name.as_ref())))

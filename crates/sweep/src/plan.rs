@@ -415,7 +415,8 @@ fn read_finished(path: &Path, header: &Header) -> Result<Option<StoredSweep>, Er
         (None, Some(reason)) => Err(ResultsError::Invalid {
             path,
             reason: Diagnostic::new(reason).with_hint("restore the file from a backup"),
-        }.into()),
+        }
+        .into()),
         _ => Err(Error::Unfinished(path)),
     }
 }

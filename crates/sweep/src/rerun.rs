@@ -45,7 +45,7 @@ pub fn open_scenario_copy(path: &Path, strategies: &'static [StrategyEntry]) -> 
     let header = StoredSweep::open(path)?.header;
     let Some(Replay { text: Some(text), delays, .. }) = header.replay else {
         let reason = "it has no copy of a scenario's file".to_owned();
-        return Err(ResultsError::Invalid { path: path.to_owned(), reason }.into());
+        return Err(ResultsError::Invalid { path: path.to_owned(), reason: reason.into() }.into());
     };
 
     let mut source = Source::from_copy(path, text, &header.scenario, strategies)?;
