@@ -261,7 +261,8 @@ class Sweep(Renderable):
         prefix `metric.`, as in `metric.violations`. `failed` counts the runs with an invariant, liveness or convergence
         failure or without successful operations, and `warnings` counts the row's entries in `Sweep.warnings`.
         With `chaos`, `broken_guarantees` counts the runs that broke a guarantee of their own configuration.
-        Each anomaly that occurred has a share such as `anomalies.stale-read`. A run counts under the one reported for it.
+        `anomaly.stale-read` is the share of the runs whose verdict names that anomaly. With `metric="anomalies"`, columns
+        such as `anomalies.stale-read` take its place, and count every kind that a run contains.
         """
         fixed = ["variant", *self._varied, *COUNT_COLUMNS, *RATE_COLUMNS]
         fields = {"value": "", "low": "_low", "high": "_high"}
@@ -273,10 +274,10 @@ class Sweep(Renderable):
         rows = []
         for record in self._records("sweep"):
             anomalies = {
-                f"anomalies.{kind}{suffix}": share[field]
+                f"anomaly.{kind}{suffix}": share[field]
                 for kind, share in record.get("anomalies", {}).items()
                 for field, suffix in fields.items()
-                if f"anomalies.{kind}" not in metrics
+                if not any(name.startswith("anomalies.") for name in metrics)
             }
             estimates = record.get("measures", {})
             values = {column: estimates.get(name, {}).get(field) for column, (name, field) in metrics.items()}
@@ -285,9 +286,7 @@ class Sweep(Renderable):
                 {**record, "seeds": record["judged"], **record.get("point", {}), **values, **anomalies}
             )
         shares = [
-            name
-            for name in _frames.column_names(rows)
-            if name.startswith("anomalies.") and name not in metrics
+            name for name in _frames.column_names(rows) if name.startswith("anomaly.") and name not in metrics
         ]
         failures = [name for name in FAILURE_COLUMNS if name not in (*fixed, *metrics)]
         if "chaos" in self._header:

@@ -103,6 +103,8 @@ def test_metrics_agree_with_their_oracles(tmp_path):
         of_versions = [name for name in found if name.startswith(("siblings", "version-bytes"))]
         assert all(found.pop(name) >= 1 for name in of_versions)
         positive.update(name.removesuffix(".max") for name in of_versions)
+        # The oracles of lost writes are in crates/experiment/tests/it/census.rs.
+        assert 0 <= found.pop("lost-writes", 0) <= 1
         assert found == pytest.approx({name: float(value) for name, value in expected.items()}, rel=1e-9), (
             json.dumps(scenario)
         )
@@ -113,7 +115,7 @@ def test_metrics_agree_with_their_oracles(tmp_path):
         if found.get("stale-reads"):
             stale_models.add(scenario["model"])
     listed = {record["name"] for record in call("list", "--metrics")[1]["measure"]}
-    assert listed - set(positive) <= {"latency", "queued", "broken-invariants", "diverged", "stuck"}
+    assert listed - {*positive, "lost-writes"} <= {"latency", "queued", "broken-invariants", "diverged", "stuck"}
     assert stale_models == set(scenario_generator.MODELS) - {"queue", "mutex"}
 
 

@@ -260,10 +260,10 @@ def test_a_saved_sweep_has_the_notes_about_its_command() -> None:
 
 def test_the_summary_has_the_share_of_each_anomaly() -> None:
     summary = an.sweep(strategy=["lamport", "raft"], faults="partition", seeds=20).summary
-    shares = summary.filter(regex=r"^anomalies\.[a-z-]+$")
+    shares = summary.filter(regex=r"^anomaly\.[a-z-]+$")
     assert list(shares.sum(axis=1)) == pytest.approx(list(summary["rate"]))
     assert summary["rate"][0] > 0
-    assert (summary["anomalies.stale-read_high"] > summary["anomalies.stale-read"]).all()
+    assert (summary["anomaly.stale-read_high"] > summary["anomaly.stale-read"]).all()
 
 
 def test_a_list_of_seeds_and_a_csv_file_have_clear_errors() -> None:

@@ -9,6 +9,8 @@
 //! The functions here may repeat a run, and the renderers cannot. The commands and the WebAssembly module both use this crate,
 //! so they describe a run identically.
 
+mod causes;
+pub mod census;
 pub mod fix;
 pub mod investigation;
 pub mod notices;
@@ -16,5 +18,6 @@ mod replays;
 mod scenario_run;
 pub mod views;
 
+pub use causes::{Replayer, SHORT_TRACE_EVENTS};
 pub use replays::tested_cause;
 pub use scenario_run::{ScenarioRun, node_names, strategy_line};

@@ -34,6 +34,7 @@ mod duties;
 mod fault;
 mod fault_kind;
 mod fields;
+mod healing;
 mod label;
 mod plan;
 mod sampling;

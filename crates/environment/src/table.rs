@@ -158,22 +158,6 @@ impl FaultEffect {
         self.family() == FaultFamily::Links && self != Self::Cut
     }
 
-    /// Returns the noun phrase for the effect in the summary of a cause. Shrinking may exchange effects with the same phrase.
-    pub fn noun(self) -> &'static str {
-        match self {
-            Self::Cut => "a partition",
-            Self::Loss => "message loss",
-            Self::Delay | Self::Duplication | Self::LateDuplication => "a delay",
-            Self::Crash | Self::CrashAt(_) | Self::DiskError(_) => "a crash",
-            Self::Pause | Self::Backlog => "a pause",
-            Self::SlowSync | Self::LostSync | Self::Corruption => "a disk fault",
-            Self::WallClock => "clock skew",
-            Self::ClockRate => "clock drift",
-            Self::ClientCrash => "a client's crash",
-            Self::SessionEnd => "an expired session",
-        }
-    }
-
     /// Returns the group of faults that a plan omits together.
     pub(crate) fn family(self) -> FaultFamily {
         match self {

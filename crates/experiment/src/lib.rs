@@ -39,6 +39,7 @@ pub mod determinism;
 mod events;
 pub mod explore;
 mod judge;
+mod lost_writes;
 pub mod matrix;
 mod measurement;
 pub mod metrics;

@@ -109,6 +109,7 @@ impl Experiment {
         }
         anachron_strategies::lists::validate(declared, scenario).map_err(ExperimentError::World)?;
 
+        let probes = scenario.final_probes(scenario.recovery.settle.max(Recovery::default().settle));
         let mut experiment = Self {
             strategy,
             world: environment,
@@ -130,8 +131,8 @@ impl Experiment {
             checklist: Checklist::new(declared, scenario, variant),
             review: Review::new(declared, scenario, variant),
             measurement: Setup::new(declared, scenario, variant),
-            skipped_probes: needs_probes
-                .then(|| scenario.final_probes(scenario.recovery.settle.max(Recovery::default().settle))),
+            skipped_probes: needs_probes.then(|| probes.clone()),
+            recovery_probes: entry.is_some().then_some(probes),
         };
 
         if scenario.option_checks().is_some() {

@@ -56,6 +56,8 @@ pub struct Experiment {
     pub(crate) measurement: Setup,
     /// The probes of a scenario without a recovery phase, unless its variant expects a stall.
     pub(crate) skipped_probes: Option<FinalProbes>,
+    /// The probes with which a replay looks for lost writes, unless the strategy cannot run again.
+    pub(crate) recovery_probes: Option<FinalProbes>,
     /// Whether the replicas must converge although the variant does not say so.
     pub(crate) implies_convergence: bool,
 }

@@ -31,6 +31,7 @@ mod run_observer;
 mod shadow_log;
 mod state;
 mod state_machine;
+mod storage;
 
 use std::hash::{Hash as _, Hasher};
 
@@ -44,6 +45,7 @@ pub use invariant::{
 pub use investigator::Investigator;
 pub use promises::is_promise;
 pub use run_observer::RunObserver;
+pub use storage::{StorageRecorder, StoredValues};
 
 use shadow_log::LoggedEntry;
 use state::{ClusterState, Observation};

@@ -42,6 +42,7 @@ pub mod jsonl;
 pub mod junit;
 pub mod levels;
 mod listing;
+mod lost_writes;
 pub mod matrix;
 mod message_log;
 pub mod notice;
@@ -59,11 +60,14 @@ pub mod walkthrough;
 mod xml;
 
 pub use crate::describe::{format_time, with_node_names};
-pub use cause::{BugReplay, Cause, CauseLine, Involved, MAX_CAUSE_LINES, cause, decisions, involved};
+pub use cause::{
+    BugReplay, Cause, CauseKind, CauseLine, Involved, MAX_CAUSE_LINES, cause, decisions, involved,
+};
 pub use content::{ReportContent, Span, plain_text};
 pub use contradiction::{Contradiction, Tone};
 pub use failure::{Failure, FailureTrace};
 pub use input::ReportInput;
+pub use lost_writes::describe_lost_writes;
 pub use style::Style;
 pub use timeline::{Marks, NodeName, TimelineInput, Window, cropped_timeline, detailed_timeline, timeline};
 pub use trace_index::Terms;

@@ -67,6 +67,10 @@ pub struct Analysis<'a> {
     pub traced_failure: Option<Failure>,
     /// Every failure that the verdict does not cover.
     pub failures: Failures,
+    /// A sentence that names the acknowledged writes that the replicas have discarded.
+    pub lost_writes: Option<String>,
+    /// The name of every kind of anomaly in the run.
+    pub anomalies: Vec<&'static str>,
     /// A sentence that says that the strategy does not promise the pass.
     pub unkept_promise: Option<&'a str>,
     /// The isolation levels of a history of transactions that is not linearizable.

@@ -271,6 +271,7 @@ pub(crate) fn other_failures(run: &Run<'_>, analysis: &Analysis<'_>, style: Styl
     let (failures, leading) = (&analysis.failures, analysis.leading_failure.as_ref());
     let mut lines: Vec<&str> = failures.descriptions.iter().map(String::as_str).collect();
     lines.retain(|line| leading.is_none_or(|failure| !failure.is_quoted_in(line)));
+    lines.extend(analysis.lost_writes.as_deref());
     lines.extend(&failures.unrequired);
     if failures.is_outage_undeclared {
         lines.push("the scenario does not expect this unavailability; if it is intended, declare it in `expect.available`");
@@ -287,6 +288,9 @@ pub(crate) fn other_failures(run: &Run<'_>, analysis: &Analysis<'_>, style: Styl
             let sentence = format!("The run needs only the guarantee of {}: {}.", mode.name, mode.guarantee);
             text += &paragraph("  ", &sentence, style);
         }
+    }
+    if analysis.anomalies.len() > 1 {
+        text += &paragraph("  Anomalies: ", &analysis.anomalies.join(", "), style);
     }
     text.extend(failures.excused.iter().map(|label| paragraph("Excused: ", label, style)));
     text

@@ -15,7 +15,7 @@ use anachron_vocabulary::VirtualTime;
 
 use super::coverage::coverage_notes;
 use super::notes::notes;
-use super::{Layout, Report, analysis};
+use super::{Layout, Report, analysis, census};
 
 /// Implements [`Report::account`].
 pub(super) fn account(
@@ -35,7 +35,9 @@ pub(super) fn account(
     let promise = analysis::unkept_promise(report).map(|text| Notice::note("no-promise", text));
     let aftermath =
         analysis::unrequired_failures(report).into_iter().map(|text| Notice::note("after-healing", text));
-    let notes = promise.into_iter().chain(aftermath).chain(notes(report, Style::default()));
+    let loss =
+        census::lost_write_sentence(report, Style::default()).map(|text| Notice::note("lost-write", text));
+    let notes = promise.into_iter().chain(loss).chain(aftermath).chain(notes(report, Style::default()));
     let notes =
         notes.chain(listed_violations(report)).chain(coverage_notes(report)).chain(truncation_note(report));
     subject.notices.extend(notes.map(|note| note.shown(Shown::InResult)));

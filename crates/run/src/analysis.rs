@@ -19,6 +19,7 @@ use anachron_run_output::{
 };
 use anachron_scenario::{Script, Variant};
 use anachron_trace::Investigation;
+use anachron_vocabulary::OperationId;
 
 use super::advice::MAX_STEPS;
 use super::coverage::coverage_notes;
@@ -26,7 +27,7 @@ use super::failure::{explained_failure, leading_failure, weaker_mode, with_evide
 use super::nearby::Neighbourhood;
 use super::notes::{failover_note, is_own_scenario, notes};
 use super::promise::broken_promise;
-use super::{Layout, Report, Runner, Status, account};
+use super::{Layout, Report, Runner, Status, account, census};
 use crate::simulation::Run;
 
 /// The parts of a run's analysis that have been computed so far.
@@ -45,6 +46,7 @@ pub(super) struct Cache {
     coverage_of_options: OnceLock<Coverage>,
     pub(super) neighbourhood: OnceLock<Neighbourhood>,
     pub(super) broken_guarantee: OnceLock<Option<Failure>>,
+    pub(super) lost_writes: OnceLock<Option<Vec<OperationId>>>,
     pub(super) converges_with_repair: OnceLock<bool>,
 }
 
@@ -83,6 +85,8 @@ pub(super) fn for_text<'r>(report: &'r Report<'_>, layout: Layout, style: Style)
         leading_failure: leading,
         traced_failure: traced,
         failures: failures(report),
+        lost_writes: census::lost_write_sentence(report, style),
+        anomalies: layout.verbose.then(|| census::anomaly_names(report)).flatten().unwrap_or_default(),
         unkept_promise: unkept_promise(report),
         isolation: if names_levels { isolation(report) } else { None },
         background: layout.verbose.then(|| Background {

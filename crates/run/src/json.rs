@@ -5,7 +5,7 @@ use anachron_report::jsonl;
 use anachron_vocabulary::{Outcome, VirtualTime};
 use serde_json::json;
 
-use super::{Report, analysis};
+use super::{Report, analysis, census};
 use crate::records::run_failures_json;
 
 /// Implements [`Report::json_summary`].
@@ -37,6 +37,9 @@ pub(super) fn json_summary(report: &Report<'_>) -> String {
         "troubles": run_failures_json(result),
         "coverage": analysis::coverage(report, true).to_json(),
     });
+    for (name, value) in census::json_fields(report) {
+        extra_fields[name] = value;
+    }
     if report.experiment().requirements.is_some() {
         extra_fields["cause"] = result.assessment.cause().map(Finding::label).into();
         extra_fields["excused"] = result.assessment.excused().into();

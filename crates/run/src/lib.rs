@@ -19,6 +19,7 @@
 mod account;
 mod advice;
 mod analysis;
+mod census;
 mod coverage;
 mod example;
 mod failure;
@@ -38,6 +39,7 @@ use std::sync::atomic::AtomicBool;
 
 pub use account::warning_notices;
 pub use advice::{Advice, MAX_OTHER_VARIANTS};
+use anachron_analysis::SHORT_TRACE_EVENTS;
 pub use anachron_analysis::strategy_line;
 use anachron_experiment::assess::{Assessor, Recording, Variants};
 pub use anachron_experiment::metrics::CustomMetric;
@@ -61,9 +63,6 @@ pub use report::{Report, Status};
 pub use shrink::{Reduction, ShrinkOptions};
 
 pub use crate::records::failures_json;
-
-/// The maximum number of events in a short trace. No built-in scenario produces this many.
-const SHORT_TRACE_EVENTS: usize = 20_000;
 
 /// An error from preparing, simulating or self-checking a run.
 #[derive(Debug, thiserror::Error)]

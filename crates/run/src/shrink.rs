@@ -1,17 +1,14 @@
 //! Shrinks a run while keeping the cause of its violation.
 
-use std::num::NonZeroUsize;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use anachron_analysis::{ScenarioRun, node_names, tested_cause};
+use anachron_analysis::Replayer;
 use anachron_experiment::assess::{Assessor, UNANSWERED, Variants};
 use anachron_experiment::shrink::{Constraints, declare_results};
-use anachron_history_check::check::Limits;
-use anachron_report::{Cause, Style};
+use anachron_report::Cause;
 use anachron_scenario::{Scenario, Variant};
-use anachron_trace::TraceLimits;
 
-use super::{Runner, SHORT_TRACE_EVENTS, ShrinkError, Shrunk, Size};
+use super::{Runner, ShrinkError, Shrunk, Size};
 
 /// The options of [`Runner::shrink_with`].
 #[derive(Clone, Copy, Debug, Default)]
@@ -137,29 +134,7 @@ impl Runner<'_> {
             return None;
         }
         let experiment = self.source.prepare(scenario, variant).ok()?;
-        let limits = Limits { threads: NonZeroUsize::MIN, ..self.limits };
-        let trace_limits =
-            TraceLimits { events: SHORT_TRACE_EVENTS, bytes: limits.memory / 2, in_words: false };
-        let (result, trace) = experiment.run_with_trace(seed, limits, trace_limits, interrupt);
-        let explanation = experiment.explain(&result)?;
-        let run = ScenarioRun {
-            scenario,
-            variant,
-            options: &experiment.options,
-            trial: &result,
-            events: &trace.events,
-            explanation: Some(&explanation),
-            original: None,
-        };
-        let nodes = node_names(&scenario.cluster);
-        let cause = |can_replay| {
-            tested_cause(&run, &run.report_input(&nodes), &experiment, can_replay, Style::default())
-        };
-        if let Some(wanted) = wanted
-            && !cause(false)?.may_keep_mechanism_of(wanted)
-        {
-            return None;
-        }
-        cause(true)
+        Replayer { scenario, variant, experiment: &experiment, limits: self.limits, interrupted: interrupt }
+            .cause(seed, wanted)
     }
 }

@@ -3,6 +3,7 @@
 use std::sync::OnceLock;
 use std::sync::atomic::{AtomicBool, Ordering};
 
+use anachron_analysis::Replayer;
 use anachron_experiment::assess::{
     AssessedRun, Assessment, Assessor, Finding, Kind, Policy, Recording, Severity,
 };
@@ -95,7 +96,7 @@ impl DrawnRow {
             return None;
         }
 
-        let Origin::Scenario { named, .. } = &self.origin else {
+        let Origin::Scenario { own, named, .. } = &self.origin else {
             let mut entry = Entry::of_mode(&case, seed, &run, settings.policy);
             modes::add_gaps(&mut entry, &self.runner, &case);
             return Some(entry);
@@ -104,8 +105,13 @@ impl DrawnRow {
         if let Ok(run) = run {
             named.add_to(&mut entry.coverage, &run.observed.account);
             entry.counts.extend(entry.coverage.states());
+
+            let RunSettings { limits, interrupted, .. } = settings;
+            let (scenario, variant, experiment) = (&case.scenario, case.variant(), &case.experiment);
+            let replayer = Replayer { scenario, variant, experiment, limits, interrupted };
+            own.census.measure(&replayer, &run.result, &mut entry.metrics);
         }
-        Some(entry)
+        (!settings.interrupted.load(Ordering::Relaxed)).then_some(entry)
     }
 
     /// A mode falls back to a classic scenario, which would ignore what a user has named.

@@ -149,7 +149,7 @@ pub(super) fn of_row<'a>() -> Vec<Field<Row<'a>>> {
             .cell(anomaly_counts)
             .only_with_coverage()
             .meaning(
-                "A map of the anomalies that were reported. CSV has their numbers of runs, as in \
+                "A map of the anomalies that the verdicts name, one per run. CSV has their numbers of runs, as in \
                  `stale-read=51 flip-flop=2`. JSON has `runs`, `first_seed`, and the share of the decided \
                  runs in `value`, `low` and `high`.",
             ),

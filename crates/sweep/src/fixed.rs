@@ -3,6 +3,7 @@
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
+use anachron_analysis::Replayer;
 use anachron_experiment::Experiment;
 use anachron_experiment::assess::{Assessor, UNANSWERED, Variants};
 use anachron_experiment::metrics::Selection;
@@ -12,6 +13,7 @@ use anachron_run::{Runner, differs};
 use anachron_scenario::Variant;
 use anachron_vocabulary::VirtualDuration;
 
+use super::census::Census;
 use super::notes::ONE_LEADER;
 use super::rows::{RunSettings, SmallCase};
 use super::{Entry, Limits};
@@ -25,6 +27,7 @@ pub(super) struct FixedRow {
     pub experiment: Experiment,
     /// The metrics to compute.
     pub metrics: Selection,
+    pub census: Census,
     /// Whether the clients that get a response in the scenario's other variants must get one in this row.
     pub compares_variants: bool,
     /// The advice for a sweep in which nobody replaces a lost leader, if that takes an operator.
@@ -40,6 +43,7 @@ impl FixedRow {
             variant,
             experiment,
             metrics: Selection::default(),
+            census: Census::default(),
             compares_variants: true,
         }
     }
@@ -82,6 +86,8 @@ impl FixedRow {
 
         // Measuring may simulate the seed again, which an interrupt cuts short.
         entry.metrics = self.metrics.compute(experiment, &run.result, interrupted);
+        let replayer = Replayer { scenario: &source.scenario, variant, experiment, limits, interrupted };
+        self.census.measure(&replayer, &run.result, &mut entry.metrics);
         (!interrupted.load(Ordering::Relaxed)).then_some(entry)
     }
 

@@ -29,7 +29,7 @@ struct Revision {
 }
 
 /// The revisions, oldest first. A file without a version precedes them all.
-const REVISIONS: [Revision; 4] = [
+const REVISIONS: [Revision; 5] = [
     Revision {
         version: 2,
         built_in: "bytes completed.majority completed.minority election leaderless messages outage stale-by-2 stale-by-3 \
@@ -47,7 +47,11 @@ const REVISIONS: [Revision; 4] = [
         built_in: "completed.majority completed.minority",
         affects_custom: |_| false,
     },
+    Revision { version: CENSUS_VERSION, built_in: "anomalies", affects_custom: |_| false },
 ];
+
+/// The revision since which `anomalies` counts every kind in a run, and not only that of its verdict.
+pub(crate) const CENSUS_VERSION: u32 = 6;
 
 /// The revision that also changed the metrics of single nodes. Only the scenario tells which names are those of nodes.
 const NODES_REVISED: u32 = 5;
@@ -356,7 +360,10 @@ impl Header {
                 .iter()
                 .filter_map(|name| distribution_name(name).unwrap_or(name).rsplit(':').next());
             names
-                .map(|name| if name.starts_with("latency.") { "latency" } else { name })
+                .map(|name| match name.split_once('.') {
+                    Some((group @ ("latency" | "anomalies"), _)) => group,
+                    _ => name,
+                })
                 .any(|name| name == *metric)
         };
         let mut names = Vec::new();

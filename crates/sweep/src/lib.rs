@@ -22,6 +22,7 @@
 
 mod account;
 mod build_id;
+mod census;
 mod compare;
 mod context;
 pub mod coverage_text;

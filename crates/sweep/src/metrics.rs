@@ -90,11 +90,8 @@ pub(super) fn select_saved(results: &Results, names: &[String]) -> Result<(Vec<S
     let mut metrics = Vec::new();
     let mut statistics = Vec::new();
     for name in names {
-        let kinds = anomalies::expand(name);
         let mut found = if name == "all" {
             header.statistics.clone()
-        } else if !kinds.is_empty() {
-            kinds
         } else {
             collected_statistics(&header.statistics, name)
         };
@@ -102,6 +99,11 @@ pub(super) fn select_saved(results: &Results, names: &[String]) -> Result<(Vec<S
         metrics.extend(found.iter().map(|statistic| {
             if exact_name(name).is_some() {
                 return format!("{statistic}{OVERALL}");
+            }
+            if let Some(group) = anomalies::group_of(statistic)
+                && (name == group || name == "all" && header.metrics.iter().any(|metric| metric == group))
+            {
+                return group.to_owned();
             }
             let whole = whole_distribution(statistic, &found).filter(|_| distribution_name(name).is_none());
             whole.unwrap_or(statistic).to_owned()

@@ -14,6 +14,7 @@ use anachron_report::notice::Notice;
 use anachron_sorted::SortedMap;
 
 use super::build_id::build_id;
+use super::census::{self, Census};
 use super::criterion::parse_expectation;
 use super::drawn::DrawnRow;
 use super::file::{StoredSweep, SweepFile};
@@ -135,9 +136,13 @@ impl Sweep {
         limits: Limits,
     ) -> Result<Self, Error> {
         let outputs = Outputs::new(&rows[0].source.input_files());
-        // Anomalies follow from the counts, so no run has to measure them.
-        let (anomalies, measured): (Vec<_>, Vec<_>) =
-            header.metrics.iter().cloned().partition(|name| !metrics::anomalies::expand(name).is_empty());
+        // The census needs only a run's own results, so even a chaos sweep can count it. A custom metric hides a part with its name.
+        let is_census = |name: &String| {
+            let is_custom =
+                rows[0].experiment.own.iter().any(|custom| name.split('.').next() == Some(&custom.name));
+            !is_custom && !census::expand(name, None).is_empty()
+        };
+        let (counted, measured): (Vec<_>, Vec<_>) = header.metrics.iter().cloned().partition(is_census);
         if header.chaos.is_some() && !(measured.is_empty() && header.custom_metrics.is_empty()) {
             let message = "metrics need the same environment for every seed\n\
                            hint: remove `--chaos`, or remove the metrics to plot the rate of violations";
@@ -147,16 +152,19 @@ impl Sweep {
             let experiments: Vec<&Experiment> = rows.iter().map(|row| &row.experiment).collect();
             header.metrics = metrics::select_for_rows(&experiments, &measured)?;
             header.statistics = metrics::union(&experiments, |row| statistic_names(row, &header.metrics));
-            for name in anomalies.iter().flat_map(|name| metrics::anomalies::expand(name)) {
+            let models: Vec<_> = experiments.iter().map(|experiment| experiment.options.model).collect();
+            let models = header.chaos.is_none().then_some(&models[..]);
+            for name in counted.iter().flat_map(|name| census::expand(name, models)) {
                 if !header.statistics.contains(&name) {
                     header.statistics.push(name);
                 }
             }
-            header.metrics.extend(anomalies);
+            header.metrics.extend(counted);
         }
         header.metric_version =
             rows.iter().filter_map(|row| header.current_metric_version(&row.experiment)).max();
-        for FixedRow { experiment, .. } in &mut rows {
+        for FixedRow { experiment, census, .. } in &mut rows {
+            *census = Census::new(&header.statistics);
             ensure_memory(experiment, limits.threads.get())?;
             experiment.prepare_only_for(&header.statistics);
         }

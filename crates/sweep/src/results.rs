@@ -395,7 +395,8 @@ impl<'a> Row<'a> {
     /// Returns the statistics for tables and plots, in which a constant share has no interval.
     pub(super) fn displayed_statistics(self) -> Vec<Statistic> {
         let mut statistics = self.statistics();
-        statistics.retain(|statistic| !anomalies::is_hidden(self.results, &statistic.name));
+        let hidden = anomalies::hidden(self.results);
+        statistics.retain(|statistic| !hidden.contains(&&statistic.name));
         for statistic in statistics.iter_mut().filter(|it| self.tally().metrics.is_constant_share(&it.name)) {
             statistic.estimate = statistic.estimate.without_interval();
         }

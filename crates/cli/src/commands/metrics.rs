@@ -35,8 +35,9 @@ pub(super) fn list(output: &mut Output) -> Result<(), CliError> {
          `n1:messages` and `n1:bytes` count what one node sends.",
         groupable.join(", ")
     );
-    let anomalies = "In a sweep, `anomalies.stale-read` is the fraction of decided runs for which that anomaly is reported, and \
-        `anomalies` selects every kind. A run counts under only one.";
+    let anomalies = "In a sweep, `anomalies.flip-flop` is the fraction of decided runs that contain that anomaly, \
+        `violated.sequential` of those that violate that level, and `causes.partition` of those whose violation has that cause. \
+        `anomalies`, `violated` and `causes` select every kind. A run may count under several.";
     for text in [statistics, anomalies, &groups] {
         output.text(&format!("\n{}", paragraph("", text, output.style)))?;
     }

@@ -6,6 +6,7 @@
 mod budget;
 mod campaign;
 mod catalogue;
+mod census;
 mod certificates;
 mod chaos;
 mod check;

@@ -214,7 +214,7 @@ impl Metrics {
     }
 
     /// Computes the metrics of a run. Metrics that do not apply to the run are omitted, and so are `faulty`, `idle-messages`,
-    /// `unfinished-elections`, `siblings` and `version-bytes`, which must be named.
+    /// `unfinished-elections`, `siblings`, `version-bytes` and `lost-writes`, which must be named.
     ///
     /// The seed is simulated again for metrics over events, for the sides of a partition, and to follow requests that the end of the run has cut off. To compare
     /// `available` between experiments, give their scenarios the same `measurement.max_wait`.

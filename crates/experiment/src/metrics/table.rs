@@ -20,6 +20,7 @@
 //! that old and new figures are not merged.
 
 use anachron_checker::VerdictKind;
+use anachron_checker::census::is_acknowledged_write;
 use anachron_monitor::metrics::{IDLE_PERIOD, Sent, Side};
 use anachron_vocabulary::VirtualDuration;
 
@@ -261,6 +262,11 @@ const TABLE: &[MetricDoc] = &[
         "size of the timestamp or vectors that a write replicates, in leaderless and multi-leader replication",
         version_bytes,
     ))),
+    only_if_named(run_metric(
+        "lost-writes",
+        "fraction of acknowledged writes that the replicas provably discarded, whether or not a read shows it",
+        lost_writes,
+    )),
 ];
 
 /// Returns the proportion `hits / total`, or `None` if `total` is zero.
@@ -294,6 +300,18 @@ fn per_operation(set: &OperationSet<'_>, total: u64, part: fn(&Sent) -> u64) -> 
         _ => total,
     };
     Some(MetricValue::Ratio { total, of: operations_with_traffic(set)? })
+}
+
+fn lost_writes(set: &OperationSet<'_>) -> Option<MetricValue> {
+    let run = set.run;
+    let lost = run.experiment.lost_writes(run.result, run.interrupted)?;
+    let is_write =
+        |index: usize| run.result.run.history.records.get(index).is_some_and(is_acknowledged_write);
+    let is_lost = |index: usize| lost.iter().any(|id| id.index() == index);
+    proportion(
+        set.count(|operation| is_lost(operation.index)),
+        set.count(|operation| is_write(operation.index)),
+    )
 }
 
 fn idle_messages(set: &OperationSet<'_>) -> Option<MetricValue> {

@@ -1,6 +1,7 @@
 //! End-to-end tests that run, check and explain scenarios.
 
 mod catalogue;
+mod census;
 mod conditions;
 mod crash_after_send;
 mod determinism;

@@ -9,7 +9,7 @@ use anachron_vocabulary::{NodeId, OperationId, VirtualTime};
 use super::faults::Faults;
 use super::settings::Setting;
 use super::statement::Wording;
-use super::{CauseLine, Detail, Priority};
+use super::{CauseKind, CauseLine, Detail, Priority};
 use crate::phrases::Phrases;
 use crate::timeline::TimelineInput;
 use crate::trace_index::{Fate, TraceIndex};
@@ -95,8 +95,8 @@ pub(super) struct Chain<'a> {
     pub(super) reserve: Vec<(VirtualTime, Clause<'a>)>,
     /// The updates that have been followed, each with a node and its fate there.
     pub(super) followed: Vec<(OperationId, NodeId, Fate)>,
-    /// What became of a lock's grant, as noun phrases.
-    pub(super) lock_effects: SortedSet<&'static str>,
+    /// What became of a lock's grant.
+    pub(super) lock_effects: SortedSet<CauseKind>,
     /// The steps of the elections that have a line.
     pub(super) elections: Vec<usize>,
     /// The reads whose choice between two versions has a line.

@@ -4,13 +4,13 @@ use anachron_node::{Datum, Property, StepFact};
 use anachron_trace::EventKind;
 use anachron_vocabulary::{Key, NodeId, Operation, OperationId, Value};
 
-use super::Priority;
 use super::chain::{Chain, Clause};
 use super::statement::Statement;
 use super::statement::decisions::Decision;
 use super::statement::faults::Forgotten;
 use super::statement::locks::Lock;
 use super::tenure::Tenure;
+use super::{CauseKind, Priority};
 use crate::phrases::carried;
 use crate::trace_index::{Fate, Message, Observation, Step, virtual_time};
 
@@ -152,10 +152,10 @@ impl<'a> Chain<'a> {
         let is_overdue =
             has_expired && facts.any(|fact| matches!(fact, StepFact::LockExpired(_, ttl) if ttl <= age));
         if has_expired {
-            self.lock_effects.insert("an expired lease");
+            self.lock_effects.insert(CauseKind::ExpiredLease);
         }
         if trace.history.record(first.id).client == trace.history.record(second.id).client {
-            self.lock_effects.insert("a second grant to the same client");
+            self.lock_effects.insert(CauseKind::SecondGrant);
         }
         let mut unaware = Vec::new();
         for (node, last) in trace.nodes().filter_map(|node| Some((node, stored_in(second, node)?))) {
@@ -166,7 +166,7 @@ impl<'a> Chain<'a> {
                 _ if has_expired && trace.has_log => {}
                 Some((_, step)) if is_overdue && step.is_boot() => {}
                 Some((boot, step)) if step.is_boot() => {
-                    self.lock_effects.insert("a grant that a restart erased");
+                    self.lock_effects.insert(CauseKind::ErasedGrant);
                     self.add(
                         Priority::Replication,
                         boot,

@@ -2,21 +2,22 @@
 
 use std::fmt;
 
-use anachron_environment::{Fault, FaultEffect};
+use anachron_environment::Fault;
 use anachron_sorted::SortedSet;
 
+use super::CauseKind;
 use super::chain::Chain;
 use super::faults::Faults;
 use crate::phrases::list;
 use crate::trace_index::Fate;
 
-/// A cause without its nodes, times and values. Each element is a noun phrase.
+/// A cause without its nodes, times and values.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub(super) struct Mechanism {
     /// What became of an update or a grant.
-    effects: SortedSet<&'static str>,
+    effects: SortedSet<CauseKind>,
     /// The kinds of cited fault that brought that about.
-    faults: SortedSet<&'static str>,
+    faults: SortedSet<CauseKind>,
 }
 
 impl Mechanism {
@@ -26,15 +27,19 @@ impl Mechanism {
         let mut faults = SortedSet::new();
         for &index in cited.intersection(&chain.faults_on_path()) {
             if let Some(setting) = chain.setting(index) {
-                faults.insert(setting.noun());
+                faults.insert(setting.kind());
             } else if let Some((environment, number)) =
                 chain.environment.zip(chain.trace.faults[index].number)
             {
                 let parts = environment.faults[number].fault.parts();
-                faults.extend(parts.iter().filter_map(Fault::effect).map(FaultEffect::noun));
+                faults.extend(parts.iter().filter_map(Fault::effect).map(CauseKind::from));
             }
         }
         Self { effects, faults }
+    }
+
+    pub(super) fn kinds(&self) -> impl Iterator<Item = CauseKind> {
+        self.effects.iter().chain(self.faults.iter()).copied()
     }
 
     /// Returns whether this has some of the original's effects and kinds of fault, and no others.
@@ -47,17 +52,17 @@ impl Mechanism {
     }
 }
 
-fn is_part(part: &SortedSet<&str>, whole: &SortedSet<&str>) -> bool {
-    part.iter().all(|name| whole.contains(name)) && part.is_empty() == whole.is_empty()
+fn is_part(part: &SortedSet<CauseKind>, whole: &SortedSet<CauseKind>) -> bool {
+    part.iter().all(|kind| whole.contains(kind)) && part.is_empty() == whole.is_empty()
 }
 
-fn effect(fate: Fate) -> Option<&'static str> {
+fn effect(fate: Fate) -> Option<CauseKind> {
     Some(match fate {
-        Fate::Absent => "an update that had not arrived",
-        Fate::Unapplied { .. } => "an update that had not been applied",
-        Fate::Unstored { .. } | Fate::Truncated { .. } => "a discarded update",
-        Fate::Outranked { .. } | Fate::Overwritten { .. } => "an update that lost to another",
-        Fate::LostInCrash { .. } => "an update that a restart erased",
+        Fate::Absent => CauseKind::MissingUpdate,
+        Fate::Unapplied { .. } => CauseKind::UnappliedUpdate,
+        Fate::Unstored { .. } | Fate::Truncated { .. } => CauseKind::DiscardedUpdate,
+        Fate::Outranked { .. } | Fate::Overwritten { .. } => CauseKind::OutrankedUpdate,
+        Fate::LostInCrash { .. } => CauseKind::ErasedUpdate,
         Fate::Unknown | Fate::Held => return None,
     })
 }
@@ -67,8 +72,8 @@ impl fmt::Display for Mechanism {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let parts: Vec<String> = [&self.effects, &self.faults]
             .into_iter()
-            .filter(|phrases| !phrases.is_empty())
-            .map(|phrases| list(&phrases.iter().map(ToString::to_string).collect::<Vec<_>>()))
+            .filter(|kinds| !kinds.is_empty())
+            .map(|kinds| list(&kinds.iter().map(|kind| kind.noun().to_owned()).collect::<Vec<_>>()))
             .collect();
         f.write_str(&parts.join(", due to "))
     }

@@ -12,6 +12,7 @@ mod chain;
 mod decisions;
 mod expiry;
 mod faults;
+mod kind;
 mod leaders;
 mod locks;
 mod mechanism;
@@ -33,6 +34,7 @@ use anachron_history::History;
 use anachron_vocabulary::{NodeId, OperationId, VirtualTime};
 use chain::Chain;
 pub use decisions::decisions;
+pub use kind::CauseKind;
 use mechanism::Mechanism;
 use replay::Topic;
 
@@ -146,6 +148,12 @@ impl Cause {
     #[doc(hidden)] // internal, but `anachron` re-exports the type
     pub fn mechanism(&self) -> String {
         self.mechanism.to_string()
+    }
+
+    /// Returns the kinds that the [summary](Self::mechanism) names.
+    #[doc(hidden)] // internal, but `anachron` re-exports the type
+    pub fn kinds(&self) -> impl Iterator<Item = CauseKind> {
+        self.mechanism.kinds()
     }
 
     /// Returns whether this cause of a smaller run shows the same thing as the original's.

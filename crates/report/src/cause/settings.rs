@@ -1,8 +1,9 @@
 //! Finds the settings of a cluster that act like permanent faults, such as message loss and clock offsets.
 
-use anachron_environment::{Environment, FaultEffect, Link};
+use anachron_environment::{Environment, Link};
 use anachron_vocabulary::{NodeId, Ratio};
 
+use super::CauseKind;
 use super::chain::Chain;
 
 /// A setting that a cause can cite.
@@ -48,13 +49,13 @@ impl Setting {
         }
     }
 
-    pub(super) fn noun(self) -> &'static str {
+    pub(super) fn kind(self) -> CauseKind {
         match self {
-            Self::Loss => FaultEffect::Loss.noun(),
-            Self::Duplication => "message duplication",
-            Self::Reordering => "message reordering",
-            Self::ClockOffsets => FaultEffect::WallClock.noun(),
-            Self::ClockDrift => FaultEffect::ClockRate.noun(),
+            Self::Loss => CauseKind::Loss,
+            Self::Duplication => CauseKind::Duplication,
+            Self::Reordering => CauseKind::Reordering,
+            Self::ClockOffsets => CauseKind::ClockSkew,
+            Self::ClockDrift => CauseKind::ClockDrift,
         }
     }
 }
@@ -91,7 +92,7 @@ impl Chain<'_> {
     pub(super) fn setting_name(&self, setting: Setting) -> String {
         match (setting, self.environment.and_then(loss_percentage)) {
             (Setting::Loss, Some(percentage)) => format!("{percentage}% message loss"),
-            _ => format!("configured {}", setting.noun()),
+            _ => format!("configured {}", setting.kind().noun()),
         }
     }
 }

@@ -1,54 +1,72 @@
-//! Turns the anomalies of a row into metrics.
+//! Presents the anomalies of a row: those that its verdicts name, and the shares from the census of its runs.
 //!
-//! `anomalies.flip-flop` is the share of the decided runs for which a flip-flop is reported, and `anomalies` selects every
-//! kind. A history may contain several anomalies, but its run counts only under the one that the checker reports.
-//! The shares therefore add up to that of `violations`. Every sweep has them, because they follow from its counts.
+//! Every sweep counts the anomaly of each verdict, and those shares add up to that of `violations`. The metric `anomalies`
+//! counts every kind that a run contains, and must be collected.
 
 use anachron_checker::explain::AnomalyKind;
+use anachron_sorted::SortedSet;
 use serde_json::{Value as Json, json};
 
 use super::{Statistic, counts, export_values};
+use crate::header::CENSUS_VERSION;
 use crate::{Results, Row};
 
-const GROUP: &str = "anomalies";
+pub(crate) const ANOMALIES: &str = "anomalies";
+pub(crate) const VIOLATED: &str = "violated";
+pub(crate) const CAUSES: &str = "causes";
 
-fn metric_name(kind: AnomalyKind) -> String {
-    format!("{GROUP}.{}", kind.name())
-}
+/// The statistics that stand for their groups if no run has any of them.
+const COMMON: [&str; 3] = ["anomalies.stale-read", "violated.serializable", "causes.missing-update"];
 
-/// Returns the kind of anomaly that a statistic counts, if any.
-fn kind_of(name: &str) -> Option<AnomalyKind> {
-    AnomalyKind::from_name(name.strip_prefix(GROUP)?.strip_prefix('.')?)
-}
-
-/// Returns the statistics that a name selects. There are none unless it is about anomalies.
-pub(crate) fn expand(name: &str) -> Vec<String> {
-    let kinds = AnomalyKind::ALL.into_iter().filter(|&kind| name == GROUP || kind_of(name) == Some(kind));
-    kinds.map(metric_name).collect()
+/// Returns the part of the census that a statistic belongs to, such as `causes` for `causes.partition`.
+pub(crate) fn group_of(statistic: &str) -> Option<&str> {
+    let (group, _) = statistic.split_once('.').filter(|_| super::distribution_name(statistic).is_none())?;
+    [ANOMALIES, VIOLATED, CAUSES].contains(&group).then_some(group)
 }
 
 fn has_occurred(results: &Results, kind: AnomalyKind) -> bool {
     results.rows().any(|row| row.summary().kinds.contains_key(&kind))
 }
 
-/// Returns the share of one kind, unless no run was decided.
+/// Returns the share of the runs whose verdict names a kind, unless no run was decided.
 pub(crate) fn statistic(row: Row<'_>, kind: AnomalyKind) -> Option<Statistic> {
     let summary = row.summary();
     let runs = summary.kinds.get(&kind).map_or(0, |&(runs, _)| runs);
-    counts::share(row, metric_name(kind), runs, summary.seeds - summary.undecided)
+    counts::share(row, format!("{ANOMALIES}.{}", kind.name()), runs, summary.seeds - summary.undecided)
 }
 
-/// Returns the shares of the selected kinds.
+/// Returns the selected `anomalies` of a file from before the census, which are those of its verdicts. A note says so.
 pub(crate) fn statistics(row: Row<'_>) -> impl Iterator<Item = Statistic> {
-    row.header().statistics.iter().filter_map(move |name| statistic(row, kind_of(name)?))
+    let header = row.header();
+    let names = if header.metric_version < Some(CENSUS_VERSION) { &header.statistics[..] } else { &[] };
+    let kinds = names.iter().filter_map(|name| name.strip_prefix(ANOMALIES)?.strip_prefix('.'));
+    kinds.filter_map(move |kind| statistic(row, AnomalyKind::from_name(kind)?))
 }
 
-/// Returns whether a table or a plot leaves a statistic out, because all kinds are selected and no row has this one.
-pub(crate) fn is_hidden(results: &Results, name: &str) -> bool {
-    let selected = results.statistic_names().iter().filter_map(|name| kind_of(name)).count();
-    // The most common kind stays, so that a sweep without anomalies shows a rate too.
-    let is_absent = |kind| kind != AnomalyKind::StaleRead && !has_occurred(results, kind);
-    selected == AnomalyKind::ALL.len() && kind_of(name).is_some_and(is_absent)
+/// Returns the statistics that tables and plots leave out, because their whole group is selected and no run has them.
+pub(crate) fn hidden(results: &Results) -> Vec<&String> {
+    let header = &results.header;
+    let is_implied = |name: &&String| {
+        group_of(name).is_some_and(|group| header.metrics.iter().any(|metric| metric == group))
+            && !header.metrics.contains(name)
+    };
+    let implied: Vec<&String> = header.statistics.iter().filter(is_implied).collect();
+    if implied.is_empty() {
+        return implied;
+    }
+
+    let statistics = results.rows().flat_map(Row::statistics);
+    let positive = statistics.filter(|statistic| statistic.estimate.value > 0.0);
+    let mut shown: SortedSet<String> = positive.map(|statistic| statistic.name).collect();
+    // One of each group stays, so that a sweep without anomalies shows a rate too.
+    for group in [ANOMALIES, VIOLATED, CAUSES] {
+        let members = || implied.iter().filter(|name| group_of(name) == Some(group));
+        if !members().any(|&name| shown.contains(name)) {
+            let common = members().find(|name| COMMON.contains(&name.as_str()));
+            shown.extend(common.or(members().next()).map(|&name| name.clone()));
+        }
+    }
+    implied.into_iter().filter(|&name| !shown.contains(name)).collect()
 }
 
 /// Returns the field `anomalies` of a summary, which has each kind that occurred in some row.

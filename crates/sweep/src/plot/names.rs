@@ -37,7 +37,9 @@ const COUNT_UNITS: [(&str, &str); 4] = [
 pub(super) fn metric(name: &str) -> String {
     let metric = distribution_name(name).unwrap_or(name);
     let subject = match metric.split('.').collect::<Vec<_>>()[..] {
-        ["anomalies", kind] => format!("runs reported as {}", words(kind)),
+        ["anomalies", kind] => format!("runs with {}", words(kind)),
+        ["violated", level] => format!("runs that violate {}", words(level)),
+        ["causes", kind] => format!("runs with cause: {}", words(kind)),
         ["latency", operation, "ok"] => format!("{operation} latency"),
         ["latency", operation, outcome] => format!("{operation} latency, {outcome}"),
         _ => METRIC_NAMES

@@ -25,7 +25,7 @@ pub(super) fn all_remarks(results: &Results, layout: Layout, style: Style) -> St
     }
 
     if has_anomalies {
-        text += &paragraph("", "(A run counts only under the anomaly that is reported for it.)", style);
+        text += &paragraph("", "(Each run counts once here, under the anomaly of its verdict.)", style);
     }
     if !layout.is_brief && results.rows().any(|row| row.summary().kinds.contains_key(&AnomalyKind::Phantom)) {
         let legend =

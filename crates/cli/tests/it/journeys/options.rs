@@ -102,7 +102,7 @@ pub(super) const SAMPLES: &[(&str, &[&str])] = &[
     ("cases", &["--cases cases"]),
     ("any-cause", &["--any-cause"]),
     ("scenario", &["--scenario timed.json"]),
-    ("metric", &["--metric violations", "--metric available,messages"]),
+    ("metric", &["--metric violations", "--metric available,messages", "--metric lost-writes"]),
     ("define", &["--define slow=took>5ms"]),
     ("against", &["--against VARIANT"]),
     ("plot", &["--plot p.svg"]),

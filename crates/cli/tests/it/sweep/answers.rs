@@ -75,7 +75,7 @@ fn nine_rows_take_twenty_lines_and_the_plot_has_their_caution() {
 }
 
 #[test]
-fn the_share_of_an_anomaly_is_that_of_the_runs_that_report_it() {
+fn the_field_anomalies_counts_the_runs_that_report_each_kind() {
     for flags in ["", "--chaos"] {
         let dir = TestDir::new();
         let sweep = format!("sweep --strategy lamport --faults partition --seed-count 30 {flags}");
@@ -95,7 +95,8 @@ fn the_share_of_an_anomaly_is_that_of_the_runs_that_report_it() {
                 (&summary["anomalies"][kind], &summary["measures"][format!("anomalies.{kind}")]);
             let [low, value, high] = ["low", "value", "high"].map(|field| entry[field].as_f64().unwrap());
             assert!((value - f64::from(runs) / 30.0).abs() < 1e-9 && low < value && value < high, "{entry}");
-            assert_eq!(metric["high"], entry["high"]);
+            // The census also counts the runs whose verdict names another kind.
+            assert!(metric["value"].as_f64().unwrap() >= value, "{metric}");
             assert!(table.contains(kind) && dir.read("s.csv").contains(&format!("{kind}={runs}")), "{table}");
         }
         assert!(!table.contains("write-skew"), "{table}");
