@@ -63,31 +63,34 @@ impl Comparison {
 /// Returns three clients of a slow cluster with partitions and crashes. If `has_failover`, an operator replaces the first leader.
 fn small_experiment(name: &str, options: &Json, model: &str, has_failover: bool) -> Experiment {
     let workload =
-        json!({"operations": 5, "think_time": {"uniform": {"low": "0ms", "high": "20ms"}}, "start": "20ms"});
+        json!({"operations": 5, "think_time": {"uniform": {"low": "0ms", "high": "20ms"}}, "start": "320ms"});
     let client =
-        |name: &str| json!({"name": name, "node": "random", "timeout": "40ms", "workload": workload});
+        |name: &str| json!({"name": name, "node": "round-robin", "timeout": "150ms", "workload": workload});
     let fault_rate = json!({"every": "80ms", "lasting": "40ms"});
-    let operator = if has_failover { json!([{"at": "55ms", "promote": "n2"}]) } else { json!([]) };
+    let operator = if has_failover { json!([{"at": "355ms", "promote": "n2"}]) } else { json!([]) };
     let text = json!({
-        "model": model, "duration": "400ms", "recovery": {"settle": "500ms"},
+        "model": model, "duration": "900ms", "recovery": {"settle": "500ms"},
         "strategy": {"name": name, "options": options},
         "cluster": {"nodes": 3, "network": {
             "latency": {"uniform": {"low": "1ms", "high": "25ms"}}, "clients": {"latency": "1ms"},
         }},
         "clients": [client("A"), client("B"), client("C")],
-        "fault_plan": {"from": "10ms", "until": "150ms", "kinds": {"partition": fault_rate, "crash": fault_rate}},
+        "fault_plan": {"from": "310ms", "until": "450ms", "kinds": {"partition": fault_rate, "crash": fault_rate}},
         "operator": operator,
     });
     let scenario = Scenario::parse(&text.to_string()).unwrap_or_else(|errors| panic!("{errors}"));
     Experiment::new(&scenario, &scenario.variants[0]).unwrap()
 }
 
-/// Returns whether the naive checker rejects a last read of any replica's final value, even if no other read counts.
+/// Returns whether the naive checker rejects a last read of any replica's final value or sibling, even if no other read counts.
 fn ends_without_a_write(result: &RunResult, options: &CheckOptions) -> bool {
     let history = &result.run.history;
-    let mut replicas = result.run.rest.iter().flat_map(|state| state.contents.iter().flatten());
-    replicas.all(|contents| {
-        let value = contents.first().map(|(_, value)| value.clone()).unwrap_or_default();
+    let replicas = result.run.rest.iter().flat_map(|state| state.contents.iter().flatten());
+    let mut values = replicas.flat_map(|contents| match contents.first() {
+        Some((_, Value::List(siblings))) => siblings.to_vec(),
+        stored => vec![stored.map(|(_, value)| value.clone()).unwrap_or_default()],
+    });
+    values.all(|value| {
         let is_blind = |record: &&Record| matches!(record.operation, Operation::Write(_));
         let mut records: Vec<Record> = history.records.iter().filter(is_blind).cloned().collect();
         records.push(Record {
@@ -153,7 +156,11 @@ fn small_runs_agree_with_the_oracles() {
             _ => true,
         };
         if !agrees {
-            comparison.disagreements.push(format!("seed {seed} lost {lost:?}\n{}", format_history(history)));
+            comparison.disagreements.push(format!(
+                "seed {seed} lost {lost:?}: {:?}\n{}",
+                result.run.rest,
+                format_history(history)
+            ));
         }
     }
     comparison.assert_agreement(&["phantom", "stale-read", "flip-flop", "lost-write"]);
