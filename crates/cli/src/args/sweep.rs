@@ -111,7 +111,8 @@ pub(crate) struct SweepArgs {
 
     /// Report metrics, e.g. stale-reads,latency.read.ok.p99 or `all`
     ///
-    /// `anachron list --metrics` lists the metrics. `anomalies`, `violated` and `causes` give the share of the runs with each kind of anomaly, violated level and cause.
+    /// `anachron list --metrics` lists the metrics. `anomalies`, `violated` and `causes` give the share of the runs with each
+    /// kind of anomaly, violated level and cause.
     #[arg(
         long = "metric",
         aliases = ["measure", "metrics", "measures"],

@@ -36,7 +36,7 @@ fn a_loss_that_no_read_shows_is_named_only_with_a_proof() {
         // A later write does not hide the loss.
         (format!("{FAILOVER}A writes X=11 at n2\n"), 1),
         (format!("{skew}c writes X=3 at A\n"), 1),
-        (format!("{skew}c writes X=3 at A\n").replace("+5s", "+0s"), 0),
+        (format!("{skew}c writes X=3 at A\n").replace("clock A +5s\n", ""), 0),
         (format!("{lamport}c writes X=3 at B reaching B\ndeliver all\nc writes X=4 at B\n"), 1),
         (format!("{lamport}deliver all\nc writes X=3 at B reaching B\nc writes X=4 at B\n"), 0),
     ];

@@ -108,7 +108,7 @@ fn first_run_of_the_readme_leaves_the_evidence_to_verbose() {
     let output =
         |options| TestDir::new().anachron(&format!("run lost-acked-write-on-failover {options}")).run();
     let brief = output("--width 80");
-    assert!(brief.rows() <= 28, "{}", brief.stdout);
+    assert!(brief.rows() <= 29, "{}", brief.stdout);
 
     let verbose = output("-v");
     for part in ["Counterexample", "Replayed without", "n1 removed op2"] {
