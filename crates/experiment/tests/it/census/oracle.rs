@@ -44,7 +44,7 @@ fn written(record: &Record) -> Option<&Value> {
 }
 
 /// Returns the kinds in a history of registers that start as null.
-pub fn anomalies(history: &History) -> BTreeSet<AnomalyKind> {
+pub(super) fn anomalies(history: &History) -> BTreeSet<AnomalyKind> {
     let keys: BTreeSet<Key> = history.records.iter().map(|record| record.key).collect();
     let mut kinds = BTreeSet::new();
     for key in keys {
