@@ -37,6 +37,7 @@ pub mod cost;
 pub mod determinism;
 mod events;
 pub mod explore;
+mod lost_writes;
 pub mod matrix;
 mod measurement;
 pub mod metrics;

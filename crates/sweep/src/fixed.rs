@@ -3,6 +3,7 @@
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
+use anachron_analysis::Replayer;
 use anachron_experiment::Experiment;
 use anachron_experiment::assess::{Assessor, UNANSWERED, Variants};
 use anachron_experiment::metrics::Selection;
@@ -13,6 +14,7 @@ use anachron_scenario::Variant;
 use anachron_sweep_output::notes::ONE_LEADER;
 use anachron_vocabulary::VirtualDuration;
 
+use super::census::Census;
 use super::rows::{RunSettings, SmallCase};
 use super::simulated::entry_of_run;
 use super::{Entry, Limits};
@@ -26,6 +28,7 @@ pub(super) struct FixedRow {
     pub experiment: Experiment,
     /// The metrics to compute.
     pub metrics: Selection,
+    pub census: Census,
     /// Whether the clients that get a response in the scenario's other variants must get one in this row.
     pub compares_variants: bool,
     /// The advice for a sweep in which nobody replaces a lost leader, if that takes an operator.
@@ -41,6 +44,7 @@ impl FixedRow {
             variant,
             experiment,
             metrics: Selection::default(),
+            census: Census::default(),
             compares_variants: true,
         }
     }
@@ -83,6 +87,8 @@ impl FixedRow {
 
         // Measuring may simulate the seed again, which an interrupt cuts short.
         entry.metrics = self.metrics.compute(experiment, &run.result, interrupted);
+        let replayer = Replayer { scenario: &source.scenario, variant, experiment, limits, interrupted };
+        self.census.measure(&replayer, &run.result, &mut entry.metrics);
         (!interrupted.load(Ordering::Relaxed)).then_some(entry)
     }
 

@@ -18,6 +18,7 @@
 //! | What the output needs of a scenario or of another run | `rerun.rs`, `subjects.rs`, `examples.rs` |
 
 mod build_id;
+mod census;
 mod compare;
 mod context;
 mod describe;
