@@ -103,6 +103,13 @@ def test_metrics_agree_with_their_oracles(tmp_path):
         of_versions = [name for name in found if name.startswith(("siblings", "version-bytes"))]
         assert all(found.pop(name) >= 1 for name in of_versions)
         positive.update(name.removesuffix(".max") for name in of_versions)
+        # The oracle has no checker, so it only bounds the time. crates/cli/tests/it/sweep/survival.rs has exact values.
+        first = {found.pop(name) for name in list(found) if name.startswith("first-anomaly")}
+        assert found.pop("anomaly-rate") == pytest.approx(sum(3.6e6 / time for time in first))
+        assert len(first) <= expected["violations"]
+        assert all(time * MS <= oracle.end for time in first)
+        if first:
+            positive.update(["first-anomaly", "anomaly-rate"])
         assert found == pytest.approx({name: float(value) for name, value in expected.items()}, rel=1e-9), (
             json.dumps(scenario)
         )

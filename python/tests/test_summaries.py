@@ -103,16 +103,17 @@ def test_formats_agree_on_every_metric(variant: str, scenario: Path, tmp_path: P
     assert summary["seeds"] == int(table["seeds"]) == SEEDS
     for name in ["violations", "undecided", "first_violation", "rate", "rate_low", "rate_high"]:
         assert number(summary[name]) == number(table[name]) == record[name], name
-    row = re.search(rf"^{variant} +{SEEDS} +{violations} +(\S+) \((\S+)–(\S+)\)", terminal, re.MULTILINE)
+    row = re.search(rf"^{variant} +{SEEDS} +{violations} +(\S+) % \((\S+)–(\S+)\)", terminal, re.MULTILINE)
     assert row, terminal
     for text, name in zip(row.groups(), ["rate", "rate_low", "rate_high"], strict=True):
-        assert_printed(text, record[name] * 1000)
+        assert_printed(text, record[name] * 100)
 
     listed = map(json.loads, anachron("list", "--metrics", "--output", "jsonl").splitlines())
     for metric in (entry["name"] for entry in listed if entry["kind"] == "measure"):
         has_value = any(f"{name}.".startswith(f"{metric}.") for name in record["measures"])
         # These need open-loop clients, clients that finish before the end of the run, or versions.
-        assert has_value or metric in ("queued", "idle-messages", "siblings", "version-bytes"), metric
+        is_optional = metric in ("queued", "idle-messages", "siblings", "version-bytes")
+        assert has_value or is_optional or (metric == "first-anomaly" and not violations), metric
     for name, estimate in record["measures"].items():
         pattern = rf"^{re.escape(name)} +{variant} +(\S+)(?: %| ms)?(?: \((\S+?)(?:–| to )(\S+)\))?\*?$"
         printed = re.search(pattern, terminal, re.MULTILINE)

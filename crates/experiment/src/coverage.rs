@@ -60,6 +60,9 @@ pub struct Coverage {
     counts: Vec<Counts>,
     /// The number of faults that only the final reads could notice.
     late_faults: u64,
+    /// The number of messages that links have dropped at random, which needs no fault.
+    #[serde(default, skip_serializing_if = "is_zero")]
+    dropped_messages: u64,
     /// The types of message that nodes sent while a fault was waiting for another type.
     message_types: BTreeSet<String>,
     /// Present if the runs are those of node programs or a cluster.
@@ -145,6 +148,7 @@ impl Coverage {
         };
         self.runs += other.runs;
         self.late_faults += other.late_faults;
+        self.dropped_messages += other.dropped_messages;
         self.max_keys = self.max_keys.max(other.max_keys);
         for (&name, &counts) in &other.operations {
             add_pair(self.operations.entry(name).or_default(), counts);
@@ -221,8 +225,8 @@ impl Coverage {
 }
 
 #[allow(clippy::trivially_copy_pass_by_ref)] // serde requires this signature
-fn is_zero(number: &usize) -> bool {
-    *number == 0
+fn is_zero<T: Default + PartialEq>(number: &T) -> bool {
+    *number == T::default()
 }
 
 fn add_pair(sum: &mut [u64; 2], counts: [u64; 2]) {

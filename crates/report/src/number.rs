@@ -91,14 +91,6 @@ mod tests {
     }
 
     #[test]
-    fn zero_rate_has_nonzero_upper_bound() {
-        assert_eq!(wilson(0, 1_000_000).per_thousand("–"), "0 (0–0.0038)");
-        assert_eq!(wilson(7_794, 1_000_000).per_thousand("–"), "7.79 (7.62–7.97)");
-        assert_eq!(wilson(500, 1_000).per_thousand("-"), "500 (469-531)");
-        assert_eq!(wilson(10, 10).per_thousand("-"), "1000 (722-1000)");
-    }
-
-    #[test]
     fn formats_elapsed_time() {
         for (micros, text) in [
             (12, "12 µs"),

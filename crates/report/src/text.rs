@@ -28,7 +28,7 @@ use textwrap::{WordSeparator, WordSplitter, WrapAlgorithm};
 use unicode_width::UnicodeWidthChar as _;
 
 use crate::Style;
-pub use layout::{paragraph, split_table, table};
+pub use layout::{fitting_table, paragraph, split_table, table};
 
 /// The maximum number of bytes of a string that are displayed.
 const MAX_BYTES: usize = 1 << 16;

@@ -26,10 +26,12 @@ mod bucket;
 mod pair;
 mod ratio;
 mod sample;
+mod survival;
 
 pub use pair::Pair;
 pub use ratio::{Rate, Ratio, wilson};
 pub use sample::Sample;
+pub use survival::{Survival, SurvivalStep, event_rate};
 
 /// The 97.5% quantile of the standard normal distribution.
 const Z: f64 = 1.959_963_984_540_054;

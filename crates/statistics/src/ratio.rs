@@ -15,26 +15,6 @@ pub struct Rate {
     pub high: f64,
 }
 
-impl Rate {
-    /// Formats the rate and its interval per thousand, such as `7.79 (7.62–7.97)`. `dash` separates the
-    /// bounds.
-    pub fn per_thousand(self, dash: &str) -> String {
-        let format_rate = |rate: f64| {
-            let number = rate * 1000.0;
-            if number == 0.0 || number >= 100.0 {
-                format!("{number:.0}")
-            } else if number >= 10.0 {
-                format!("{number:.1}")
-            } else if number >= 0.1 {
-                format!("{number:.2}")
-            } else {
-                format!("{number:.4}")
-            }
-        };
-        format!("{} ({}{dash}{})", format_rate(self.estimate), format_rate(self.low), format_rate(self.high))
-    }
-}
-
 /// Returns the proportion `hits / trials` with its 95% Wilson interval. With no trials, the interval is 0 to
 /// 1.
 ///

@@ -123,6 +123,11 @@ impl Sample {
         self.buckets.values().map(step).collect()
     }
 
+    /// Returns the mean and the number of the values in each bucket, in increasing order.
+    pub(crate) fn groups(&self) -> impl Iterator<Item = (f64, f64)> {
+        self.buckets.values().map(|bucket| (bucket.mean(), to_f64(bucket.count.into())))
+    }
+
     /// Estimates the `q`-quantile, or returns `None` if there are no values.
     ///
     /// There is no interval if there is only one run or all values are equal. The interval includes the whole of the buckets

@@ -15,7 +15,7 @@ use anachron_report::notice::{Account, Failure, Level, Notice, Shown, Subject};
 use anachron_report::text::sanitize;
 
 use super::criterion::NO_FAILOVER;
-use super::{Results, Row, text};
+use super::{Results, Row, metrics, text};
 
 /// The number of notes on what was not tested that a terminal shows without `-v`.
 const MAX_UNTESTED_SHOWN: usize = 3;
@@ -81,8 +81,10 @@ impl Results {
 impl Row<'_> {
     /// Returns the row with all its notices.
     pub(super) fn subject(self) -> Subject {
+        let negative = metrics::negative_value_failures(&self.tally().metrics);
         let mut notices =
-            [Vec::from_iter(self.failure()), self.warnings(), self.notes(), self.untested()].concat();
+            [Vec::from_iter(self.failure()), negative, self.warnings(), self.notes(), self.untested()]
+                .concat();
         // The totals may come from an untrusted file.
         for notice in &mut notices {
             notice.text = sanitize(&notice.text, Style::default());

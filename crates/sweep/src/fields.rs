@@ -10,7 +10,7 @@ use anachron_run::records::failures_json;
 use serde_json::{Value as Json, json};
 
 use super::header::{Case, Header};
-use super::metrics::{self, Statistic, Unit};
+use super::metrics::{self, Statistic, Unit, missing};
 use super::{Row, RunRecord};
 
 /// Returns the fields of a record of kind `seed`.
@@ -88,7 +88,7 @@ pub(super) fn of_row<'a>() -> Vec<Field<Row<'a>>> {
             .meaning("A map of the varied fields, with their values in this row."),
         field("measures", row_metrics).csv(Column::Metrics).meaning(
             "A map of the metrics. Each has a `value`, the `low` and `high` ends of its interval, and \
-             a `unit`.",
+             a `unit`. A custom metric, `outage` and `leaderless` also have the number of `runs` with a value.",
         ),
         field("baseline", |row| compared_row(row).map(|baseline| baseline.label().into()))
             .meaning("The row with which this one is compared."),
@@ -280,7 +280,14 @@ fn run_metrics(run: RunRecord<'_>) -> Option<Json> {
 }
 
 fn row_metrics(row: Row<'_>) -> Option<Json> {
-    (!row.header().metrics.is_empty()).then(|| row.statistics().into_iter().map(statistic_entry).collect())
+    let entry = |statistic| {
+        let (name, mut fields) = statistic_entry(statistic);
+        if let Some(runs) = missing::runs_with_value(row, missing::metric_of(&name)) {
+            fields["runs"] = runs.into();
+        }
+        (name, fields)
+    };
+    (!row.header().metrics.is_empty()).then(|| row.statistics().into_iter().map(entry).collect())
 }
 
 /// Returns the row with whose metrics those of `row` are compared.

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
-use anachron_experiment::metrics::{distribution_name, is_about_requests_to_node};
+use anachron_experiment::metrics::{CustomMetric, distribution_name, is_about_requests_to_node};
 use anachron_experiment::{ENGINE, Experiment};
 use anachron_loader::{
     CHAOS_VERSION, Change, FlagList, MissingGenerator, Source, ensure_independent, varied_change,
@@ -29,7 +29,7 @@ struct Revision {
 }
 
 /// The revisions, oldest first. A file without a version precedes them all.
-const REVISIONS: [Revision; 4] = [
+const REVISIONS: [Revision; 5] = [
     Revision {
         version: 2,
         built_in: "bytes completed.majority completed.minority election leaderless messages outage stale-by-2 stale-by-3 \
@@ -46,6 +46,14 @@ const REVISIONS: [Revision; 4] = [
         version: NODES_REVISED,
         built_in: "completed.majority completed.minority",
         affects_custom: |_| false,
+    },
+    Revision {
+        version: 6,
+        built_in: "",
+        // A negative value counted as zero.
+        affects_custom: |expression| {
+            CustomMetric::parse(&format!("x = {expression}")).is_ok_and(|metric| metric.may_be_negative())
+        },
     },
 ];
 

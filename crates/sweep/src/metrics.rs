@@ -15,6 +15,7 @@
 
 pub(super) mod anomalies;
 pub(super) mod counts;
+pub(super) mod missing;
 
 use std::sync::atomic::AtomicBool;
 
@@ -24,6 +25,7 @@ use anachron_experiment::metrics::{
     statistic_names,
 };
 use anachron_experiment::{Experiment, RunResult};
+use anachron_report::notice::{Failure, Notice};
 use anachron_report::number::significant_digits;
 use anachron_report::{Style, text};
 use anachron_sorted::SortedSet;
@@ -148,6 +150,20 @@ pub fn sums_of_run(
     sums
 }
 
+/// Returns a failure for each custom metric that had a negative value, and therefore has no statistics.
+pub fn negative_value_failures(sums: &Sums) -> Vec<Notice> {
+    let mut names: Vec<&str> = sums.negative_metrics().filter_map(|name| name.rsplit(':').next()).collect();
+    anachron_sorted::ascending(&mut names);
+    names.dedup();
+
+    let failure = |name| {
+        let text = format!("metric `{name}` has a negative value, which cannot be measured");
+        Notice::failure(Failure::Invalid, "negative-metric", text)
+            .with_hint("swap the operands of its `-`, add a constant, or exclude such values with `where`")
+    };
+    names.into_iter().map(failure).collect()
+}
+
 /// Returns a sentence that states the threshold of `available`.
 pub fn describe_max_wait(max_wait: VirtualDuration) -> String {
     format!("A wait of {max_wait} or more counts as unavailable (`measurement.max_wait`).")
@@ -184,9 +200,14 @@ pub(super) fn display_unit(unit: Unit) -> (f64, &'static str) {
 
 /// Formats a value and its confidence interval, whose ends are separated by `dash`. It has enough digits to distinguish them.
 pub fn format(unit: Unit, estimate: Estimate, dash: &str) -> String {
+    format_parts(unit, estimate, dash).join(" ").trim_end().to_owned()
+}
+
+/// Like [`format()`], but returns the value and the interval separately. The second is empty if there is no interval.
+pub(super) fn format_parts(unit: Unit, estimate: Estimate, dash: &str) -> [String; 2] {
     let (factor, suffix) = display_unit(unit);
     let Some((low, high)) = estimate.interval else {
-        return format!("{}{suffix}", significant_digits(estimate.value * factor));
+        return [format!("{}{suffix}", significant_digits(estimate.value * factor)), String::new()];
     };
     let numbers = [estimate.value, low, high].map(|number| number * factor);
     let mut texts =
@@ -205,18 +226,24 @@ pub fn format(unit: Unit, estimate: Estimate, dash: &str) -> String {
     let [value, low_text, high] = texts;
     // A dash next to a minus sign would be hard to read.
     let dash = if low < 0.0 || high.starts_with('-') { " to " } else { dash };
-    format!("{value}{suffix} ({low_text}{dash}{high})")
+    [format!("{value}{suffix}"), format!("({low_text}{dash}{high})")]
 }
 
 /// Like [`format()`], but without the digits that the interval does not support, as in `14 % (10–20)`.
 ///
 /// Returns the text without the interval, and with it.
 pub(super) fn format_rounded(unit: Unit, estimate: Estimate, dash: &str) -> [String; 2] {
+    let parts = rounded_parts(unit, estimate, dash);
+    [parts[0].clone(), parts.join(" ").trim_end().to_owned()]
+}
+
+/// Like [`format_rounded`], but returns the value and the interval separately.
+pub(super) fn rounded_parts(unit: Unit, estimate: Estimate, dash: &str) -> [String; 2] {
     let (factor, suffix) = display_unit(unit);
     let value = estimate.value * factor;
     let (low, high) = estimate.interval.map_or((value, value), |(low, high)| (low * factor, high * factor));
     if !high.is_finite() || low >= high || low.abs().max(high.abs()) >= 1000.0 {
-        return [estimate.without_interval(), estimate].map(|estimate| format(unit, estimate, dash));
+        return format_parts(unit, estimate, dash);
     }
 
     let is_enough = |decimals: &u8| {
@@ -233,7 +260,7 @@ pub(super) fn format_rounded(unit: Unit, estimate: Estimate, dash: &str) -> [Str
         let text = format!("{number:.*}", usize::from(decimals));
         if text.trim_matches(['-', '0', '.']).is_empty() { "0".to_owned() } else { text }
     });
-    [format!("{value}{suffix}"), format!("{value}{suffix} ({low}{dash}{high})")]
+    [format!("{value}{suffix}"), format!("({low}{dash}{high})")]
 }
 
 /// Changes the unit of a formatted proportion to percentage points.

@@ -14,6 +14,7 @@ use anachron_experiment::metrics::Distortion;
 use anachron_report::notice::{Level, Notice, Shown};
 use anachron_report::number::{count, thousands};
 
+use super::metrics::missing;
 use super::{Criterion, FALLBACKS, Row};
 
 /// The count of the runs in which exactly one node was ever the leader.
@@ -64,6 +65,7 @@ impl Row<'_> {
         notes.extend(
             sums.named_caveats(&header.metrics).into_iter().map(|(code, text)| in_result(code, text)),
         );
+        notes.extend(missing::notes(self));
         if !self.summary().all_runs_identical()
             && let Some(text) = sums.interval_caveat(&header.metrics)
         {
@@ -77,7 +79,9 @@ impl Row<'_> {
             if header.is_unpaired {
                 let text = "the baseline was chosen after the sweep, so the differences are not paired by seed and their \
                             intervals may be wider than necessary";
-                notes.push(in_result("unpaired", text));
+                // The table has differences only on request.
+                let shown = if header.baseline.is_empty() { Shown::IfVerbose } else { Shown::InResult };
+                notes.push(Notice::note("unpaired", text).shown(shown));
             }
         }
 

@@ -11,6 +11,7 @@ mod names;
 mod roles;
 mod series;
 mod style;
+mod survival;
 
 use std::collections::BTreeMap;
 
@@ -20,7 +21,7 @@ use anachron_report::number::count;
 use anachron_report::plot::{Chart, Measured, Panel, PanelSettings, Plot, Rendered, Settings, render};
 
 use super::header::{Case, Header};
-use super::metrics::{Statistic, Unit, counts, display_unit};
+use super::metrics::{Statistic, Unit, counts, display_unit, missing};
 use super::records::parameter_number;
 use super::{Criterion, Results, Row, text};
 pub use files::PlotFiles;
@@ -119,6 +120,8 @@ enum Subject<'n> {
     },
     /// The cumulative distribution of a metric.
     Distribution(&'n str, Unit),
+    /// The share of the runs that have not had an event yet, against time.
+    Survival(&'n str),
     Statistic(&'n str),
 }
 
@@ -164,6 +167,7 @@ impl Plotter<'_> {
 
         let distributions = subjects.iter().filter_map(|subject| match *subject {
             Subject::Distribution(metric, unit) => Some((metric.to_owned(), unit)),
+            Subject::Survival(metric) => Some((metric.to_owned(), Unit::Time)),
             _ => None,
         });
         Figure {
@@ -185,13 +189,26 @@ impl Plotter<'_> {
         }
 
         for &name in &totals {
-            let Some(unit) = self.unit(name) else { continue };
             let whole = distribution_name(name).filter(|metric| {
                 PERCENTILES
                     .iter()
                     .chain(&[".mean", ".max"])
                     .all(|suffix| totals.contains(&&*format!("{metric}{suffix}")))
             });
+
+            // A survival curve is the only figure that a row without any event has, so it replaces the percentiles by default.
+            let prefers_curve = whole.is_some() && self.style.x_axis.is_none() && !self.roles.is_heatmap;
+            if let Some(metric) = distribution_name(name).filter(|metric| self.has_survival_curve(metric))
+                && (prefers_curve || self.style.distributions)
+            {
+                if !subjects.iter().any(|other| matches!(other, Subject::Survival(drawn) if *drawn == metric))
+                {
+                    subjects.push(Subject::Survival(metric));
+                }
+                continue;
+            }
+
+            let Some(unit) = self.unit(name) else { continue };
             let distribution = if self.style.distributions {
                 distribution_name(name)
             } else {
@@ -242,6 +259,7 @@ impl Plotter<'_> {
                 Subject::OverTime(statistic, windows) => self.time_panel(statistic, windows, &rows),
                 Subject::Versus { x, y } => self.versus_panel(x, y, &rows),
                 Subject::Distribution(metric, unit) => Some(self.distribution_panel(metric, *unit, &rows)),
+                Subject::Survival(metric) => Some(self.survival_panel(metric, &rows)),
                 Subject::Statistic(name) => self.statistic_panel(name, &rows),
             };
             let Some((panel, settings)) = panel else { continue };
@@ -290,6 +308,7 @@ impl Plotter<'_> {
                 self.style.name_parts(&self.header.cases[0], &fixed).join(", ")
             ));
         }
+        notes.extend(missing_values_note(self.results));
         notes.extend(distortion_note(self.results));
         notes.extend(idle_fault_note(self.results));
         let threshold = self.results.shared_max_wait();
@@ -334,6 +353,15 @@ impl Plotter<'_> {
     fn unit(&self, name: &str) -> Option<Unit> {
         self.rows.iter().find_map(|row| row.statistic(name)).map(|statistic| statistic.unit)
     }
+}
+
+/// Returns a sentence if some runs have no value of a metric.
+fn missing_values_note(results: &Results) -> Option<String> {
+    let mut metrics = distinct(results.statistic_names().iter().map(|name| missing::metric_of(name)));
+    metrics.retain(|metric| results.rows().any(|row| missing::runs_if_incomplete(row, metric).is_some()));
+    let names = distinct(metrics.into_iter().filter_map(|metric| metric.rsplit(':').next())).join(", ");
+    (!names.is_empty())
+        .then(|| format!("Some runs have no value of {names}, so its figures cover only the others."))
 }
 
 /// Returns a sentence if some rows show no effect of a fault only because it did not act.

@@ -3,6 +3,7 @@
 mod comparison;
 mod counts;
 mod coverage;
+mod fit;
 mod headline;
 mod metrics;
 mod remarks;

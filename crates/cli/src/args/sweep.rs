@@ -125,7 +125,7 @@ pub(crate) struct SweepArgs {
     /// May be repeated. See docs/metrics.md for the syntax.
     #[arg(long, value_name = "NAME=EXPR", value_parser = CustomMetric::parse, help_heading = "Metrics")]
     pub define: Vec<CustomMetric>,
-    /// Baseline for comparing metrics: a variant or PATH=VALUE [default: the first row]
+    /// Show the differences from a baseline: a variant or PATH=VALUE
     ///
     /// The results table has one row for each combination of variant and `--vary` values. If you pass a variant, each row is
     /// compared with the row that has that variant and the same values. If you pass PATH=VALUE, each row is compared with the
@@ -339,7 +339,7 @@ pub(crate) struct MergeArgs {
     /// May be repeated.
     #[arg(long, value_name = "NAME")]
     pub variant: Vec<String>,
-    /// Compare the metrics with another baseline: a variant or PATH=VALUE
+    /// Show the differences from a baseline: a variant or PATH=VALUE
     #[arg(long, value_name = "BASELINE")]
     pub against: Vec<String>,
     /// Also show all columns and notes, and each variant's anomalies

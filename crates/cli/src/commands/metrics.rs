@@ -60,6 +60,7 @@ pub(super) fn print_for_run(
     if let Some((text, hint)) = experiment.measurement_warning(selected) {
         output.notify(Notice::note("omitted-service-time", text).with_hint(hint));
     }
+    output.notify_all(metrics::negative_value_failures(&sums));
     let distortions = sums.distortions(selected, None).into_iter();
     output.notify_all(distortions.map(|it| Notice::note(it.code, it.text).with_hint(it.hint)));
     output.notify_all(sums.named_caveats(selected).into_iter().map(|(code, text)| Notice::note(code, text)));

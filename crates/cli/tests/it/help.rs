@@ -195,7 +195,7 @@ fn explain_knows_the_terms_of_the_default_output() {
         "write",
         "vary them",
         "note",
-        "per 1,000",
+        "share",
     ];
     terms.retain(|term| !plain.contains(&&**term) && anachron("explain").arg(term).run().code != 0);
     assert!(terms.is_empty(), "add these terms to docs/course/glossary.md: {terms:?}");

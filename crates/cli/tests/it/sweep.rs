@@ -10,6 +10,7 @@ mod removed_generators;
 mod roles;
 mod saved;
 mod sequences;
+mod survival;
 mod tables;
 
 use crate::harness::{TestDir, anachron, assert_golden};

@@ -206,6 +206,7 @@ impl Checklist {
         let history = &result.run.history;
         let mut coverage = Coverage { subjects: Arc::clone(&self.subjects), ..Coverage::of_one_run() };
         coverage.record_operations(history, self.clients);
+        coverage.dropped_messages = result.run.statistics.dropped;
         coverage.is_convergence_unknown =
             result.run.rest.as_ref().is_some_and(|state| state.convergence().is_none());
         if self.needs_contents && coverage.is_convergence_unknown {

@@ -38,6 +38,14 @@ impl Coverage {
         if limited > 0 {
             parts[0] = format!("{} (the plan's limits cut {limited})", parts[0]);
         }
+        if self.dropped_messages > 0 {
+            // Beside lost messages, "no faults" would mislead.
+            if faults[0] == 0 && limited == 0 {
+                parts.clear();
+            }
+            let noun = if self.dropped_messages == 1 { "message" } else { "messages" };
+            parts.push(format!("{} {noun} lost at random", self.dropped_messages));
+        }
         parts.extend((commands[0] > 0).then(|| fraction(commands, "command")));
         parts.extend(self.operations.iter().map(|(name, &counts)| fraction(counts, name)));
         parts.extend(self.final_reads().map(|counts| fraction(counts, "final read")));
@@ -96,7 +104,7 @@ impl Coverage {
         json!({
             "runs": self.runs, "operations": self.operations_json(),
             "final_reads": self.final_reads().map(|[called, succeeded]| json!({ "called": called, "succeeded": succeeded })),
-            "faults_after_workload": self.late_faults,
+            "faults_after_workload": self.late_faults, "dropped_messages": self.dropped_messages,
             "faults": list(Kind::Fault), "random_faults": list(Kind::RandomFault), "commands": list(Kind::Command),
             "options": list(Kind::Option), "injected_bugs": list(Kind::Bug), "warnings": self.warnings(),
         })

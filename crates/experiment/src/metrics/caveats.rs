@@ -3,6 +3,7 @@
 use anachron_sim::Fault;
 use anachron_vocabulary::VirtualDuration;
 
+use super::first_anomaly::{self, ANOMALY_RATE, FIRST_ANOMALY};
 use super::scope::{MAX_WINDOWS, split_prefix, split_window, window_length};
 use super::table::{Compute, has_idle_period, proportion};
 use super::{MetricValue, Sums, built_in_metrics, clients, distortions, is_related, waits};
@@ -49,6 +50,10 @@ fn built_in(name: &str) -> Compute {
     built_in_metrics().iter().find(|doc| doc.name == name).expect("a built-in metric").compute
 }
 
+fn wants_all(wanted: &[String]) -> bool {
+    built_in_metrics().iter().all(|doc| wanted.iter().any(|name| name == doc.name))
+}
+
 /// Returns the figures that the caveats and plots of these metrics need.
 pub(super) fn context_for<'a>(
     experiment: &Experiment,
@@ -58,7 +63,6 @@ pub(super) fn context_for<'a>(
     let mut all = distortions::context_for(wanted);
     let mut add =
         |prefix, name, compute: Compute| all.push(Context { prefix, name, operation: None, compute });
-    let wants_all = built_in_metrics().iter().all(|doc| wanted.iter().any(|name| name == doc.name));
     for name in wanted {
         let (prefix, metric) = split_prefix(name);
         let (group, _) = split_prefix(split_window(name).map_or(name, |(_, rest)| rest));
@@ -79,7 +83,9 @@ pub(super) fn context_for<'a>(
             if group.is_empty() && experiment.measurement.max_wait.is_none() {
                 add("", "hidden-waits", waits::hidden_by_shared_threshold);
             }
-        } else if metric == "idle-messages" && !wants_all {
+        } else if is_related(FIRST_ANOMALY, metric) || metric == ANOMALY_RATE {
+            add("", "late-anomalies", first_anomaly::is_late);
+        } else if metric == "idle-messages" && !wants_all(wanted) {
             add("", "never-idle", |set| proportion((!has_idle_period(set)).into(), 1));
         }
     }
@@ -160,6 +166,12 @@ impl Sums {
                     "`idle-messages` omits {hits} of {total} runs, which had no idle second; limit the clients' `operations`, \
                      and raise `duration`"
                 ),
+                (_, "late-anomalies") if hits > 0 && (wants(FIRST_ANOMALY) || wants(ANOMALY_RATE)) => {
+                    format!(
+                        "in {hits} of {total} runs, only the final reads showed an anomaly; `{FIRST_ANOMALY}` and `{ANOMALY_RATE}` \
+                     count those as runs without one"
+                    )
+                }
                 (_, "cut-off") => format!(
                     "{hits} of the requests could not be followed to their end, so `completed` and `latency` are lower bounds"
                 ),
@@ -195,7 +207,28 @@ impl Sums {
                 _ => return None,
             })
         };
-        self.context().filter_map(|figure| Some((split_prefix(figure.0).1, describe(figure)?))).collect()
+        let caveats = self.context().filter_map(|figure| Some((split_prefix(figure.0).1, describe(figure)?)));
+        let censoring = self.censoring_caveat(wanted).map(|text| ("censored-runs", text));
+        caveats.chain(censoring).collect()
+    }
+
+    /// Returns a sentence if `first-anomaly` is selected, and some runs have ended without an anomaly.
+    fn censoring_caveat(&self, wanted: &[String]) -> Option<String> {
+        wanted.iter().find(|name| is_related(FIRST_ANOMALY, name))?;
+        let exposure = self.survival(FIRST_ANOMALY)?.exposure;
+        if exposure.total == 0 {
+            let text = format!("`{FIRST_ANOMALY}` has no value, because no workload showed an anomaly");
+            return (!wants_all(wanted)).then_some(text);
+        }
+
+        let censored = u128::from(exposure.runs).saturating_sub(exposure.total);
+        (censored > 0).then(|| {
+            format!(
+                "{censored} of {} runs ended without an anomaly, so the mean of `{FIRST_ANOMALY}` assumes a constant rate, \
+                 and a percentile that is not reached has no value",
+                exposure.runs
+            )
+        })
     }
 
     /// Returns a sentence if there are too few runs for the interval of a percentile that `wanted` selects.

@@ -17,7 +17,7 @@ use super::clients::{OperationSet, outcome_name};
 use super::observed::{MeasuredOperation, Observed};
 use super::{MetricValue, table};
 use crate::Experiment;
-use crate::measurement::expression::{Expression, Field, Kind, Parser, Value, tokenize};
+use crate::measurement::expression::{Expression, Field, Kind, Operator, Parser, Value, tokenize};
 use crate::measurement::{Aggregation, CustomMetric};
 
 const AGGREGATIONS: [(&str, Aggregation); 4] = [
@@ -121,6 +121,11 @@ impl CustomMetric {
         if is_single_value { format!("{}.mean", self.name) } else { self.name.clone() }
     }
 
+    /// Returns whether the metric's value is computed with a subtraction, and so could be negative.
+    pub fn may_be_negative(&self) -> bool {
+        self.is_distribution() && subtracts(&self.value)
+    }
+
     pub(super) fn is_distribution(&self) -> bool {
         self.kind != Kind::Bool
     }
@@ -135,14 +140,23 @@ impl CustomMetric {
     }
 }
 
+fn subtracts(expression: &Expression) -> bool {
+    match expression {
+        Expression::Binary(operator, left, right) => {
+            *operator == Operator::Minus || subtracts(left) || subtracts(right)
+        }
+        _ => false,
+    }
+}
+
 /// The value of a metric over the items so far.
 struct Accumulator<'m> {
     metric: &'m CustomMetric,
     /// The aggregate, or the number of true values.
-    total: u64,
+    total: i64,
     count: u64,
     /// Empty unless the metric is a distribution over the items.
-    values: Vec<u64>,
+    values: Vec<i64>,
 }
 
 impl<'m> Accumulator<'m> {
@@ -155,9 +169,8 @@ impl<'m> Accumulator<'m> {
             return;
         }
         let value = match self.metric.value.evaluate(fields) {
-            Some(Value::Bool(flag)) => u64::from(flag),
-            // Metric values are unsigned, so negative results are clamped to zero.
-            Some(Value::Time(number) | Value::Number(number)) => u64::try_from(number).unwrap_or(0),
+            Some(Value::Bool(flag)) => i64::from(flag),
+            Some(Value::Time(number) | Value::Number(number)) => number,
             Some(Value::Text(_)) | None => return,
         };
         match self.metric.aggregation {
@@ -179,10 +192,14 @@ impl<'m> Accumulator<'m> {
             self.values.push(self.total);
             self.count = 1;
         }
+
+        let Ok(values) = self.values.into_iter().map(u64::try_from).collect() else {
+            return Some(MetricValue::Negative);
+        };
         Some(match self.metric.kind {
-            Kind::Bool => MetricValue::Share { hits: self.total, of: self.count },
-            Kind::Time => MetricValue::Times(self.values),
-            Kind::Number | Kind::Text => MetricValue::Counts(self.values),
+            Kind::Bool => MetricValue::Share { hits: self.total.unsigned_abs(), of: self.count },
+            Kind::Time => MetricValue::Times(values),
+            Kind::Number | Kind::Text => MetricValue::Counts(values),
         })
     }
 }
@@ -308,9 +325,13 @@ mod tests {
         assert_eq!(evaluate_definition("x=took+5ms"), times(&[10, 75, 95]));
         assert_eq!(evaluate_definition("x = took where not f = read or took < 6ms"), times(&[5, 90]));
         assert_eq!(
-            evaluate_definition("x = took - 60ms where stale or took >= 70ms and f != 'write'"),
-            times(&[0, 10])
+            evaluate_definition("x = took - 5ms where stale or took >= 70ms and f != 'write'"),
+            times(&[0, 65])
         );
+        assert_eq!(evaluate_definition("x = took - 60ms"), Ok(Some(MetricValue::Negative)));
+        assert_eq!(evaluate_definition("x = sum took - 60ms"), Ok(Some(MetricValue::Negative)));
+        assert_eq!(evaluate_definition("x = sum took - 50ms"), times(&[15]), "a term may be negative");
+        assert_eq!(evaluate_definition("x = last took - 60ms"), times(&[30]));
         assert_eq!(evaluate_definition("x = stale"), proportion(1, 2), "a write has no staleness");
         assert_eq!(evaluate_definition("x = took where stale = false"), times(&[70]));
         assert_eq!(evaluate_definition("x = took where true = stale"), times(&[5]));

@@ -21,6 +21,7 @@ mod clients;
 mod continuation;
 mod custom;
 mod distortions;
+mod first_anomaly;
 pub(crate) mod observed;
 mod scope;
 mod selection;
@@ -39,6 +40,7 @@ use anachron_sim::{OperationKind, Workload};
 use anachron_sorted::SortedSet;
 use clients::OUTCOMES;
 pub use distortions::Distortion;
+pub use first_anomaly::FIRST_ANOMALY;
 use scope::{Group, Scope, split_prefix};
 pub use scope::{expand_groups, split_window};
 pub use selection::Selection;
@@ -69,6 +71,22 @@ pub enum MetricValue {
     Times(Vec<u64>),
     /// Counts.
     Counts(Vec<u64>),
+    /// The time until an event that need not occur.
+    TimeToEvent {
+        /// The time of the event, or else the time until which there was none, in nanoseconds.
+        time: u64,
+        /// Whether the event has occurred.
+        has_occurred: bool,
+    },
+    /// The rate of rare events, which is reported per simulated hour.
+    HourlyRate {
+        /// The number of events.
+        events: u64,
+        /// The time in which they could occur, in nanoseconds.
+        time: u64,
+    },
+    /// A value of a custom metric was negative. No statistic is then reported, because the totals cannot hold it.
+    Negative,
 }
 
 /// The metrics of one run, by name.
@@ -214,7 +232,7 @@ impl Metrics {
     }
 
     /// Computes the metrics of a run. Metrics that do not apply to the run are omitted, and so are `faulty`, `idle-messages`,
-    /// `unfinished-elections`, `siblings` and `version-bytes`, which must be named.
+    /// `unfinished-elections`, `siblings`, `version-bytes`, `first-anomaly` and `anomaly-rate`, which must be named.
     ///
     /// The seed is simulated again for metrics over events, for the sides of a partition, and to follow requests that the end of the run has cut off. To compare
     /// `available` between experiments, give their scenarios the same `measurement.max_wait`.

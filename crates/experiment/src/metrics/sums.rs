@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use anachron_statistics::{Estimate, Pair, Ratio, Sample};
+use anachron_statistics::{Estimate, Pair, Ratio, Sample, Survival, event_rate};
 use serde::{Deserialize, Serialize};
 
 use super::{MetricValue, Metrics, distribution_name, matches_prefix};
@@ -19,7 +19,14 @@ enum Sum {
     Ratio(Ratio),
     Times(Sample),
     Counts(Sample),
+    TimeToEvent(Survival),
+    /// The events and the nanoseconds.
+    HourlyRate(Ratio),
+    /// The runs with a negative value, which replace those with other values.
+    Negative(Ratio),
 }
+
+const NANOS_PER_HOUR: f64 = 3.6e12;
 
 /// The unit of a statistic.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -83,19 +90,25 @@ impl Sum {
             MetricValue::Ratio { .. } => Self::Ratio(Ratio::default()),
             MetricValue::Times(_) => Self::Times(Sample::default()),
             MetricValue::Counts(_) => Self::Counts(Sample::default()),
+            MetricValue::TimeToEvent { .. } => Self::TimeToEvent(Survival::default()),
+            MetricValue::HourlyRate { .. } => Self::HourlyRate(Ratio::default()),
+            MetricValue::Negative => Self::Negative(Ratio::default()),
         }
     }
 
     fn merge(&mut self, other: &Self) {
         match (self, other) {
-            (Self::Share(sum), Self::Share(other)) | (Self::Ratio(sum), Self::Ratio(other)) => {
-                sum.merge(other);
-            }
+            (Self::Share(sum), Self::Share(other))
+            | (Self::Ratio(sum), Self::Ratio(other))
+            | (Self::HourlyRate(sum), Self::HourlyRate(other))
+            | (Self::Negative(sum), Self::Negative(other)) => sum.merge(other),
+            (Self::TimeToEvent(sum), Self::TimeToEvent(other)) => sum.merge(other),
+            (sum, Self::Negative(_)) => *sum = other.clone(),
             (Self::Times(sum), Self::Times(other)) | (Self::Counts(sum), Self::Counts(other)) => {
                 sum.merge(other);
             }
-            // A metric's name determines its kind, so the kinds differ only if a sweep file was edited by
-            // hand.
+            // A metric's name determines its kind, so the kinds differ only after a negative value, or if a sweep file was
+            // edited by hand.
             _ => {}
         }
     }
@@ -106,6 +119,8 @@ impl Sum {
             Self::Share(sum) => (sum, Ratio::proportion),
             Self::Ratio(sum) => (sum, Ratio::ratio),
             Self::Times(sum) | Self::Counts(sum) => (&sum.mean, Ratio::ratio),
+            Self::TimeToEvent(Survival { exposure: sum, .. }) | Self::HourlyRate(sum) => (sum, hourly_rate),
+            Self::Negative(sum) => (sum, |_| None),
         }
     }
 
@@ -119,6 +134,13 @@ impl Sum {
                 return sample.max().map(|value| Estimate { value, interval: None });
             }
         }
+        if let Self::TimeToEvent(survival) = self {
+            return match split_percentile(statistic) {
+                Some((_, quantile)) => survival.quantile(quantile),
+                None if statistic.strip_suffix(".mean").is_some() => survival.mean(),
+                None => survival.max().map(|value| Estimate { value, interval: None }),
+            };
+        }
         let (ratio, estimate) = self.ratio();
         estimate(ratio)
     }
@@ -126,17 +148,34 @@ impl Sum {
     fn unit(&self) -> Unit {
         match self {
             Self::Share(_) => Unit::Share,
-            Self::Times(_) => Unit::Time,
-            Self::Ratio(_) | Self::Counts(_) => Unit::Count,
+            Self::Times(_) | Self::TimeToEvent(_) => Unit::Time,
+            Self::Ratio(_) | Self::Counts(_) | Self::HourlyRate(_) | Self::Negative(_) => Unit::Count,
         }
     }
+
+    fn is_distribution(&self) -> bool {
+        matches!(self, Self::Times(_) | Self::Counts(_) | Self::TimeToEvent(_))
+    }
+
+    /// Returns whether it estimates how rare an event is. The sums of a [`Pair`] do not suit such estimates.
+    fn is_of_events(&self) -> bool {
+        matches!(self, Self::TimeToEvent(_) | Self::HourlyRate(_))
+    }
+}
+
+fn hourly_rate(exposure: &Ratio) -> Option<Estimate> {
+    let Estimate { value, interval } = event_rate(exposure)?;
+    let interval = interval.map(|(low, high)| (low * NANOS_PER_HOUR, high * NANOS_PER_HOUR));
+    Some(Estimate { value: value * NANOS_PER_HOUR, interval })
 }
 
 impl Sums {
     /// Adds the metrics of one run.
     pub fn add(&mut self, metrics: &Metrics) {
         for (name, value) in &metrics.0 {
-            if !self.0.contains_key(name) {
+            let is_first_negative =
+                *value == MetricValue::Negative && !matches!(self.0.get(name), Some(Sum::Negative(_)));
+            if is_first_negative || !self.0.contains_key(name) {
                 self.0.insert(name.clone(), Sum::new(value));
             }
             let sum = self.0.get_mut(name).expect("inserted above");
@@ -149,6 +188,16 @@ impl Sums {
                 | (Sum::Counts(sum), MetricValue::Counts(values)) => {
                     sum.add(&mut values.clone());
                 }
+                (Sum::TimeToEvent(sum), &MetricValue::TimeToEvent { time, has_occurred }) => {
+                    if has_occurred {
+                        sum.add_event(time)
+                    } else {
+                        sum.add_censored(time)
+                    }
+                }
+                (Sum::HourlyRate(sum), &MetricValue::HourlyRate { events, time }) => sum.add(events, time),
+                (Sum::Negative(sum), MetricValue::Negative) => sum.add(1, 1),
+                (Sum::Negative(_), _) => {}
                 _ => unreachable!("a metric has the same kind in every run"),
             }
         }
@@ -169,8 +218,30 @@ impl Sums {
     pub fn cdf(&self, name: &str) -> Option<Vec<(f64, f64)>> {
         match self.0.get(name)? {
             Sum::Times(sample) | Sum::Counts(sample) => Some(sample.cdf()),
-            Sum::Share(_) | Sum::Ratio(_) => None,
+            _ => None,
         }
+    }
+
+    /// Returns the totals of a metric that is the time until an event.
+    pub fn survival(&self, name: &str) -> Option<&Survival> {
+        match self.0.get(name)? {
+            Sum::TimeToEvent(survival) => Some(survival),
+            _ => None,
+        }
+    }
+
+    /// Returns the number of runs that have a value of a metric, unless a negative value has left that unknown.
+    pub fn runs_with_value(&self, name: &str) -> Option<u64> {
+        match self.0.get(name) {
+            None => Some(0),
+            Some(Sum::Negative(_)) => None,
+            Some(sum) => Some(sum.ratio().0.runs),
+        }
+    }
+
+    /// Returns the metrics that had a negative value in some run.
+    pub fn negative_metrics(&self) -> impl Iterator<Item = &str> {
+        self.0.iter().filter(|(_, sum)| matches!(sum, Sum::Negative(_))).map(|(name, _)| &**name)
     }
 
     /// Returns whether a share is the same in every run. A share of runs is excluded, because its interval bounds the rate of rare runs.
@@ -183,7 +254,7 @@ impl Sums {
     pub fn statistics(&self, wanted: &[String]) -> Vec<Statistic> {
         let mut statistics = Vec::new();
         for (metric, sum) in &self.0 {
-            for name in selected_statistics(metric, matches!(sum, Sum::Times(_) | Sum::Counts(_)), wanted) {
+            for name in selected_statistics(metric, sum.is_distribution(), wanted) {
                 statistics.extend(sum.estimate(&name).map(|estimate| Statistic {
                     name,
                     unit: sum.unit(),
@@ -215,7 +286,8 @@ impl Sums {
 
     /// Estimates a statistic minus the same statistic of `other`, without pairing the runs by seed.
     pub fn unpaired_difference(&self, statistic: &str, other: &Self) -> Option<Estimate> {
-        if let Some(name) = distribution_name(statistic) {
+        let name = distribution_name(statistic).unwrap_or(statistic);
+        if name != statistic || self.0.get(name)?.is_of_events() {
             let estimate = |sums: &Self| sums.0.get(name)?.estimate(statistic);
             return Some(estimate(self)?.minus(estimate(other)?, 0.0));
         }
@@ -252,7 +324,7 @@ impl Pairs {
 
     /// Estimates a statistic of `left` minus the same statistic of `right`.
     ///
-    /// For a percentile, the confidence interval ignores that the runs are paired by seed, so it is usually
+    /// For a percentile or a rare event, the confidence interval ignores that the runs are paired by seed, so it is usually
     /// wider than necessary.
     pub fn difference(&self, statistic: &str, left: &Sums, right: &Sums) -> Option<Estimate> {
         if let Some(name) = distribution_name(statistic).filter(|_| statistic.strip_suffix(".mean").is_none())
@@ -260,7 +332,11 @@ impl Pairs {
             return self.0.get(name).and_then(|_| left.unpaired_difference(statistic, right));
         }
         let name = statistic.strip_suffix(".mean").unwrap_or(statistic);
-        let ((left, estimate), (right, _)) = (left.0.get(name)?.ratio(), right.0.get(name)?.ratio());
+        if left.0.get(name)?.is_of_events() {
+            return left.unpaired_difference(statistic, right);
+        }
+        let other = right.0.get(name).filter(|sum| !matches!(sum, Sum::Negative(_)))?;
+        let ((left, estimate), (right, _)) = (left.0.get(name)?.ratio(), other.ratio());
         self.0.get(name)?.difference(left, right, estimate)
     }
 }
@@ -273,6 +349,7 @@ impl MetricValue {
                 (*total, *denominator)
             }
             Self::Times(values) | Self::Counts(values) => (values.iter().sum(), values.len() as u64),
+            Self::TimeToEvent { .. } | Self::HourlyRate { .. } | Self::Negative => (0, 0),
         }
     }
 }

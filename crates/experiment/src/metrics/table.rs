@@ -24,6 +24,7 @@ use anachron_monitor::metrics::{IDLE_PERIOD, Sent, Side};
 use anachron_vocabulary::VirtualDuration;
 
 use super::clients::{OperationSet, completed, faulty, queued, throughput};
+use super::first_anomaly::{ANOMALY_RATE, FIRST_ANOMALY, anomaly_rate, first_anomaly};
 use super::scope::{Group, Scope};
 use super::sides::completed_on;
 use super::versions::{siblings, version_bytes};
@@ -179,7 +180,7 @@ const TABLE: &[MetricDoc] = &[
     )),
     distribution(client_metric(
         "outage",
-        "longest interval per run in which clients sent requests and none succeeded",
+        "longest interval per run in which clients sent requests and none succeeded; without a fault, about one latency",
         |set| Some(MetricValue::Times(vec![longest_outage(set)?.length])),
     )),
     client_metric("stale-by-2", "fraction of reads that are provably stale by at least 2 writes", |set| {
@@ -261,6 +262,19 @@ const TABLE: &[MetricDoc] = &[
         "size of the timestamp or vectors that a write replicates, in leaderless and multi-leader replication",
         version_bytes,
     ))),
+    only_if_named(distribution(run_metric(
+        FIRST_ANOMALY,
+        "time until the history is no longer linearizable, estimated from the runs with and without an anomaly",
+        first_anomaly,
+    ))),
+    only_if_named(MetricDoc {
+        unit: Unit::Count,
+        ..run_metric(
+            ANOMALY_RATE,
+            "first anomalies per simulated hour in which a run had none yet",
+            anomaly_rate,
+        )
+    }),
 ];
 
 /// Returns the proportion `hits / total`, or `None` if `total` is zero.

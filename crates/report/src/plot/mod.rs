@@ -180,6 +180,8 @@ pub struct Positions {
     pub curves: Vec<Vec<Measured>>,
     /// The ranges to shade, each with an intensity from 0 to 1.
     pub shades: Vec<((f64, f64), f64)>,
+    /// Whether the points are the corners of step curves. Only the last of each curve then has a marker.
+    pub are_steps: bool,
 }
 
 /// The settings of one panel.

@@ -1,9 +1,9 @@
 //! Lays out paragraphs and tables within the terminal width. A table that does not fit becomes a list.
 //!
 //! ```text
-//! variant       seeds  ✗   per 1,000 (95%)    asynchronous
-//! asynchronous  20     20  1000 (839–1000)      seeds 20   ✗ 20
-//!                                               per 1,000 (95%) 1000 (839–1000)
+//! variant       seeds  ✗   share (95% CI)    asynchronous
+//! asynchronous  20     20  100 % (84–100)      seeds 20   ✗ 20
+//!                                              share (95% CI) 100 % (84–100)
 //! ```
 
 use std::ops::Range;
@@ -28,6 +28,12 @@ pub fn table<const COLUMNS: usize>(rows: &[[String; COLUMNS]], style: Style) -> 
     let rows: Vec<Vec<String>> = rows.iter().map(Vec::from).collect();
     let Some((header, body)) = rows.split_first() else { return String::new() };
     fit_columns(header, body, style).unwrap_or_else(|| as_list(header, body, style))
+}
+
+/// Like [`table`], but returns `None` if the table is too wide.
+pub fn fitting_table(rows: &[Vec<String>], style: Style) -> Option<String> {
+    let (header, body) = rows.split_first()?;
+    fit_columns(header, body, style)
 }
 
 /// Like [`table`], but continues a table that is too wide below itself, so that each row stays on one line.

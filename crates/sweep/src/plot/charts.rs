@@ -8,7 +8,7 @@ use super::roles::Dimension;
 use super::style::{CUMULATIVE_SHARE, names_metric, names_parameter};
 use super::{Plotter, RowValues, group_by};
 use crate::header::Case;
-use crate::metrics::{Unit, display_unit};
+use crate::metrics::{Unit, display_unit, missing};
 use crate::records::parameter_number;
 
 impl Plotter<'_> {
@@ -41,7 +41,7 @@ impl Plotter<'_> {
         let (factor, _) = display_unit(unit);
         let mut curves = Vec::new();
         for values in rows {
-            let Some(steps) = values.row.tally().metrics.cdf(metric) else { continue };
+            let Some(steps) = missing::cumulative_shares(values.row, metric) else { continue };
             let points = steps.into_iter().map(|(value, fraction)| (value * factor, fraction));
             curves.push(Steps { name: self.row_name(values.case()), points: points.collect() });
         }

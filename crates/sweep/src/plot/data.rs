@@ -6,7 +6,7 @@
 use super::series::{Window, over_time};
 use super::{distinct, problem_names, selected_names, sort_by_parameters};
 use crate::header::Case;
-use crate::metrics::{Statistic, Unit, counts};
+use crate::metrics::{Statistic, Unit, counts, missing};
 use crate::records::{
     case_cells, cell, csv_line, escape_formula, statistic_values, value_columns, with_metric_columns,
 };
@@ -17,20 +17,46 @@ fn statistics(row: Row<'_>, names: &[String]) -> Vec<Statistic> {
     [row.statistics(), counts::statistics(row, names)].concat()
 }
 
-/// Returns each value of a distribution, with the share of the values that are at most as large.
-fn steps(row: Row<'_>, (metric, unit): &(String, Unit)) -> Vec<(f64, f64)> {
+/// A step of a cumulative distribution.
+struct Step {
+    value: f64,
+    /// The share of the values that are at most as large.
+    share: f64,
+    /// The interval of that share. Only a survival curve has one.
+    interval: Option<(f64, f64)>,
+}
+
+/// Returns the steps of a distribution. Those of a survival curve have the share of the runs that have had the event.
+fn steps(row: Row<'_>, (metric, unit): &(String, Unit)) -> Vec<Step> {
     let divisor = if *unit == Unit::Time { 1e6 } else { 1.0 };
-    let steps = row.tally().metrics.cdf(metric).into_iter().flatten();
-    steps.map(|(value, share)| (value / divisor, share)).collect()
+    if let Some(survival) = row.tally().metrics.survival(metric) {
+        let has_intervals = !row.summary().all_runs_identical();
+        let steps = survival.curve().into_iter().map(|step| Step {
+            value: step.time / divisor,
+            share: 1.0 - step.share,
+            interval: has_intervals.then_some((1.0 - step.interval.1, 1.0 - step.interval.0)),
+        });
+        return steps.collect();
+    }
+    let steps = missing::cumulative_shares(row, metric).into_iter().flatten();
+    steps.map(|(value, share)| Step { value: value / divisor, share, interval: None }).collect()
+}
+
+fn is_survival_curve(results: &Results, metric: &str) -> bool {
+    results.rows().any(|row| row.tally().metrics.survival(metric).is_some())
 }
 
 /// Returns a CSV table with one line per row and statistic, and one per step of each distribution.
 pub(super) fn csv(results: &Results, distributions: &[(String, Unit)]) -> String {
-    let columns = ["value", "low", "high", "cumulative_share"];
-    let columns = &columns[..if distributions.is_empty() { 3 } else { 4 }];
+    let columns = ["value", "low", "high", "cumulative_share", "cumulative_low", "cumulative_high"];
+    let columns = match distributions {
+        [] => &columns[..3],
+        _ if distributions.iter().any(|(metric, _)| is_survival_curve(results, metric)) => &columns[..],
+        _ => &columns[..4],
+    };
     let header_row = ["measure", "variant"].into_iter().chain(results.header.parameters());
     let mut text = csv_line(header_row.chain(columns.iter().copied())) + "\n";
-    let mut add = |measure: &str, row: Row<'_>, values: [Option<f64>; 4]| {
+    let mut add = |measure: &str, row: Row<'_>, values: [Option<f64>; 6]| {
         let names = [measure.to_owned()].into_iter().chain(case_cells(&results.header, row.case()));
         text += &csv_line(names.chain(values.into_iter().take(columns.len()).map(cell)));
         text.push('\n');
@@ -42,13 +68,18 @@ pub(super) fn csv(results: &Results, distributions: &[(String, Unit)]) -> String
     for (row, statistics) in selected.chain(problems) {
         for statistic in statistics {
             let [value, low, high] = metrics::export_values(&statistic);
-            add(&statistic.name, row, [value, low, high, None]);
+            add(&statistic.name, row, [value, low, high, None, None, None]);
         }
     }
     for distribution in distributions {
         for row in results.rows() {
-            for (value, share) in steps(row, distribution) {
-                add(&format!("{}.cdf", distribution.0), row, [Some(value), None, None, Some(share)]);
+            for Step { value, share, interval } in steps(row, distribution) {
+                let (low, high) = interval.unzip();
+                add(
+                    &format!("{}.cdf", distribution.0),
+                    row,
+                    [Some(value), None, None, Some(share), low, high],
+                );
             }
         }
     }
@@ -56,7 +87,7 @@ pub(super) fn csv(results: &Results, distributions: &[(String, Unit)]) -> String
 }
 
 /// Returns a tab-separated table for pgfplots or pandas, with one line per combination of parameter values or, if nothing is
-/// varied, per variant. Each distribution has two further columns, with one line per step. Missing values are `nan`.
+/// varied, per variant. Each distribution has two further columns, and a survival curve four, with one line per step. Missing values are `nan`.
 pub(super) fn tsv(results: &Results, distributions: &[(String, Unit)]) -> String {
     let selected = selected_names(results);
     let series = over_time(&selected);
@@ -67,10 +98,17 @@ pub(super) fn tsv(results: &Results, distributions: &[(String, Unit)]) -> String
     for distribution in distributions {
         for row in results.rows() {
             let name = format!("{}:{}.cdf", row.label(), distribution.0);
-            let steps = steps(row, distribution).into_iter();
-            let (values, shares) = steps.map(|(value, share)| (value.to_string(), share.to_string())).unzip();
-            names.extend([name.clone(), name + "_share"]);
-            columns.extend([values, shares]);
+            let steps = steps(row, distribution);
+            let mut add = |suffix: &str, cell: fn(&Step) -> Option<f64>| {
+                names.push(format!("{name}{suffix}"));
+                columns.push(steps.iter().map(|step| number(cell(step))).collect());
+            };
+            add("", |step| Some(step.value));
+            add("_share", |step| Some(step.share));
+            if is_survival_curve(results, &distribution.0) {
+                add("_share_low", |step| Some(step.interval?.0));
+                add("_share_high", |step| Some(step.interval?.1));
+            }
         }
     }
 

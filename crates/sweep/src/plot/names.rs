@@ -8,7 +8,7 @@ use crate::text::capitalize;
 const CONTAINERS: [&str; 7] = ["cluster", "variants", "strategy", "options", "workload", "kinds", "*"];
 
 /// The names of the metrics whose own name is not a noun phrase.
-const METRIC_NAMES: [(&str, &str); 14] = [
+const METRIC_NAMES: [(&str, &str); 15] = [
     ("available", "availability"),
     ("broken-guarantees", "runs that broke a guarantee"),
     ("completed", "completed operations"),
@@ -18,6 +18,7 @@ const METRIC_NAMES: [(&str, &str); 14] = [
     ("election", "election time"),
     ("failed", "failed runs"),
     ("faulty", "time with a fault"),
+    ("first-anomaly", "time to the first anomaly"),
     ("leaderless", "time without a leader"),
     ("queued", "queued arrivals"),
     ("stuck", "stuck runs"),
@@ -26,7 +27,8 @@ const METRIC_NAMES: [(&str, &str); 14] = [
 ];
 
 /// The units of the metrics that are neither times nor shares.
-const COUNT_UNITS: [(&str, &str); 4] = [
+const COUNT_UNITS: [(&str, &str); 5] = [
+    ("anomaly-rate", "per hour"),
     ("bytes", "per operation"),
     ("idle-messages", "per second"),
     ("messages", "per operation"),

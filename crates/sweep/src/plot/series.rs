@@ -64,7 +64,11 @@ impl Plotter<'_> {
             across: self.style.axis(|key| key == TIME),
             values: self.style.axis(|key| names_metric(key, statistic)),
         };
-        let positions = Positions { curves: vec![times.collect(); rows.len()], shades: shades.collect() };
+        let positions = Positions {
+            curves: vec![times.collect(); rows.len()],
+            shades: shades.collect(),
+            are_steps: false,
+        };
         let settings = PanelSettings { axes, positions: Some(positions), ..PanelSettings::default() };
         Some((Panel { title: self.style.label_with_unit(statistic, unit), chart }, settings))
     }

@@ -1,6 +1,6 @@
 //! The user's settings for a plot, and warnings about those that it cannot follow.
 
-use anachron_experiment::metrics::{distribution_name, exact_name, split_window};
+use anachron_experiment::metrics::{FIRST_ANOMALY, distribution_name, exact_name, split_window};
 use anachron_report::notice::Notice;
 use anachron_report::number::{count, significant_digits};
 use anachron_report::plot::{Axis, Outside, Size};
@@ -9,7 +9,7 @@ use anachron_strategies as strategy;
 use serde_json::Value as Json;
 
 use super::roles::{Dimension, Roles, VARIANT_NAMES};
-use super::{Figure, distinct, names, selected_names, series, shows_problems};
+use super::{Figure, distinct, names, selected_names, series, shows_problems, survival};
 use crate::header::{Case, Header, last_segment};
 use crate::metrics::{Unit, counts, display_unit};
 use crate::records::{parameter_number, unquoted};
@@ -82,6 +82,8 @@ impl PlotStyle {
         let is_metric = |key: &str| {
             statistics.iter().any(|name| names_metric(key, name))
                 || shows_problems(results) && counts::PROBLEMS.contains(&key)
+                || key == survival::SURVIVAL
+                    && statistics.iter().any(|name| names_metric(FIRST_ANOMALY, name))
         };
         let is_time = |key: &str| key == series::TIME && !series::over_time(&statistics).is_empty();
         let unknown = "the plot has no metric or varied field with this name";

@@ -1,9 +1,9 @@
 //! Formats the counts of a sweep as a table. By default, it has only the columns in which something has happened:
 //!
 //! ```text
-//! variant  seeds  violations  per 1,000 (95%)  first seed
-//! lamport  100    94          940 (875–972)    0
-//! raft     100    0           0 (0–37)         –
+//! variant  seeds  violations  share (95% CI)  first seed
+//! lamport  100    94          94 % (88–97)    0
+//! raft     100    0           0 % (0–4)       –
 //! ```
 //!
 //! The [full](Layout::is_full) table has all columns, under short headings that a legend explains.
@@ -15,7 +15,8 @@ use anachron_report::text::paragraph;
 
 use super::Layout;
 use super::tables::{dash, decided_runs, failed, format_table, key_columns};
-use crate::{Results, Row};
+use crate::metrics::{Estimate, Unit};
+use crate::{Results, Row, metrics};
 
 /// A column with a cell for each row of the sweep.
 #[derive(Clone)]
@@ -69,7 +70,10 @@ pub(super) fn columns(results: &Results, layout: Layout, style: Style) -> Vec<Co
     }
 
     let has_violations = violations.is_unusual;
-    columns.extend([violations, Column::of_text(results, "per 1,000 (95%)", |row| rate(row, dash(style)))]);
+    columns.extend([
+        violations,
+        Column::of_text(results, "share (95% CI)", |row| violation_share(row, layout, style)),
+    ]);
     columns.extend(Some(undecided).filter(is_shown));
     if layout.is_full || has_violations {
         columns.extend(example_columns(results, layout, dash(style)));
@@ -109,13 +113,19 @@ fn failure_columns(results: &Results, dash: &str) -> [Column; 3] {
     ]
 }
 
-/// Returns the violations per 1,000 decided runs. Identical runs are not a random sample, so they have no rate.
-fn rate(row: Row<'_>, dash: &str) -> String {
+/// Returns the share of the decided runs that have a violation. Identical runs are not a random sample, so they have none.
+fn violation_share(row: Row<'_>, layout: Layout, style: Style) -> String {
     let summary = row.summary();
     if decided_runs(summary) == 0 || summary.all_runs_identical() {
-        return dash.to_owned();
+        return dash(style).to_owned();
     }
-    wilson(summary.violations, decided_runs(summary)).per_thousand(dash)
+    let rate = wilson(summary.violations, decided_runs(summary));
+    let share = Estimate { value: rate.estimate, interval: Some((rate.low, rate.high)) };
+    if layout.is_full {
+        return metrics::format(Unit::Share, share, dash(style));
+    }
+    let [_, text] = metrics::format_rounded(Unit::Share, share, dash(style));
+    text
 }
 
 fn guarantee_result(row: Row<'_>) -> String {

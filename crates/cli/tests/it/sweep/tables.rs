@@ -17,36 +17,31 @@ fn fixture() -> TestDir {
 const SWEEP: &str = "sweep s.json --seed-count 4 --vary cluster.nodes=3,5 --vary cluster.clock_skew=0ms,5ms";
 
 #[test]
-fn each_row_is_one_line_with_a_column_per_field() {
+fn every_width_gives_one_table_with_a_column_per_field() {
     let dir = fixture();
-    dir.anachron(&format!("{SWEEP} --metric stale-reads,latency.read.ok --out all.jsonl")).run();
+    dir.anachron(&format!("{SWEEP} --metric stale-reads,latency.read.ok,messages --out all.jsonl")).run();
     let mut keys = Vec::new();
     for variant in ["weak", "abd"] {
         keys.extend([["3", "0ms"], ["3", "5ms"], ["5", "0ms"], ["5", "5ms"]].map(|[a, b]| [variant, a, b]));
     }
-    for width in [80, 100, 140, 300] {
-        let stdout = dir.anachron(&format!("merge all.jsonl --width {width}")).run().assert_code(1).stdout;
-        let lines = stdout.lines().filter(|line| !line.starts_with(' '));
-        let lines: Vec<Vec<&str>> = lines.map(|line| line.split_whitespace().collect()).collect();
-        let mut headings: Vec<&str> = Vec::new();
-        for table in
-            lines.windows(9).filter(|table| table[0].starts_with(&["variant", "nodes", "clock_skew"]))
-        {
-            assert!(table[1..].iter().zip(&keys).all(|(line, key)| line.starts_with(key)), "{stdout}");
-            headings.extend(&table[0][3..]);
-        }
-        assert!(headings.contains(&"violations") && headings.contains(&"stale-reads"), "{stdout}");
-        headings.retain(|heading| heading.starts_with("latency"));
-        headings.dedup();
-        assert_eq!(
-            headings,
-            ["latency.read.ok.mean", "latency.read.ok.p50", "latency.read.ok.p99"],
-            "{stdout}"
-        );
+    for (width, against) in
+        [(60, ""), (80, ""), (80, "--against abd"), (110, ""), (300, ""), (300, "--against abd")]
+    {
+        let stdout =
+            dir.anachron(&format!("merge all.jsonl --width {width} {against}")).run().assert_code(1).stdout;
+        let lines: Vec<Vec<&str>> = stdout.lines().map(|line| line.split_whitespace().collect()).collect();
+        let with = |words: &[&str]| lines.iter().filter(|line| line.windows(3).any(|it| it == words)).count();
+        assert_eq!(with(&["variant", "nodes", "clock_skew"]), 1, "{stdout}");
+
+        // The table has a line for each row, or for each of its five statistics and its count of violations.
+        let is_long = lines.iter().any(|line| line.starts_with(&["metric", "variant"]));
+        assert!(keys.iter().all(|key| with(key) == if is_long { 6 } else { 1 }), "{stdout}");
+        assert!(width < 110 || !is_long, "{stdout}");
+        assert_eq!(stdout.contains("difference"), !against.is_empty(), "{stdout}");
         assert_eq!(stdout.matches("overloaded:").count(), 1, "{stdout}");
     }
     dir.anachron("merge all.jsonl").run().assert_stderr_has("warning: weak nodes=3 clock_skew=5ms; ");
-    let named = dir.anachron("merge all.jsonl --metric latency,latency.read.ok.max").run().stdout;
+    let named = dir.anachron("merge all.jsonl --metric latency,latency.read.ok.max --width 300").run().stdout;
     assert!(named.contains("latency.read.ok.max") && !named.contains(".p90"), "{named}");
 }
 
@@ -55,7 +50,16 @@ fn plot_adds_no_table() {
     let dir = fixture();
     let stdout = |options: &str| dir.anachron(&format!("{SWEEP} {options}")).run().assert_code(1).stdout;
     assert_eq!(stdout("--plot p.svg"), stdout(""));
-    assert!(stdout("--plot p.svg --metric violations").contains("difference"));
+    assert!(stdout("--plot p.svg --metric violations").contains("with 95% confidence intervals"));
+}
+
+#[test]
+fn violations_are_a_percentage_with_or_without_a_metric() {
+    let dir = fixture();
+    for options in ["", "--metric violations"] {
+        let output = dir.anachron(&format!("sweep s.json --seed-count 4 {options}")).run();
+        assert!(output.find_line("abd").contains(" 0 % (0–49)"), "{}", output.stdout);
+    }
 }
 
 #[test]

@@ -67,7 +67,11 @@ pub(super) fn draw_curves(
             is_joined,
             has_markers: positions.is_none() || points.len() <= MAX_MARKERS,
         };
-        area.draw_curve(drawing, &points, style);
+        if positions.is_some_and(|positions| positions.are_steps) {
+            area.draw_steps(drawing, &points, style.look);
+        } else {
+            area.draw_curve(drawing, &points, style);
+        }
     }
 
     let across = positions.map_or(at_ticks, |positions| positions.curves.concat());
@@ -168,6 +172,15 @@ impl Area {
             {
                 self.draw_point(drawing, style.look, point);
             }
+        }
+    }
+
+    /// Draws a step curve through its corners, and marks its end.
+    fn draw_steps(&self, drawing: &mut Drawing, corners: &[Option<Point>], look: Look) {
+        let corners: Vec<&Point> = corners.iter().flatten().collect();
+        self.draw_line(drawing, look, &corners);
+        if let Some(last) = corners.last() {
+            self.frame.marker(drawing, look, self.at(last, last.value));
         }
     }
 
