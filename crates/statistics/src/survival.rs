@@ -40,6 +40,14 @@ pub struct SurvivalStep {
     pub share: f64,
     /// The bounds of its 95% interval.
     pub interval: (f64, f64),
+    /// The number of uncensored runs that would give as narrow an interval.
+    pub effective_size: f64,
+}
+
+impl SurvivalStep {
+    fn new(time: f64, share: f64, effective_size: f64) -> Self {
+        Self { time, share, interval: score_interval(share, effective_size), effective_size }
+    }
 }
 
 impl Survival {
@@ -76,7 +84,7 @@ impl Survival {
         }
 
         let mut share = 1.0;
-        let mut steps = vec![SurvivalStep { time: 0.0, share, interval: score_interval(share, at_risk) }];
+        let mut steps = vec![SurvivalStep::new(0.0, share, at_risk)];
         while let Some(time) =
             events.peek().into_iter().chain(censored.peek()).map(|it| it.0).reduce(f64::min)
         {
@@ -87,7 +95,7 @@ impl Survival {
             let effective_size = at_risk / share;
             share *= 1.0 - failed / at_risk;
             at_risk -= failed + ended;
-            steps.push(SurvivalStep { time, share, interval: score_interval(share, effective_size) });
+            steps.push(SurvivalStep::new(time, share, effective_size));
         }
         steps
     }

@@ -291,11 +291,11 @@ impl Plotter<'_> {
         if panels.iter().any(|panel| matches!(panel.chart, Chart::Distribution { .. })) {
             sentences.push("A marker on a distribution shows its median.".to_owned());
         }
-        if settings
-            .iter()
-            .filter_map(|panel| panel.positions.as_ref())
-            .any(|positions| !positions.shades.is_empty())
-        {
+        let positions = || settings.iter().filter_map(|panel| panel.positions.as_ref());
+        if positions().any(|positions| positions.are_steps) {
+            sentences.push("A band stops where half of the runs have ended.".to_owned());
+        }
+        if positions().any(|positions| !positions.shades.is_empty()) {
             sentences.push("Faults are shaded.".to_owned());
         }
 
@@ -360,8 +360,11 @@ fn missing_values_note(results: &Results) -> Option<String> {
     let mut metrics = distinct(results.statistic_names().iter().map(|name| missing::metric_of(name)));
     metrics.retain(|metric| results.rows().any(|row| missing::runs_if_incomplete(row, metric).is_some()));
     let names = distinct(metrics.into_iter().filter_map(|metric| metric.rsplit(':').next())).join(", ");
-    (!names.is_empty())
-        .then(|| format!("Some runs have no value of {names}, so its figures cover only the others."))
+    (!names.is_empty()).then(|| {
+        format!(
+            "Some runs have no value of {names}. Statistics omit them, and a distribution ends below 100%."
+        )
+    })
 }
 
 /// Returns a sentence if some rows show no effect of a fault only because it did not act.

@@ -10,9 +10,10 @@ use super::clients::OperationSet;
 use super::table::proportion;
 use crate::workload::{to_virtual_time, workload_end};
 
-/// The name of the metric.
+/// The name of the time until the first anomaly.
 pub const FIRST_ANOMALY: &str = "first-anomaly";
-pub(super) const ANOMALY_RATE: &str = "anomaly-rate";
+/// The name of the rate of first anomalies.
+pub const ANOMALY_RATE: &str = "anomaly-rate";
 
 /// Returns the time of the response after which no linearization exists, if there is one.
 fn violation_time(set: &OperationSet<'_>) -> Option<u64> {

@@ -40,7 +40,7 @@ use anachron_sim::{OperationKind, Workload};
 use anachron_sorted::SortedSet;
 use clients::OUTCOMES;
 pub use distortions::Distortion;
-pub use first_anomaly::FIRST_ANOMALY;
+pub use first_anomaly::{ANOMALY_RATE, FIRST_ANOMALY};
 use scope::{Group, Scope, split_prefix};
 pub use scope::{expand_groups, split_window};
 pub use selection::Selection;

@@ -69,7 +69,7 @@ fn runs_of_one_length_give_the_share_of_runs_with_its_interval() {
     (81..263).for_each(|_| survival.add_censored(100));
 
     let expected = wilson(263 - 81, 263);
-    let SurvivalStep { time, share, interval: (low, high) } = step_at(&survival, f64::INFINITY);
+    let SurvivalStep { time, share, interval: (low, high), .. } = step_at(&survival, f64::INFINITY);
     for (actual, expected) in
         [(time, 100.0), (share, expected.estimate), (low, expected.low), (high, expected.high)]
     {

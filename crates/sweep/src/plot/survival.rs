@@ -36,7 +36,7 @@ impl Plotter<'_> {
             curves.push(Curve { name: self.row_name(values.case()), points });
         }
 
-        let title = format!("{} (%)", self.style.find_label(SURVIVAL).unwrap_or("Runs without an anomaly"));
+        let title = format!("{} (%)", self.style.find_label(SURVIVAL).unwrap_or("Anomaly-free runs"));
         let over = self.style.label_with_unit(metric, Unit::Time);
         let chart = Chart::Curves { over, ticks: Vec::new(), curves };
         (
@@ -47,12 +47,16 @@ impl Plotter<'_> {
 }
 
 /// Returns the time and the share at each corner of a step curve, in display units.
+///
+/// The band ends where censoring has halved the sample. It would then widen abruptly, and hide the other curves.
 fn corners(steps: &[SurvivalStep], has_intervals: bool) -> Vec<(f64, Measured)> {
     let (time_factor, _) = display_unit(Unit::Time);
     let (share_factor, _) = display_unit(Unit::Share);
+    let min_size = steps.first().map_or(0.0, |first| first.effective_size / 2.0);
     let corner = |time: f64, step: &SurvivalStep| {
         let (low, high) = step.interval;
-        let interval = has_intervals.then_some((low * share_factor, high * share_factor));
+        let has_band = has_intervals && step.effective_size >= min_size;
+        let interval = has_band.then_some((low * share_factor, high * share_factor));
         (time * time_factor, Some((step.share * share_factor, interval)))
     };
 

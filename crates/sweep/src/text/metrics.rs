@@ -11,6 +11,7 @@
 
 use std::collections::BTreeSet;
 
+use anachron_experiment::metrics::ANOMALY_RATE;
 use anachron_page::grid::Section;
 use anachron_report::Style;
 use anachron_report::number::{count, thousands, wilson};
@@ -67,6 +68,9 @@ pub(super) fn metrics_text(
     }
 
     let mut legend = counts::legend(counts);
+    if columns.iter().any(|column| column.name == ANOMALY_RATE) {
+        legend.push(format!("{ANOMALY_RATE}: first anomalies per simulated hour"));
+    }
     let is_wide = results.rows().len() > 1 && !is_broken_down(results);
     let wide = if is_wide { fit(&wide_cells(results, &columns, counts, layout, style), style) } else { None };
     let table = if let Some(table) = wide {

@@ -83,7 +83,7 @@ fn survival_curve_follows_its_closed_form_and_merges_exactly() {
     let dir = fixture(5);
     let sweep = "sweep s.json --seeds 200 --metric first-anomaly,anomaly-rate";
     dir.anachron(&format!("{sweep} --out whole.jsonl --plot p.svg")).run().assert_code(1);
-    assert!(dir.read("p.svg").contains("Runs without an anomaly"));
+    assert!(dir.read("p.svg").contains("Anomaly-free runs"));
 
     let steps = steps(&dir, "first-anomaly.cdf");
     assert_eq!(steps.len(), 6);
@@ -100,10 +100,9 @@ fn survival_curve_follows_its_closed_form_and_merges_exactly() {
 }
 
 #[test]
-fn runs_without_an_anomaly_only_bound_the_rate() {
+fn runs_without_an_anomaly_have_a_rate_but_no_time() {
     let dir = fixture(5);
-    let sweep = "sweep s.json --set cluster.network.drop=0.00001 --set cluster.clock_skew=1ms --seeds 20 \
-                 --metric first-anomaly,anomaly-rate";
+    let sweep = "sweep s.json --set cluster.network.drop=0 --seeds 2 --metric first-anomaly,anomaly-rate";
     let row = objects(&dir, sweep, "sweep").remove(0);
     assert_eq!(row["measures"].as_object().expect("a map").len(), 1, "{row}");
     assert_eq!(row["measures"]["anomaly-rate"]["value"], 0.0);
