@@ -42,7 +42,7 @@ fn output_is_identical_across_threads_and_shards() {
         let shards = format!("part-2.{extension} part-3.{extension} part-1.{extension}");
         let merged = dir.anachron(&format!("merge {shards} --out merged.{extension}")).run().assert_code(1);
         assert_eq!(expected, dir.read(&format!("merged.{extension}")));
-        let last_row = |text: &str| text.lines().rfind(|line| line.starts_with("weak  ")).map(str::to_owned);
+        let last_row = |text: &str| text.lines().rfind(|line| line.contains("weak  ")).map(str::to_owned);
         assert!(last_row(&merged.stdout).is_some(), "{}", merged.stdout);
         assert_eq!(last_row(&unsharded.stdout), last_row(&merged.stdout));
     }
@@ -80,7 +80,7 @@ fn merge_says_how_to_replay_a_failure() {
 fn metrics_have_intervals_and_paired_differences() {
     let dir = fixture();
     let args = "sweep rough.json --seeds 0..60 --measure violations,latency.read.ok,completed.minority --out all.jsonl";
-    let output = dir.anachron(&format!("{args} --width 120")).run().assert_code(1);
+    let output = dir.anachron(&format!("{args} --against weak --width 200")).run().assert_code(1);
     let mut table = output.stdout.lines().skip_while(|line| !line.contains("latency.read.ok.mean"));
     let row = table.find(|line| line.starts_with("sound")).expect("a mean latency");
     // Contacting a majority costs an extra round trip for every seed.
@@ -498,7 +498,8 @@ fn extra_nodes_enlarge_only_the_named_variant() {
 #[test]
 fn percentiles_have_differences_and_metrics_select_writes() {
     let sweep = "sweep rough.json --seeds 0..8 --width 200 --metric latency.read.ok.p50,writes:completed";
-    let output = fixture().anachron(&format!("{sweep} --vary cluster.network.drop=0,1/100")).run();
+    let baseline = "--against weak --against cluster.network.drop=0";
+    let output = fixture().anachron(&format!("{sweep} --vary cluster.network.drop=0,1/100 {baseline}")).run();
     let table = output.stdout.lines().skip_while(|line| !line.contains("writes:completed"));
     let rows: Vec<&str> = table.skip(1).take(4).collect();
     assert!(rows.iter().all(|row| row.contains(" %")), "{}{}", output.stdout, output.stderr);
