@@ -102,7 +102,9 @@ TRUTHS = {
             reads="any",
         ),
         {"stale-reads": 0.8, "stale-by-2": 0.6, "stale-by-3": 0.4, "stale-by-4": 0.2}
-        | {"versions-behind.mean": 2, "time-behind.max": 33, "violations": 1},
+        | {"versions-behind.mean": 2, "time-behind.max": 33, "violations": 1}
+        # The second read returns at 17 ms.
+        | {"first-anomaly.mean": 17, "anomaly-rate": 3_600_000 / 17},
     ),
     # Neither coordinator has seen the other's write.
     "concurrent writes": (

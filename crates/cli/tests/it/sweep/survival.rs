@@ -110,6 +110,24 @@ fn runs_without_an_anomaly_have_a_rate_but_no_time() {
 }
 
 #[test]
+fn anomaly_of_only_a_final_read_is_censored_with_a_note() {
+    let scenario = json!({
+        "engine": 4,
+        "strategy": "single-leader",
+        "cluster": {"nodes": 2, "network": {"latency": "50ms", "clients": {"latency": "1ms"}}},
+        "clients": [{"name": "w", "node": "n1", "operations": [{"at": "10ms", "f": "write", "arg": 1}]}],
+        "faults": [{"at": "0ms", "partition": [["n1"], ["n2"]]}, {"at": "20ms", "crash": "n1"}],
+        "operator": [{"at": "30ms", "promote": "n2"}],
+    });
+    let dir = TestDir::new();
+    dir.write("s.json", scenario.to_string());
+
+    let row = objects(&dir, "sweep s.json --seeds 1 --metric anomaly-rate", "sweep").remove(0);
+    assert!(row["violations"] == 1 && row["measures"]["anomaly-rate"]["value"] == 0.0, "{row}");
+    assert!(row["caveats"].to_string().contains("only the final reads showed an anomaly"), "{row}");
+}
+
+#[test]
 fn custom_metric_counts_its_runs_and_its_curve_ends_at_their_share() {
     let dir = fixture(5);
     let sweep =
