@@ -14,6 +14,7 @@ pub struct Sums(BTreeMap<String, Sum>);
 
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
+#[allow(clippy::large_enum_variant)] // a row has few sums, and most are histograms
 enum Sum {
     Share(Ratio),
     Ratio(Ratio),
@@ -190,9 +191,9 @@ impl Sums {
                 }
                 (Sum::TimeToEvent(sum), &MetricValue::TimeToEvent { time, has_occurred }) => {
                     if has_occurred {
-                        sum.add_event(time)
+                        sum.add_event(time);
                     } else {
-                        sum.add_censored(time)
+                        sum.add_censored(time);
                     }
                 }
                 (Sum::HourlyRate(sum), &MetricValue::HourlyRate { events, time }) => sum.add(events, time),
