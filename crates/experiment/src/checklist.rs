@@ -22,6 +22,7 @@ pub(crate) fn run_facts(result: &RunResult) -> RunFacts<'_> {
     RunFacts {
         history: &result.run.history,
         verdict: result.verdict_kind(),
+        dropped_messages: result.run.statistics.dropped,
         has_failures: !result.failures().is_empty(),
         has_panicked: result.panic().is_some(),
         has_violated_invariant: result.invariant_violations().next().is_some(),

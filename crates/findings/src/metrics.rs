@@ -13,7 +13,7 @@ pub use caveats::CONTEXT;
 pub use distortions::Distortion;
 use names::matches_prefix;
 pub use names::{
-    LATENCY, OVERALL, collected_statistics, distribution_name, exact_name, is_related, split_prefix,
+    ANOMALY_RATE, FIRST_ANOMALY, LATENCY, OVERALL, collected_statistics, distribution_name, exact_name, is_related, split_prefix,
     split_window, window_length,
 };
 pub use sums::{Pairs, Statistic, Sums, Unit, selected_statistics};
@@ -39,6 +39,22 @@ pub enum MetricValue {
     Times(Vec<u64>),
     /// Counts.
     Counts(Vec<u64>),
+    /// The time until an event that need not occur.
+    TimeToEvent {
+        /// The time of the event, or else the time until which there was none, in nanoseconds.
+        time: u64,
+        /// Whether the event has occurred.
+        has_occurred: bool,
+    },
+    /// The rate of rare events, which is reported per simulated hour.
+    HourlyRate {
+        /// The number of events.
+        events: u64,
+        /// The time in which they could occur, in nanoseconds.
+        time: u64,
+    },
+    /// A value of a custom metric was negative. No statistic is then reported, because the totals cannot hold it.
+    Negative,
 }
 
 /// The metrics of one run, by name.

@@ -43,7 +43,15 @@ const REVISIONS: [Revision; 5] = [
         built_in: "completed.majority completed.minority",
         affects_custom: |_| false,
     },
-    Revision { version: CENSUS_VERSION, built_in: "anomalies", affects_custom: |_| false },
+    Revision {
+        version: CENSUS_VERSION,
+        built_in: "anomalies",
+        // The negative result of a subtraction counted as zero.
+        affects_custom: |expression| {
+            let value = expression.split_once(" where ").map_or(expression, |(value, _)| value);
+            value.replace("-behind", "").contains('-')
+        },
+    },
 ];
 
 /// The revision since which `anomalies` counts every kind in a run, and not only that of its verdict.

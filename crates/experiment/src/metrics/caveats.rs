@@ -5,6 +5,8 @@ use anachron_findings::metrics::{CONTEXT, split_prefix, split_window, window_len
 use anachron_sim::Fault;
 use anachron_vocabulary::{Diagnostic, VirtualDuration};
 
+use anachron_findings::metrics::{ANOMALY_RATE, FIRST_ANOMALY};
+use super::first_anomaly;
 use super::scope::MAX_WINDOWS;
 use super::table::{Compute, has_idle_period, proportion};
 use super::{MetricValue, built_in_metrics, clients, distortions, is_related, waits};
@@ -38,6 +40,10 @@ fn built_in(name: &str) -> Compute {
     built_in_metrics().iter().find(|doc| doc.name == name).expect("a built-in metric").compute
 }
 
+fn wants_all(wanted: &[String]) -> bool {
+    built_in_metrics().iter().all(|doc| wanted.iter().any(|name| name == doc.name))
+}
+
 /// Returns the figures that the caveats and plots of these metrics need.
 pub(super) fn context_for<'a>(
     experiment: &Experiment,
@@ -47,7 +53,6 @@ pub(super) fn context_for<'a>(
     let mut all = distortions::context_for(wanted);
     let mut add =
         |prefix, name, compute: Compute| all.push(Context { prefix, name, operation: None, compute });
-    let wants_all = built_in_metrics().iter().all(|doc| wanted.iter().any(|name| name == doc.name));
     for name in wanted {
         let (prefix, metric) = split_prefix(name);
         let (group, _) = split_prefix(split_window(name).map_or(name, |(_, rest)| rest));
@@ -68,7 +73,9 @@ pub(super) fn context_for<'a>(
             if group.is_empty() && experiment.measurement.max_wait.is_none() {
                 add("", "hidden-waits", waits::hidden_by_shared_threshold);
             }
-        } else if metric == "idle-messages" && !wants_all {
+        } else if is_related(FIRST_ANOMALY, metric) || metric == ANOMALY_RATE {
+            add("", "late-anomalies", first_anomaly::is_late);
+        } else if metric == "idle-messages" && !wants_all(wanted) {
             add("", "never-idle", |set| proportion((!has_idle_period(set)).into(), 1));
         }
     }

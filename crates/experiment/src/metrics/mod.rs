@@ -21,6 +21,7 @@ mod clients;
 mod continuation;
 mod custom;
 mod distortions;
+mod first_anomaly;
 pub(crate) mod observed;
 mod scope;
 mod selection;
@@ -127,7 +128,7 @@ impl Experiment {
     }
 
     /// Computes the metrics of a run. Metrics that do not apply to the run are omitted, and so are `faulty`, `idle-messages`,
-    /// `unfinished-elections`, `siblings`, `version-bytes` and `lost-writes`, which must be named.
+    /// `unfinished-elections`, `siblings`, `version-bytes`, `lost-writes`, `first-anomaly` and `anomaly-rate`, which must be named.
     ///
     /// The seed is simulated again for metrics over events, for the sides of a partition, and to follow requests that the end of the run has cut off. To compare
     /// `available` between experiments, give their scenarios the same `measurement.max_wait`.

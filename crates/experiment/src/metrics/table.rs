@@ -21,12 +21,13 @@
 
 use anachron_checker::VerdictKind;
 use anachron_findings::Finding;
-use anachron_findings::metrics::LATENCY;
+use anachron_findings::metrics::{ANOMALY_RATE, FIRST_ANOMALY, LATENCY};
 use anachron_checker::census::is_acknowledged_write;
 use anachron_monitor::metrics::{IDLE_PERIOD, Sent, Side};
 use anachron_vocabulary::VirtualDuration;
 
 use super::clients::{OperationSet, completed, faulty, queued, throughput};
+use super::first_anomaly::{anomaly_rate, first_anomaly};
 use super::scope::{Group, Scope};
 use super::sides::completed_on;
 use super::versions::{siblings, version_bytes};
@@ -178,7 +179,7 @@ const TABLE: &[MetricDoc] = &[
     )),
     distribution(client_metric(
         "outage",
-        "longest interval per run in which clients sent requests and none succeeded",
+        "longest interval per run in which clients sent requests and none succeeded; without a fault, about one latency",
         |set| Some(MetricValue::Times(vec![longest_outage(set)?.length])),
     )),
     client_metric("stale-by-2", "fraction of reads that are provably stale by at least 2 writes", |set| {
@@ -265,6 +266,19 @@ const TABLE: &[MetricDoc] = &[
         "fraction of acknowledged writes that the replicas provably discarded, whether or not a read shows it",
         lost_writes,
     )),
+    only_if_named(distribution(run_metric(
+        FIRST_ANOMALY,
+        "time until the history is no longer linearizable, estimated from the runs with and without an anomaly",
+        first_anomaly,
+    ))),
+    only_if_named(MetricDoc {
+        unit: Unit::Count,
+        ..run_metric(
+            ANOMALY_RATE,
+            "first anomalies per simulated hour in which a run had none yet",
+            anomaly_rate,
+        )
+    }),
 ];
 
 /// Returns the proportion `hits / total`, or `None` if `total` is zero.

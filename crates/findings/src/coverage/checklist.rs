@@ -111,6 +111,8 @@ pub struct StrategyFacts<'a> {
 pub struct RunFacts<'a> {
     pub history: &'a History,
     pub verdict: VerdictKind,
+    /// The number of messages that the network lost at random.
+    pub dropped_messages: u64,
     /// Whether there is a failure apart from the verdict.
     pub has_failures: bool,
     pub has_panicked: bool,
@@ -216,6 +218,7 @@ impl Checklist {
         let history = run.history;
         let mut coverage = Coverage { subjects: Arc::clone(&self.subjects), ..Coverage::of_one_run() };
         coverage.record_operations(history, self.clients);
+        coverage.dropped_messages = run.dropped_messages;
         coverage.is_convergence_unknown = run.is_convergence_unknown;
         if self.needs_contents && coverage.is_convergence_unknown {
             activity.limitations.push(Limitation::UnknownContents);

@@ -2,7 +2,7 @@
 
 use anachron_vocabulary::VirtualDuration;
 
-use super::{Sums, is_related, split_prefix, split_window};
+use super::{ANOMALY_RATE, FIRST_ANOMALY, Sums, is_related, split_prefix, split_window};
 
 /// Starts the key of a metric that was collected only as context for others. No requested name matches such a key.
 pub const CONTEXT: char = '#';
@@ -80,6 +80,12 @@ impl Sums {
                     "`idle-messages` omits {hits} of {total} runs, which had no idle second; limit the clients' `operations`, \
                      and raise `duration`"
                 ),
+                (_, "late-anomalies") if hits > 0 && (wants(FIRST_ANOMALY) || wants(ANOMALY_RATE)) => {
+                    format!(
+                        "in {hits} of {total} runs, only the final reads showed an anomaly; `{FIRST_ANOMALY}` and `{ANOMALY_RATE}` \
+                     count those as runs without one"
+                    )
+                }
                 (_, "cut-off") => format!(
                     "{hits} of the requests could not be followed to their end, so `completed` and `latency` are lower bounds"
                 ),
@@ -115,7 +121,27 @@ impl Sums {
                 _ => return None,
             })
         };
-        self.context().filter_map(|figure| Some((split_prefix(figure.0).1, describe(figure)?))).collect()
+        let caveats = self.context().filter_map(|figure| Some((split_prefix(figure.0).1, describe(figure)?)));
+        let censoring = self.censoring_caveat(wanted).map(|text| ("censored-runs", text));
+        caveats.chain(censoring).collect()
+    }
+
+    /// Returns a sentence if `first-anomaly` is selected, and some runs have ended without an anomaly.
+    fn censoring_caveat(&self, wanted: &[String]) -> Option<String> {
+        wanted.iter().find(|name| is_related(FIRST_ANOMALY, name))?;
+        let exposure = self.survival(FIRST_ANOMALY)?.exposure;
+        if exposure.total == 0 {
+            return Some(format!("`{FIRST_ANOMALY}` has no value, because no workload showed an anomaly"));
+        }
+
+        let censored = u128::from(exposure.runs).saturating_sub(exposure.total);
+        (censored > 0).then(|| {
+            format!(
+                "{censored} of {} runs ended without an anomaly, so the mean of `{FIRST_ANOMALY}` assumes a constant rate, \
+                 and a percentile that is not reached has no value",
+                exposure.runs
+            )
+        })
     }
 
     /// Returns a sentence if there are too few runs for the interval of a percentile that `wanted` selects.

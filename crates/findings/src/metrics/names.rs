@@ -6,6 +6,11 @@ use anachron_scenario::parse_duration;
 
 use super::sums;
 
+/// The name of the time until the first anomaly.
+pub const FIRST_ANOMALY: &str = "first-anomaly";
+/// The name of the rate of first anomalies.
+pub const ANOMALY_RATE: &str = "anomaly-rate";
+
 /// The metric that has one distribution per operation and outcome.
 pub const LATENCY: &str = "latency";
 
