@@ -132,8 +132,8 @@ fn has_same_results(content: Content, subcommand: &str, texts: Option<(&str, &st
     }
 }
 
-/// Returns whether a data file holds what was recorded. It may have further columns and, if it belongs to a plot, further
-/// lines.
+/// Returns whether a data file holds what was recorded. It may have further columns, other confidence intervals and, if it
+/// belongs to a plot, further lines.
 fn has_recorded_values(recorded: &str, reproduced: &str, delimiter: u8) -> bool {
     let [mut old, new] = [recorded, reproduced].map(|text| table_values(text, delimiter));
     // Releases differ in their notices, which are counted in the last column of a sweep's summaries.
@@ -151,9 +151,13 @@ fn has_recorded_values(recorded: &str, reproduced: &str, delimiter: u8) -> bool 
         columns.push(index);
     }
     let is_of_plot = delimiter == b'\t' || old_names.first().is_some_and(|name| name == "measure");
+    let is_bound: Vec<bool> = old_names.iter().map(|name| super::migrate::is_interval_bound(name)).collect();
 
     let select = |row: &Vec<String>| columns.iter().filter_map(|&index| row.get(index).cloned()).collect();
     let mut new: Vec<Vec<String>> = new.iter().map(select).collect();
+    for row in old.iter_mut().chain(&mut new) {
+        row.iter_mut().zip(&is_bound).filter(|(_, is_bound)| **is_bound).for_each(|(cell, _)| cell.clear());
+    }
     // A plot's further lines follow the others.
     if is_of_plot {
         new.truncate(old.len());
@@ -263,6 +267,8 @@ mod tests {
             (plot, "measure,variant\nm,\"a,b\"\n", false),
             (plot, "measure,variant,value\n", false),
             ("variant,notices\na,1\n", "variant,notices\na,2\n", true),
+            ("rate,rate_low\n0.5,0.2\n", "rate,rate_low\n0.5,0.1\n", true),
+            ("rate,rate_low\n0.5,0.2\n", "rate,rate_low\n0.4,0.2\n", false),
             (runs, "variant,added,seed\na,0,1\n", true),
             (runs, "variant,seed\na,1\na,2\n", false),
         ] {

@@ -142,14 +142,10 @@ pub(super) fn omit_implied_checks(recorded: &mut Json, reproduced: &mut Json) {
     }
 }
 
-/// Removes the intervals from recorded differences of shares, which were too wide if one side was constant.
-pub(super) fn without_bounds_of_shares(differences: &Json) -> Json {
-    let mut differences = differences.clone();
-    let entries = differences.as_object_mut().into_iter().flat_map(|entries| entries.values_mut());
-    for entry in entries.filter(|entry| entry["unit"] == "share").filter_map(Json::as_object_mut) {
-        entry.retain(|field, _| field != "low" && field != "high");
-    }
-    differences
+/// Returns whether a column or field of an estimate is an end of its confidence interval. Releases compute those differently
+/// from the same runs.
+pub(super) fn is_interval_bound(name: &str) -> bool {
+    matches!(name.rsplit('_').next(), Some("low" | "high"))
 }
 
 #[cfg(test)]

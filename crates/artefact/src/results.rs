@@ -84,10 +84,9 @@ fn has_same_fields(recorded: &Json, reproduced: &Json) -> bool {
             || name == "warnings" && recorded.get("random_faults").is_some();
         // A state file has the length and the checksum of its CSV file, which may gain columns and is compared by itself.
         let is_csv_prefix = name == "table" && value.get("checksum").is_some();
-        if name == "differences" {
-            return is_same_value(&migrate::without_bounds_of_shares(value), &reproduced[name]);
-        }
+        let is_estimate = recorded.get("value").is_some() || recorded.get("rate").is_some();
         is_scenario_hash
+            || is_estimate && migrate::is_interval_bound(name)
             || is_csv_prefix
             || is_context
             || is_ignored
@@ -122,6 +121,14 @@ mod tests {
             |bytes, seed| format!(r#"{{"next_seed":{seed},"table":{{"bytes":{bytes},"checksum":"a"}}}}"#);
         assert_eq!(is_same_json(&state(10, 4), &state(20, 4)), Some(true));
         assert_eq!(is_same_json(&state(10, 4), &state(10, 5)), Some(false));
+    }
+
+    #[test]
+    fn an_interval_may_differ_but_its_estimate_may_not() {
+        let recorded = r#"{"rate":1,"rate_low":2,"metric":{"value":3,"high":4},"uniform":{"low":5}}"#;
+        for (digit, is_same) in [('1', false), ('2', true), ('3', false), ('4', true), ('5', false)] {
+            assert_eq!(is_same_json(recorded, &recorded.replace(digit, "9")), Some(is_same), "{digit}");
+        }
     }
 
     #[test]

@@ -28,7 +28,7 @@ mod ratio;
 mod sample;
 
 pub use pair::Pair;
-pub use ratio::{Rate, Ratio, wilson};
+pub use ratio::{Estimator, Rate, Ratio, wilson};
 pub use sample::Sample;
 
 /// The 97.5% quantile of the standard normal distribution.
@@ -72,10 +72,19 @@ impl Estimate {
     }
 }
 
-/// Returns the 97.5% quantile of Student's t distribution, from the first terms of its asymptotic expansion
-/// (Abramowitz and Stegun, 26.7.5). It is accurate to 1% for three or more degrees of freedom.
+/// Returns the 97.5% quantile of Student's t distribution for a whole number of degrees of freedom, to within 0.2%.
+///
+/// From three degrees on, it uses the first terms of the asymptotic expansion (Abramowitz and Stegun, 26.7.5).
 fn t_quantile(degrees: f64) -> f64 {
-    let (z, d) = (Z, degrees.max(1.0));
+    /// `tan(0.475 π)`, because the distribution is Cauchy's.
+    const ONE_DEGREE: f64 = 12.706_204_736_174_7;
+    /// `0.95 · √(2 / (1 − 0.95²))`.
+    const TWO_DEGREES: f64 = 4.302_652_729_749_46;
+    if degrees < 3.0 {
+        return if degrees < 2.0 { ONE_DEGREE } else { TWO_DEGREES };
+    }
+
+    let (z, d) = (Z, degrees);
     let z3 = z * z * z;
     let z5 = z3 * z * z;
     let z7 = z5 * z * z;
@@ -125,8 +134,11 @@ mod tests {
     #[test]
     fn t_quantile_matches_tables() {
         for (degrees, quantile, tolerance) in [
-            (3.0, 3.182, 0.03),
-            (5.0, 2.571, 0.01),
+            (1.0, 12.706, 0.001),
+            (2.0, 4.303, 0.001),
+            (3.0, 3.182, 0.006),
+            (4.0, 2.776, 0.002),
+            (5.0, 2.571, 0.001),
             (10.0, 2.228, 0.001),
             (30.0, 2.042, 0.001),
             (1e9, 1.960, 0.001),

@@ -5,7 +5,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::{Estimate, Ratio, Z, serde_u128, t_quantile, to_f64};
+use crate::{Estimate, Estimator, Ratio, Z, serde_u128, t_quantile, to_f64};
 
 /// The cross products of two ratios' numerators (`total`) and denominators (`of`), summed over seeds. For
 /// example, `total_of` sums the first ratio's numerator times the second's denominator.
@@ -39,25 +39,31 @@ impl Pair {
         self.of_of += other.of_of;
     }
 
-    /// Estimates `first - second` from their separate intervals and their correlation. `estimate`
-    /// is [`Ratio::proportion`] or [`Ratio::ratio`]. Returns `None` if either ratio has no runs.
-    pub fn difference(
-        &self,
-        first: &Ratio,
-        second: &Ratio,
-        estimate: fn(&Ratio) -> Option<Estimate>,
-    ) -> Option<Estimate> {
-        let (a, b) = (estimate(first)?, estimate(second)?);
-        Some(subtract((first, a), (second, b), self.correlation(first, a.value, second, b.value)))
+    /// Estimates `first - second` from their separate intervals and their correlation.
+    /// Returns `None` if either ratio has no runs.
+    pub fn difference(&self, first: &Ratio, second: &Ratio, estimator: Estimator) -> Option<Estimate> {
+        let (a, b) = (estimator.estimate(first)?, estimator.estimate(second)?);
+        let mut correlation = self.correlation(first, a.value, second, b.value);
+        let is_of_runs = first.has_one_trial_per_run() && second.has_one_trial_per_run();
+        if estimator == Estimator::Proportion && is_of_runs {
+            correlation =
+                with_continuity_correction(correlation, a.value, b.value, first.runs.min(second.runs));
+        }
+
+        let difference = subtract((first, a), (second, b), correlation);
+        // Unlike a proportion, a mean has no limit on how much it may differ in the seeds that have not run.
+        let is_unknown = estimator == Estimator::Ratio && self.has_equal_runs(first, second);
+        Some(if is_unknown { difference.without_interval() } else { difference })
+    }
+
+    /// Returns whether both runs of every seed have the same numerator and denominator.
+    fn has_equal_runs(&self, first: &Ratio, second: &Ratio) -> bool {
+        first == second && self.total_total == first.total_total && self.of_of == first.of_of
     }
 
     /// Like [`difference`](Self::difference), for ratios whose cross products were not recorded.
-    pub fn unpaired_difference(
-        first: &Ratio,
-        second: &Ratio,
-        estimate: fn(&Ratio) -> Option<Estimate>,
-    ) -> Option<Estimate> {
-        Some(subtract((first, estimate(first)?), (second, estimate(second)?), 0.0))
+    pub fn unpaired_difference(first: &Ratio, second: &Ratio, estimator: Estimator) -> Option<Estimate> {
+        Some(subtract((first, estimator.estimate(first)?), (second, estimator.estimate(second)?), 0.0))
     }
 
     /// Returns the correlation of the two ratio estimates, or 0 if either variance is zero or unknown.
@@ -70,6 +76,18 @@ impl Pair {
         let scale = first.variance().zip(second.variance()).map_or(0.0, |(a, b)| (a * b).sqrt());
         if scale > 0.0 { (covariance / scale).clamp(-1.0, 1.0) } else { 0.0 }
     }
+}
+
+/// Lowers a positive correlation of two shares of runs, as in method 10 of Newcombe (1998, "Improved confidence intervals for the
+/// difference between binomial proportions based on paired data").
+///
+/// Without this, rows that have differed in no seed would seem unable to differ.
+fn with_continuity_correction(correlation: f64, first: f64, second: f64, runs: u64) -> f64 {
+    if correlation <= 0.0 {
+        return correlation;
+    }
+    let deviations = (first * (1.0 - first) * second * (1.0 - second)).sqrt();
+    (correlation - 0.5 / (to_f64(runs.into()) * deviations)).max(0.0)
 }
 
 /// Subtracts the second estimate from the first.
@@ -124,7 +142,7 @@ mod tests {
                 pair.add((a, 1), (b, 1));
             }
         }
-        pair.difference(&first, &second, Ratio::proportion).expect("there are runs")
+        pair.difference(&first, &second, Estimator::Proportion).expect("there are runs")
     }
 
     /// With many pairs, the interval approaches the Wald interval, which depends only on the discordant
@@ -143,6 +161,25 @@ mod tests {
     }
 
     #[test]
+    fn agrees_with_newcombes_published_intervals() {
+        // Newcombe 1998, table III, method 10.
+        for ((both, first, second, neither), expected) in
+            [((36, 12, 2, 0), "0.0569 to 0.3404"), ((20, 12, 2, 16), "0.0562 to 0.3292")]
+        {
+            let (low, high) = paired_difference(both, first, second, neither).interval.expect("an interval");
+            assert_eq!(format!("{low:.4} to {high:.4}"), expected);
+        }
+    }
+
+    #[test]
+    fn rows_that_fail_together_may_still_differ() {
+        let (low, high) = paired_difference(10, 0, 0, 10).interval.expect("an interval");
+        assert_eq!(format!("{low:.2} to {high:.2}"), "-0.09 to 0.09");
+        // The sign test gives p = 0.125 for four differing seeds.
+        assert!(paired_difference(48, 4, 0, 48).interval.is_some_and(|(low, _)| low < 0.0));
+    }
+
+    #[test]
     fn few_pairs_give_wide_interval() {
         let (low, high) = paired_difference(0, 0, 0, 20).interval.expect("an interval");
         assert!(low < -0.16 && high > 0.16, "{low} {high}");
@@ -157,8 +194,8 @@ mod tests {
             pair.add((hits, 40), (constant, 40));
         }
         let bounds = |estimate: Option<Estimate>| estimate.and_then(|it| it.interval).expect("an interval");
-        let (low, high) = bounds(pair.difference(&first, &second, Ratio::proportion));
-        let reversed = bounds(Pair::unpaired_difference(&second, &first, Ratio::proportion));
+        let (low, high) = bounds(pair.difference(&first, &second, Estimator::Proportion));
+        let reversed = bounds(Pair::unpaired_difference(&second, &first, Estimator::Proportion));
         assert!((low + reversed.1).abs() < 1e-12 && (high + reversed.0).abs() < 1e-12, "{reversed:?}");
         (low, high)
     }

@@ -36,7 +36,7 @@ impl Rate {
 }
 
 /// Returns the proportion `hits / trials` with its 95% Wilson interval. With no trials, the interval is 0 to
-/// 1.
+/// 1. For one to three hits or misses, the interval is the modified one of Brown, Cai and DasGupta (2001, section 4.1.1).
 ///
 /// # Panics
 /// Panics if there are more hits than trials.
@@ -46,12 +46,29 @@ pub fn wilson(hits: u64, trials: u64) -> Rate {
         return Rate { estimate: 0.0, low: 0.0, high: 1.0 };
     }
     let (hits, trials) = (to_f64(hits.into()), to_f64(trials.into()));
-    let (low, high) = score_interval(hits / trials, trials);
+    let (low, high) = modified_score_interval(hits, trials);
     Rate { estimate: hits / trials, low, high }
 }
 
+/// Returns Wilson's interval, widened towards 0 for a few hits and towards 1 for a few misses.
+///
+/// The plain interval of one hit excludes rates at which 16% of samples have a hit, so it covers those only 84% of the time.
+fn modified_score_interval(hits: f64, trials: f64) -> (f64, f64) {
+    /// Each count, with the Poisson mean at which 5% of samples reach it.
+    const POISSON_BOUNDS: [(f64, f64); 3] = [(1.0, 0.051_293), (2.0, 0.355_362), (3.0, 0.817_691)];
+    let poisson_bound = |count: f64| {
+        POISSON_BOUNDS.iter().find(|(few, _)| (count - few).abs() < 0.5).map(|(_, mean)| mean / trials)
+    };
+
+    let (low, high) = score_interval(hits / trials, trials);
+    (
+        poisson_bound(hits).map_or(low, |bound| low.min(bound)),
+        poisson_bound(trials - hits).map_or(high, |bound| high.max(1.0 - bound)),
+    )
+}
+
 /// Returns Wilson's score interval (E. B. Wilson 1927) for a proportion observed in `n` independent trials.
-pub(crate) fn score_interval(estimate: f64, n: f64) -> (f64, f64) {
+fn score_interval(estimate: f64, n: f64) -> (f64, f64) {
     let denominator = 1.0 + Z * Z / n;
     let centre = (estimate + Z * Z / (2.0 * n)) / denominator;
     let half_width = Z * (estimate * (1.0 - estimate) / n + Z * Z / (4.0 * n * n)).sqrt() / denominator;
@@ -59,6 +76,25 @@ pub(crate) fn score_interval(estimate: f64, n: f64) -> (f64, f64) {
     let low = if estimate <= 0.0 { 0.0 } else { (centre - half_width).max(0.0) };
     let high = if estimate >= 1.0 { 1.0 } else { (centre + half_width).min(1.0) };
     (low, high)
+}
+
+/// The way in which a [`Ratio`] is estimated.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Estimator {
+    /// As [`Ratio::proportion`] does.
+    Proportion,
+    /// As [`Ratio::ratio`] does.
+    Ratio,
+}
+
+impl Estimator {
+    /// Estimates a ratio, or returns `None` if it has no runs.
+    pub fn estimate(self, ratio: &Ratio) -> Option<Estimate> {
+        match self {
+            Self::Proportion => ratio.proportion(),
+            Self::Ratio => ratio.ratio(),
+        }
+    }
 }
 
 /// A ratio estimator: a numerator (`total`) and a denominator (`of`), each summed over runs.
@@ -137,13 +173,34 @@ impl Ratio {
         runs / (runs - 1.0).max(1.0)
     }
 
+    /// Returns whether every run has exactly one trial. Only then does the sum of squares equal the sum.
+    pub(crate) fn has_one_trial_per_run(&self) -> bool {
+        self.of_of == self.of
+    }
+
+    /// Returns the upper confidence bound for a `mean` of values that cannot be negative, or `None` if they need not be skewed.
+    ///
+    /// Values that vary by over half their mean must have a long upper tail. A sample that lacks it underestimates both the mean and
+    /// the variance, so a t interval ends too low. This bound adds the first Cornish–Fisher term (Johnson 1978). The sums have
+    /// no third moment, so it takes the skewness of a gamma distribution, which is twice the coefficient of variation.
+    fn skewed_upper_bound(&self, mean: f64, variance: f64) -> Option<f64> {
+        const MAX_SYMMETRIC_VARIATION: f64 = 0.5;
+        let runs = to_f64(self.runs.into());
+        if (runs * variance).sqrt() <= MAX_SYMMETRIC_VARIATION * mean || mean <= 0.0 {
+            return None;
+        }
+        let t = t_quantile(runs - 1.0);
+        Some(mean + t * variance.sqrt() + (2.0 * t * t + 1.0) / 3.0 * variance / mean)
+    }
+
     /// Estimates a ratio that may exceed 1, such as messages per operation. Returns `None` if there are no
     /// runs. The estimate has no interval if there is only one run, or if the ratio is the same in every run.
     pub fn ratio(&self) -> Option<Estimate> {
         let value = self.value()?;
         let interval = self.variance().filter(|variance| *variance > 0.0).map(|variance| {
             let half_width = t_quantile(to_f64(self.runs.into()) - 1.0) * variance.sqrt();
-            ((value - half_width).max(0.0), value + half_width)
+            let high = self.skewed_upper_bound(value, variance).unwrap_or(value + half_width);
+            ((value - half_width).max(0.0), high)
         });
         Some(Estimate { value, interval })
     }
@@ -151,14 +208,16 @@ impl Ratio {
     /// Estimates a ratio that is a proportion: the denominator counts trials and the numerator counts hits.
     /// Returns `None` if there are no runs.
     ///
-    /// With one trial per run, the interval is the ordinary Wilson interval. With more, it uses the effective
+    /// With one trial per run, the interval is that of [`wilson`]. With more, it uses the effective
     /// sample size (Korn and Graubard 1998). If the variance is zero, that size is unknown and each run
     /// counts as one trial.
     pub fn proportion(&self) -> Option<Estimate> {
         let (value, runs) = (self.value()?, to_f64(self.runs.into()));
-        // The sum of squares equals the sum only if every run has exactly one trial.
-        if self.of_of == self.of {
-            return Some(Estimate { value, interval: Some(score_interval(value, runs)) });
+        if self.has_one_trial_per_run() {
+            return Some(Estimate {
+                value,
+                interval: Some(modified_score_interval(to_f64(self.total), runs)),
+            });
         }
         let interval = self.variance().map(|variance| {
             let trial_variance = value * (1.0 - value);
@@ -182,7 +241,9 @@ mod tests {
             (81, 263, 0.2553, 0.3662),
             (15, 148, 0.0624, 0.1605),
             (0, 20, 0.0, 0.1611),
-            (1, 29, 0.0061, 0.1718),
+            // The lower bound of Brown, Cai and DasGupta, `−ln(0.95) / 29`, replaces 0.0061.
+            (1, 29, 0.0018, 0.1718),
+            (28, 29, 0.8282, 0.9982),
         ] {
             let rate = wilson(hits, trials);
             assert!((rate.low - low).abs() < 5e-5, "{hits} of {trials}: {rate:?}");
@@ -227,6 +288,15 @@ mod tests {
         (0..20).for_each(|_| ratio.add(0, 1000));
         let (low, high) = bounds(ratio.proportion());
         assert!(low == 0.0 && high > 0.16, "{low} {high}");
+    }
+
+    #[test]
+    fn two_runs_give_the_t_interval_of_one_degree() {
+        let mut count = Ratio::default();
+        count.add(131, 1);
+        count.add(142, 1);
+        let (low, high) = bounds(count.ratio());
+        assert_eq!(format!("{low:.0} to {high:.0}"), "67 to 206");
     }
 
     #[test]

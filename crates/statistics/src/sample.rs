@@ -15,7 +15,6 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 
 use crate::bucket::{Bucket, Precision};
-use crate::ratio::score_interval;
 use crate::{Estimate, Ratio, Z, t_quantile, to_f64};
 
 /// A histogram of the values from many runs.
@@ -137,7 +136,9 @@ impl Sample {
             self.buckets.len() > 1 || self.buckets[&index].extremes.is_some_and(|(min, max)| min < max);
         let interval = (self.mean.runs > 1 && varies).then(|| {
             let effective_size = self.effective_sample_size(cumulative);
-            let (low, high) = score_interval(q, effective_size);
+            // The number of values below the true quantile is binomial. Half a value is the correction for continuity.
+            let margin = Z * (q * (1.0 - q) / effective_size).sqrt() + 0.5 / effective_size;
+            let (low, high) = (q - margin, q + margin);
             let is_bounded = |tail: f64| tail * effective_size >= MIN_TAIL_COUNT;
             let extremes = |q| {
                 let index = self.quantile_bucket(q).map_or(index, |(index, _)| index);
@@ -192,7 +193,7 @@ impl Sample {
     /// and each run counts as one value.
     fn effective_sample_size(&self, cumulative: Bucket) -> f64 {
         let (total, runs) = (to_f64(self.mean.of), to_f64(self.mean.runs.into()));
-        if self.mean.of_of == self.mean.of {
+        if self.mean.has_one_trial_per_run() {
             return total;
         }
         let proportion = to_f64(cumulative.count.into()) / total;

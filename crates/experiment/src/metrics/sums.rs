@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use anachron_statistics::{Estimate, Pair, Ratio, Sample};
+use anachron_statistics::{Estimate, Estimator, Pair, Ratio, Sample};
 use serde::{Deserialize, Serialize};
 
 use super::{MetricValue, Metrics, distribution_name, matches_prefix};
@@ -100,12 +100,12 @@ impl Sum {
         }
     }
 
-    /// Returns the totals behind the proportion, ratio or mean, and the function that estimates it.
-    fn ratio(&self) -> (&Ratio, fn(&Ratio) -> Option<Estimate>) {
+    /// Returns the totals behind the proportion, ratio or mean, and its estimator.
+    fn ratio(&self) -> (&Ratio, Estimator) {
         match self {
-            Self::Share(sum) => (sum, Ratio::proportion),
-            Self::Ratio(sum) => (sum, Ratio::ratio),
-            Self::Times(sum) | Self::Counts(sum) => (&sum.mean, Ratio::ratio),
+            Self::Share(sum) => (sum, Estimator::Proportion),
+            Self::Ratio(sum) => (sum, Estimator::Ratio),
+            Self::Times(sum) | Self::Counts(sum) => (&sum.mean, Estimator::Ratio),
         }
     }
 
@@ -119,8 +119,8 @@ impl Sum {
                 return sample.max().map(|value| Estimate { value, interval: None });
             }
         }
-        let (ratio, estimate) = self.ratio();
-        estimate(ratio)
+        let (ratio, estimator) = self.ratio();
+        estimator.estimate(ratio)
     }
 
     fn unit(&self) -> Unit {
@@ -219,8 +219,8 @@ impl Sums {
             let estimate = |sums: &Self| sums.0.get(name)?.estimate(statistic);
             return Some(estimate(self)?.minus(estimate(other)?, 0.0));
         }
-        let (left, estimate) = self.0.get(statistic)?.ratio();
-        Pair::unpaired_difference(left, other.0.get(statistic)?.ratio().0, estimate)
+        let (left, estimator) = self.0.get(statistic)?.ratio();
+        Pair::unpaired_difference(left, other.0.get(statistic)?.ratio().0, estimator)
     }
 
     pub(super) fn ratios(&self) -> impl Iterator<Item = (&str, &Ratio)> {
@@ -260,8 +260,8 @@ impl Pairs {
             return self.0.get(name).and_then(|_| left.unpaired_difference(statistic, right));
         }
         let name = statistic.strip_suffix(".mean").unwrap_or(statistic);
-        let ((left, estimate), (right, _)) = (left.0.get(name)?.ratio(), right.0.get(name)?.ratio());
-        self.0.get(name)?.difference(left, right, estimate)
+        let ((left, estimator), (right, _)) = (left.0.get(name)?.ratio(), right.0.get(name)?.ratio());
+        self.0.get(name)?.difference(left, right, estimator)
     }
 }
 
