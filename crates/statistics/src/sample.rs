@@ -158,10 +158,13 @@ impl Sample {
     pub fn has_few_tail_bursts(&self, q: f64) -> bool {
         const MIN_BURSTS: f64 = 30.0;
         const MAX_DESIGN_EFFECT: f64 = 1.5;
-        let Some((index, _)) = self.quantile_bucket(q) else { return false };
-        let effective_size = self.effective_sample_size(self.sums_up_to(index));
+        const TAIL_START: f64 = 0.9;
+        let size_at = |q| Some(self.effective_sample_size(self.sums_up_to(self.quantile_bucket(q)?.0)));
+        let Some((effective_size, tail_size)) = size_at(q).zip(size_at(TAIL_START)) else { return false };
         let bursts = ((1.0 - q) * effective_size).min(to_f64(self.mean.runs.into()));
-        q >= 0.9 && bursts < MIN_BURSTS && to_f64(self.mean.of) > MAX_DESIGN_EFFECT * effective_size
+        // The few values beyond a far quantile may happen not to show the dependence that the whole tail has.
+        let is_dependent = to_f64(self.mean.of) > MAX_DESIGN_EFFECT * effective_size.min(tail_size);
+        q >= TAIL_START && bursts < MIN_BURSTS && is_dependent
     }
 
     /// Returns the index of the bucket that contains the `q`-quantile, and an estimate of that quantile.

@@ -366,6 +366,7 @@ fn a_far_percentile_covers_the_truth_or_is_marked() {
             let (low, high) = sample.quantile(0.99).and_then(|it| it.interval).expect("an interval");
             unmarked_misses += u32::from(!(low..=high).contains(&truth) && !sample.has_few_tail_bursts(0.99));
         }
+        println!("p99 of {setting}: {unmarked_misses} unmarked misses");
         assert!(100 * unmarked_misses <= (100 - MIN_PERCENT) * SWEEPS, "{setting}: {unmarked_misses}");
     }
 }
