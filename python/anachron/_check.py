@@ -131,6 +131,8 @@ class Verdict(Renderable):
     """The result of a check. It is true exactly if `anachron check` exits with 0, so `assert check(...)` works.
 
     The history must then be linearizable, or meet `expect` if that is given. A bank only needs a constant total.
+
+    A pickled verdict carries its history, unless that was given as a path.
     """
 
     def __init__(
@@ -165,6 +167,19 @@ class Verdict(Renderable):
             (record for record in records if record["kind"] == "guarantee"), None
         )
         """The result for the expected guarantee, with its `state` and `evidence`, or `None` if none was expected."""
+
+    def __getstate__(self) -> dict[str, Any]:
+        if self._directory is None:
+            return vars(self)
+        return {
+            **vars(self),
+            "_directory": _temporary.PackedFile.read(Path(self._directory.name, self._file)),
+        }
+
+    def __setstate__(self, state: dict[str, Any]) -> None:
+        vars(self).update(state)
+        if packed := state["_directory"]:
+            self._directory, _ = packed.unpack()
 
     @property
     def verdict(self) -> str:

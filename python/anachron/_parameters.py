@@ -1,8 +1,8 @@
 """Converts the values of scenario fields to command-line text, and varied fields to data frame columns.
 
 `vary` also accepts NumPy arrays, `Fraction` and `timedelta` values, and a flag takes a range, a NumPy array or a
-pandas Series as a list. In the results, a varied duration keeps its text but sorts by length, and the column
-`PATH_ms` has it in milliseconds. A scenario that is a dict must list any empirical delays itself, instead of naming
+pandas Series as a list. In the results, a varied duration is a time delta, and the column `PATH_ms` has it in
+milliseconds. A scenario that is a dict must list any empirical delays itself, instead of naming
 a file.
 """
 
@@ -24,7 +24,7 @@ from functools import cache
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, TypedDict
 
-from . import _files
+from . import _faults, _files
 from ._errors import InputError
 
 if TYPE_CHECKING:
@@ -62,8 +62,11 @@ class Flags(TypedDict, total=False):
     loss: float | str | Fraction | Sequence[float | str | Fraction]
     clock_skew: Time | Sequence[Time]
     clock_drift: float | str | Sequence[float | str]
-    faults: str | Sequence[str] | Sequence[str | Sequence[str]]
-    """The faults of every row, or a list of lists with those of each row, such as `[["partition"], ["crash", "drops"]]`."""
+    faults: _faults.Row | Sequence[_faults.Row]
+    """The faults of every row, or a list of lists with those of each row, such as `[["partition"], ["crash", "drops"]]`.
+
+    A fault may have a size, as in `"partition:100ms"`. A row can also be a dict of sizes, such as `{"lossy": 0.1}`.
+    """
     benchmark: bool
 
 
@@ -84,8 +87,8 @@ def experiment_arguments(
         if name == "benchmark":
             arguments += ["--benchmark"] if plain else []
             continue
-        if name == "faults" and isinstance(plain, list):
-            plain = _faults_text(plain)
+        if name == "faults" and isinstance(plain, (list, dict)):
+            plain = _faults.to_text(plain)
         parts = plain if isinstance(plain, list) else [plain]
         text = ",".join(part if isinstance(part, str) else encode(part) for part in parts)
         arguments.append(f"--{name.replace('_', '-')}={text}")
@@ -96,13 +99,6 @@ def experiment_arguments(
     return arguments
 
 
-def _faults_text(faults: list[Any]) -> str:
-    """Returns the value of `--faults`, in which commas separate the faults of a row and slashes the rows."""
-    if any(isinstance(row, list) for row in faults):
-        return "/".join(_faults_text(row) if isinstance(row, list) else str(row) for row in faults)
-    return ",".join(map(str, faults)) or "none"
-
-
 def lists_of_one_value(flags: Flags) -> dict[str, object]:
     """Returns the only value of each such list, by its flag. The command takes it for a plain value, which has no column."""
     found = {}
@@ -111,8 +107,8 @@ def lists_of_one_value(flags: Flags) -> dict[str, object]:
         # A list of strategies gives the variants, and all the faults of a list apply to every row.
         if isinstance(plain, list) and len(plain) == 1 and name not in ("strategy", "faults"):
             found[name.replace("_", "-")] = plain[0]
-        elif name == "faults" and isinstance(plain, list) and [type(row) for row in plain] == [list]:
-            found[name] = _faults_text(plain)
+        elif name == "faults" and isinstance(plain, list) and len(plain) == 1 and _faults.has_rows(plain):
+            found[name] = _faults.to_text(plain)
     return found
 
 
@@ -182,6 +178,12 @@ def scenario_argument(
     return str(file)
 
 
+def is_temporary_scenario(argument: str) -> bool:
+    """Returns whether `scenario_argument` has returned a file that lasts only as long as this process."""
+    is_created = temporary_directory.cache_info().currsize > 0
+    return is_created and Path(argument).parent == Path(temporary_directory()).resolve()
+
+
 @cache
 def temporary_directory() -> str:
     """Returns a directory that lasts as long as this process."""
@@ -192,8 +194,9 @@ def temporary_directory() -> str:
 
 def _to_json(value: Any) -> object:
     if isinstance(value, timedelta):
-        microseconds = value // timedelta(microseconds=1)
-        return f"{Decimal(microseconds) / 1000:f}ms"
+        # Only a `pandas.Timedelta` has nanoseconds.
+        nanoseconds = value // timedelta(microseconds=1) * 1000 + getattr(value, "nanoseconds", 0)
+        return f"{Decimal(nanoseconds) / 10**6:f}ms"
     if isinstance(value, Fraction):
         return str(value) if value.denominator > 1 else value.numerator
     if isinstance(value, os.PathLike):
@@ -214,8 +217,9 @@ def _to_json(value: Any) -> object:
 def convert_column(frame: pd.DataFrame, path: str, values: Sequence[object]) -> None:
     """Gives the column of a varied field a type that sorts numerically, if all its `values` have one.
 
-    Numbers, ratios and percentages become numbers. Durations become ordered categories, and are also added in milliseconds
-    as the column `PATH_ms`.
+    Numbers, ratios and percentages become numbers. Durations become time deltas, and are also added in milliseconds
+    as the column `PATH_ms`. Faults keep their text. If they differ in only one size, that is added as `faults_ms` or,
+    unless it is a duration, as `faults_size`.
     """
     import pandas as pd
 
@@ -224,13 +228,29 @@ def convert_column(frame: pd.DataFrame, path: str, values: Sequence[object]) -> 
         frame[path] = frame[path].infer_objects()
     elif _are_distinct_numbers(values):
         frame[path] = pd.Series([_number(cell) for cell in cells], dtype="float64")
-    elif all(_milliseconds(value) is not None for value in values):
-        categories = sorted(dict.fromkeys(map(str, values)), key=lambda text: _milliseconds(text) or 0)
-        frame[path] = pd.Categorical(cells, categories=categories, ordered=True)
-        with warnings.catch_warnings():
-            # pandas warns about adding even one column to a frame with many metrics.
-            warnings.simplefilter("ignore", pd.errors.PerformanceWarning)
-            frame[f"{path}_ms"] = pd.Series([_milliseconds(cell) for cell in cells], dtype="float64")
+    elif _are_durations(values):
+        frame[path] = pd.Series([_nanoseconds(cell) for cell in cells], dtype="int64").astype(
+            "timedelta64[ns]"
+        )
+        _add_column(frame, f"{path}_ms", [_milliseconds(cell) for cell in cells])
+    elif path == "faults" and (sizes := _faults.varied_sizes([str(value) for value in values])):
+        if _are_durations(list(sizes.values())):
+            _add_column(frame, "faults_ms", [_milliseconds(sizes[cell]) for cell in cells])
+        elif _are_distinct_numbers(list(sizes.values())):
+            _add_column(frame, "faults_size", [_number(sizes[cell]) for cell in cells])
+
+
+def _add_column(frame: pd.DataFrame, name: str, numbers: list[float | None]) -> None:
+    import pandas as pd
+
+    with warnings.catch_warnings():
+        # pandas warns about adding even one column to a frame with many metrics.
+        warnings.simplefilter("ignore", pd.errors.PerformanceWarning)
+        frame[name] = pd.Series(numbers, dtype="float64")
+
+
+def _are_durations(values: Sequence[object]) -> bool:
+    return all(_nanoseconds(value) is not None for value in values)
 
 
 def _are_distinct_numbers(values: Sequence[object]) -> bool:
@@ -242,11 +262,18 @@ def _are_distinct_numbers(values: Sequence[object]) -> bool:
 def _number(value: object) -> float | None:
     try:
         text = str(value)
+        if text.endswith("ppm"):
+            return float(Fraction(text.removesuffix("ppm")) / 10**6)
         return float(Fraction(text[:-1]) / 100 if text.endswith("%") else Fraction(text))
     except (ValueError, ZeroDivisionError, OverflowError):
         return None
 
 
-def _milliseconds(value: object) -> float | None:
+def _nanoseconds(value: object) -> int | None:
     match = DURATION.fullmatch(str(value))
-    return float(Fraction(match[1]) * NANOSECONDS[match[2]] / 10**6) if match else None
+    return round(Fraction(match[1]) * NANOSECONDS[match[2]]) if match else None
+
+
+def _milliseconds(value: object) -> float | None:
+    nanoseconds = _nanoseconds(value)
+    return None if nanoseconds is None else nanoseconds / 10**6

@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING, Any
 from . import _coverage, _executable, _frames, _parameters
 from ._display import Renderable
 from ._notices import Notice, read_notices
+from ._temporary import PackedFile
 
 if TYPE_CHECKING:
     import pandas as pd
@@ -78,6 +79,18 @@ class Run(Renderable):
         # Lazy properties repeat the run. Pin its fingerprint in case the scenario file has changed.
         pinned = ["--engine", str(self.facts["engine"]), "--expect-run", self.facts["fingerprint"]]
         self._arguments = [*arguments, *pinned]
+
+    def __getstate__(self) -> dict[str, Any]:
+        # A long dict scenario is in a file that lasts only as long as this process, or as an unpickled run.
+        scenario = self._arguments[1]
+        is_temporary = "_directory" in vars(self) or _parameters.is_temporary_scenario(scenario)
+        return {**vars(self), "_directory": PackedFile.read(Path(scenario))} if is_temporary else vars(self)
+
+    def __setstate__(self, state: dict[str, Any]) -> None:
+        vars(self).update(state)
+        if packed := state.get("_directory"):
+            self._directory, scenario = packed.unpack()
+            self._arguments = [self._arguments[0], str(scenario), *self._arguments[2:]]
 
     @property
     def verdict(self) -> str:

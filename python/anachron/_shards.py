@@ -4,8 +4,8 @@ Only the caller writes to the results directory. It saves each shard atomically 
 run shards whose files exist.
 
 By default, there is one shard per 50,000 seeds, from 40 to 10,000 but no more than there are seeds, and each
-worker's checker may use 1 GiB. A shard that is killed runs again, up to four times in all, but a cancelled one ends
-the sweep. A shard ends with its worker and, on Dask or on the caller's machine, with its caller.
+worker's checker may use 1 GiB. A shard that is killed runs again, up to four times in all, but a cancelled one or a
+broken executor ends the sweep. A shard ends with its worker and, on Dask or on the caller's machine, with its caller.
 
 A Dask client sends the input files once. A delay file in `set` or `vary` is sent only if its path is relative. An
 executor needs only `submit(function, *arguments)`, so for Ray that method can return
@@ -18,6 +18,7 @@ import os
 import zlib
 from collections import Counter
 from collections.abc import Callable, Sequence
+from concurrent.futures import BrokenExecutor
 from dataclasses import dataclass
 from functools import partial
 from pathlib import Path
@@ -147,7 +148,7 @@ class ShardedSweep:
                     raise AnachronError(f"shard {shard} of {self.shards} was cancelled")
                 try:
                     results = future.result()
-                except InputError:
+                except (InputError, BrokenExecutor):
                     raise
                 except Exception as error:
                     failures[shard] += 1
@@ -159,6 +160,11 @@ class ShardedSweep:
                 else:
                     self._save(shard, zlib.decompress(results))
                     bar.advance(self._seeds(shard))
+        except BrokenExecutor as error:
+            raise AnachronError(
+                "the executor cannot run any more shards, because one of its workers has died or failed to start\n"
+                "hint: repeat the call with a new executor; with `directory=`, it keeps the finished shards"
+            ) from error
         finally:
             # Waiting shards come first, so that none takes the place of a running one.
             for _, future in reversed(running.values()):

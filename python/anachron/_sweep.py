@@ -19,7 +19,7 @@ from ._errors import InputError
 from ._notices import Notice, read_notices
 from ._plot import Plot
 from ._progress import Progress
-from ._temporary import Directory
+from ._temporary import Directory, PackedFile
 
 if TYPE_CHECKING:
     import pandas as pd
@@ -76,7 +76,8 @@ def sweep(
 
     With an `executor`, such as a Dask client or one from `concurrent.futures`, the sweep is split into `shards`.
     Workers need the same build of this package, but no shared disk. Each uses one thread and at most `memory` for
-    checking. A shard that is killed runs again. The results are byte-identical to those of a single process.
+    checking. A shard that is killed runs again, unless the executor is then unusable, as a `ProcessPoolExecutor` is
+    once a worker has died. That raises `AnachronError`. The results are byte-identical to those of a single process.
     """
     if not hasattr(seeds, "__index__") and not isinstance(seeds, range):
         raise InputError(
@@ -237,6 +238,8 @@ class Sweep(Renderable):
 
     A sweep is true exactly if `anachron sweep` exits with 0, so `assert sweep(...)` works. One that is opened from a
     file is true exactly if `anachron merge` exits with 0 for it, which requires it to be finished.
+
+    A pickled sweep carries its results. If its file is gone or has changed when it is loaded, `file` is a temporary copy.
     """
 
     def __init__(
@@ -252,6 +255,24 @@ class Sweep(Renderable):
         self._directory = directory
         self._constants = dict(_constants or {})
         self._exit_code = _exit_code
+
+    def __getstate__(self) -> dict[str, Any]:
+        # The frames and records that are cached follow from the file, and from the snapshot if that has been taken.
+        return {
+            "packed": PackedFile.read(vars(self).get("_snapshot", self.file)),
+            "saved_at": None if self._directory else self.file.absolute(),
+            "constants": self._constants,
+            "exit_code": self._exit_code,
+        }
+
+    def __setstate__(self, state: dict[str, Any]) -> None:
+        packed: PackedFile = state["packed"]
+        if state["saved_at"] and packed.matches(state["saved_at"]):
+            self._directory, self.file = None, state["saved_at"]
+        else:
+            self._directory, self.file = packed.unpack()
+        self._constants = state["constants"]
+        self._exit_code = state["exit_code"]
 
     @cached_property
     def summary(self) -> pd.DataFrame:

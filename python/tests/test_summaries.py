@@ -143,7 +143,8 @@ def test_varied_fields_sort_numerically(scenario: Path) -> None:
     for frame in (sweep.summary, sweep.runs):
         assert frame.sort_values(drop)[drop].unique().tolist() == pytest.approx([0, 0.01, 0.2, 0.3])
         by_timeout = frame.sort_values(timeout).drop_duplicates(timeout)
-        assert by_timeout[timeout].tolist() == ["20ms", "100ms", "1s"]
+        assert by_timeout[timeout].dt.total_seconds().tolist() == [0.02, 0.1, 1]
+        assert (by_timeout[timeout] == "100ms").tolist() == [False, True, False]
         assert by_timeout[f"{timeout}_ms"].tolist() == [20, 100, 1000]
         assert frame.dtypes[[drop, "cluster.nodes", "completed"]].tolist() == ["float64", "int64", "float64"]
     with pytest.raises(an.InputError, match="not a valid value"):

@@ -160,7 +160,8 @@ impl Results {
     pub fn set_scenario_path(&mut self, path: &Path) {
         let Some(replay) = &mut self.header.replay else { return };
         if let ([scenario], Some(path)) = (&mut replay.scenario[..], path_argument(path)) {
-            *scenario = path;
+            let old = std::mem::replace(scenario, path.clone());
+            self.header.rename_scenario_in_notes(&old, &path);
         }
     }
 

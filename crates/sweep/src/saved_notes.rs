@@ -9,7 +9,7 @@
 //! The header is written before the first run. A note therefore says `when` it applies, and the totals decide whether it does.
 
 use anachron_experiment::assess::Severity;
-use anachron_loader::{Source, held_fixed, named_assumptions, quote};
+use anachron_loader::{Source, held_fixed, named_assumptions, quote, quote_path};
 use anachron_report::Style;
 use anachron_report::notice::Notice;
 use anachron_report::text::sanitize;
@@ -41,6 +41,14 @@ impl Header {
         let note = SavedNote { code, text, hint, when };
         if !self.notes.contains(&note) {
             self.notes.push(note);
+        }
+    }
+
+    /// Makes the commands that the notes suggest name the scenario's file by another path.
+    pub(super) fn rename_scenario_in_notes(&mut self, old: &str, new: &str) {
+        let [old, new] = [old, new].map(|path| format!(" {} ", quote_path(path.as_ref(), Style::default())));
+        for note in &mut self.notes {
+            note.hint = note.hint.replacen(&old, &new, 1);
         }
     }
 
