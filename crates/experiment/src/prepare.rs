@@ -137,7 +137,8 @@ impl Experiment {
         if scenario.option_checks().is_some() {
             experiment.fit_to_search(scenario, variant);
         }
-        experiment.prepare_for(variant.expect.metrics.iter().map(|bounds| &*bounds.metric));
+        let all_bounds = variant.expect.metrics.iter().chain(&variant.expect.range_metrics);
+        experiment.prepare_for(all_bounds.map(|bounds| &*bounds.metric));
         experiment.validate_bounds()?;
         Ok(experiment)
     }
@@ -154,7 +155,7 @@ impl Experiment {
 
     /// Checks that each expected bound suits a metric of this experiment.
     fn validate_bounds(&self) -> Result<(), ExperimentError> {
-        for bounds @ Bounds { metric, .. } in &self.expect.metrics {
+        for bounds @ Bounds { metric, .. } in self.expect.metrics.iter().chain(&self.expect.range_metrics) {
             if !metrics::statistic_names(self, std::slice::from_ref(metric)).contains(metric) {
                 return Err(ExperimentError::World(format!(
                     "metric `{metric}` is not available in this \

@@ -102,6 +102,8 @@ pub struct Expectation {
     pub metrics: Vec<Bounds>,
     /// The seeds to check in addition to the variant's default seed.
     pub seeds: Option<SeedRange>,
+    /// Bounds on the metrics of all the runs of `seeds` together. They do not apply without `seeds`.
+    pub range_metrics: Vec<Bounds>,
 }
 
 impl Expectation {
@@ -120,6 +122,7 @@ impl Expectation {
             available: Vec::new(),
             metrics: Vec::new(),
             seeds: None,
+            range_metrics: Vec::new(),
         }
     }
 }
@@ -276,15 +279,13 @@ impl Expectation {
 }
 
 /// A range of seeds to check an expectation against.
-#[derive(Clone, Copy, PartialEq, Eq, Debug, Deserialize)]
-#[serde(deny_unknown_fields)]
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct SeedRange {
     /// The first seed.
     pub from: u64,
     /// The exclusive end of the range. Greater than `from`.
     pub to: u64,
     /// The seeds for which the expectation must hold.
-    #[serde(default)]
     pub occurs: Occurs,
 }
 

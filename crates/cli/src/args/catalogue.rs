@@ -126,7 +126,7 @@ pub(crate) struct CatalogueArgs {
     /// Maximum number of seeds to run for each variant
     ///
     /// A variant runs the seeds in its `expect.seeds`, or 100 if it is random and expects to pass. One that is expected to
-    /// produce its result for only some of its seeds is exempt from this limit.
+    /// produce its result for only some of its seeds, or that bounds the metrics of its range, is exempt from this limit.
     #[arg(long = "max-seeds", alias = "most-seeds", value_name = "N", value_parser = parse_integer)]
     pub max_seeds: Option<u64>,
     /// Time, memory and thread limits.

@@ -8,6 +8,7 @@ mod directories;
 mod invalid;
 mod judges;
 mod random;
+mod range_bounds;
 mod saved;
 mod statements;
 

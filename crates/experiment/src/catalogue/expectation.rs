@@ -8,19 +8,14 @@ use anachron_checker::levels::{Level, LevelResults, StalenessBound, State, class
 use anachron_checker::proof::{Flaw, Verifier};
 use anachron_checker::{Budget, VerdictKind};
 use anachron_monitor::invariant_title;
-use anachron_scenario::{
-    Bounds, Completes, Expectation, ExpectedLevel, ExpectedVerdict, Occurs, Quantity, Variant,
-};
+use anachron_scenario::{Completes, Expectation, ExpectedLevel, ExpectedVerdict, Occurs, Variant};
 use anachron_strategies::mode::{Consistency, Convergence};
 use anachron_strategies::obligations::lists_invariant;
-use anachron_vocabulary::VirtualDuration;
 
 use super::{Case, Mismatch};
 use crate::assess::failures::{count_completed, silent_since};
 use crate::assess::{self, Assessment, Evidence, Finding, Kind, Problem, Requirements, Severity};
 use crate::check::Limits;
-use crate::metrics::bounds::to_number;
-use crate::metrics::{Metrics, Sums, Unit};
 use crate::{Experiment, RunResult, find_anomaly};
 
 /// The [`Mismatch::field`] of a run that has panicked, or has violated an invariant that its variant does not list.
@@ -181,15 +176,8 @@ fn compare_with_expectation(
             collector.fail("available", expected, actual);
         }
     }
-    if !expect.metrics.is_empty() {
-        let mut sums = Sums::default();
-        let names: Vec<String> = expect.metrics.iter().map(|bounds| bounds.metric.clone()).collect();
-        sums.add(&Metrics::with_groups(experiment, result, &names));
-        for bounds in &expect.metrics {
-            if let Some((expected, actual)) = out_of_bounds(bounds, &sums) {
-                collector.fail("metrics", expected, actual);
-            }
-        }
+    for (expected, actual) in super::bounds::check_run(expect, experiment, result) {
+        collector.fail("metrics", expected, actual);
     }
     if scope.recovery {
         collector.check_recovery(expect, known);
@@ -249,36 +237,6 @@ pub(super) fn check_certificate_and_levels(
         }
     }
     collector.unmet
-}
-
-/// Returns the expected and actual value of a metric as text, if it is out of bounds or has no samples.
-fn out_of_bounds(bounds: &Bounds, sums: &Sums) -> Option<(String, String)> {
-    let format_quantity = |quantity: Quantity| match quantity {
-        Quantity::Time(duration) => duration.to_string(),
-        Quantity::Millionths(_) => to_number(quantity).to_string(),
-    };
-    let Bounds { metric, min, max } = bounds;
-    let limits = [("at least", min), ("at most", max)];
-    let expected: Vec<String> = limits
-        .iter()
-        .filter_map(|(label, bound)| Some(format!("{label} {}", format_quantity((**bound)?))))
-        .collect();
-    let expected = format!("{metric} {}", expected.join(" and "));
-    let Some(statistic) =
-        sums.statistics(std::slice::from_ref(metric)).into_iter().find(|statistic| statistic.name == *metric)
-    else {
-        return Some((expected, "no samples".to_owned()));
-    };
-    let value = statistic.estimate.value;
-    #[allow(clippy::cast_possible_truncation, clippy::cast_sign_loss)] // the value is only displayed
-    let actual = if statistic.unit == Unit::Time {
-        VirtualDuration(value as u64).to_string()
-    } else {
-        value.to_string()
-    };
-    let is_within =
-        min.is_none_or(|min| value >= to_number(min)) && max.is_none_or(|max| value <= to_number(max));
-    (!is_within).then_some((expected, actual))
 }
 
 /// Checks a run's history against every consistency level.

@@ -8,6 +8,7 @@
 //!   anomaly, the levels that hold, availability, convergence and progress. For the seeds in the
 //!   variant's range (`expect.seeds`), the certificate and the levels are skipped.
 //! - A random variant that expects to pass and has no range is tested with [`SAMPLE_SIZE`] seeds.
+//! - The bounds in `expect.seeds.metrics` apply to all the runs of the range together.
 //! - A failure in `known_failures` must occur, and excuses only itself.
 //! - A run whose clients unexpectedly stop receiving responses produces a [`Warning`].
 //! - An invariant that a variant does not list fails it, unless it expects an anomaly and lists none.
@@ -15,6 +16,7 @@
 //! - An undecided result is never a pass.
 //! - The result does not depend on the number of threads.
 
+mod bounds;
 mod declare;
 mod expectation;
 mod idle;
@@ -62,7 +64,7 @@ pub struct Plan {
     /// The limits for checking one history. The memory limit is shared among all threads.
     pub limits: Limits,
     /// The maximum number of seeds to run from each range or sample, or `None` for all. It does not apply to a range in
-    /// which only one seed must produce the expected result.
+    /// which only one seed must produce the expected result, or whose metrics have bounds.
     pub most_seeds: Option<u64>,
 }
 
@@ -71,7 +73,7 @@ impl Plan {
     pub fn max_runs(self, cases: &[Case<'_>]) -> u64 {
         let seed_count = |case: &Case<'_>| {
             let stated = case.variant.expect.seeds;
-            stated.map_or(0, |range| parallel::range_end(range, self) - range.from)
+            stated.map_or(0, |range| parallel::range_end(case, range, self) - range.from)
                 + sample::further_seeds(case, self.most_seeds).len() as u64
         };
         cases.iter().fold(0, |sum: u64, case| sum.saturating_add(1).saturating_add(seed_count(case)))
@@ -79,7 +81,7 @@ impl Plan {
 }
 
 /// The result of testing one variant's expectations.
-#[derive(Clone, PartialEq, Eq, Debug, Default)]
+#[derive(Clone, PartialEq, Debug, Default)]
 pub struct Verification {
     /// The number of runs.
     pub runs: u64,
@@ -105,6 +107,8 @@ pub struct Verification {
     pub own_seed: Option<Box<Self>>,
     /// During the search for a matching seed, the first run that did not match.
     first_mismatch: Option<Mismatch>,
+    /// The metrics of the range so far, if they have bounds.
+    range_totals: bounds::RangeTotals,
 }
 
 impl Verification {

@@ -9,6 +9,7 @@ use anachron_scenario::{Occurs, SeedRange};
 use anachron_sorted::SortedSet;
 use anachron_strategies::obligations::lists_invariant;
 
+use super::bounds::{RangeTotals, range_bounds};
 use super::expectation::{
     INVARIANTS_FIELD, check_certificate_and_levels, check_result, is_known, reports_invariants_as_failures,
 };
@@ -59,7 +60,7 @@ pub fn verify(
         let WorkUnit { case, ref seeds } = units[index];
         let is_settled = || first_matches[case].load(Ordering::Relaxed) < index;
         let partial = run_unit(&cases[case], seeds, limits, interrupted, on_run, &is_settled);
-        if partial.found_at.is_some() {
+        if partial.ends_search(&cases[case]) {
             first_matches[case].fetch_min(index, Ordering::Relaxed);
         }
         Some((index, partial))
@@ -67,10 +68,10 @@ pub fn verify(
 
     let mut verification = Verification::default();
     let mut consume = |(index, partial): (usize, Verification)| {
-        if verification.found_at.is_none() {
+        let case = units[index].case;
+        if !verification.ends_search(&cases[case]) {
             verification.merge(&units[index].seeds, partial);
         }
-        let case = units[index].case;
         if units.get(index + 1).is_none_or(|next| next.case != case) {
             on_result(case, &std::mem::take(&mut verification).finish(&cases[case]));
         }
@@ -84,7 +85,7 @@ fn work_units(cases: &[Case<'_>], case: usize, plan: Plan) -> Vec<WorkUnit> {
     let mut units = vec![WorkUnit { case, seeds: Seeds::Default }];
     if let Some(range) = cases[case].variant.expect.seeds {
         let mut from = range.from;
-        let end = range_end(range, plan);
+        let end = range_end(&cases[case], range, plan);
         while from < end {
             let until = from.saturating_add(BATCH_SIZE.into()).min(end);
             units.push(WorkUnit { case, seeds: Seeds::Range(from..until) });
@@ -98,12 +99,20 @@ fn work_units(cases: &[Case<'_>], case: usize, plan: Plan) -> Vec<WorkUnit> {
 }
 
 /// Returns the exclusive end of `range`, capped by [`Plan::most_seeds`]. An [`Occurs::Within`] range is not
-/// capped, because any of its seeds may be the only one that produces the expected result.
-pub(super) fn range_end(range: SeedRange, plan: Plan) -> u64 {
+/// capped, because any of its seeds may be the only one that produces the expected result. Nor is one whose
+/// metrics have bounds, which a part of it need not meet.
+pub(super) fn range_end(case: &Case<'_>, range: SeedRange, plan: Plan) -> u64 {
     match plan.most_seeds {
-        Some(max) if range.occurs != Occurs::Within => range.to.min(range.from.saturating_add(max)),
+        Some(max) if range.occurs != Occurs::Within && !is_measured(case) => {
+            range.to.min(range.from.saturating_add(max))
+        }
         _ => range.to,
     }
+}
+
+/// Returns whether a case has bounds on its whole range, so that all of those seeds must run.
+fn is_measured(case: &Case<'_>) -> bool {
+    !range_bounds(&case.variant.expect).is_empty()
 }
 
 /// Verifies a case with its default seed, on this thread.
@@ -116,7 +125,9 @@ pub(super) fn verify_until_failure(case: &Case<'_>, plan: Plan, interrupted: &At
     let mut verification = Verification::default();
     for WorkUnit { seeds, .. } in work_units(std::slice::from_ref(case), 0, plan) {
         verification.merge(&seeds, run_unit(case, &seeds, plan.limits, interrupted, &|| {}, &|| false));
-        if !verification.has_passed() || verification.found_at.is_some() {
+        if !verification.has_passed() || verification.ends_search(case) {
+            // The bounds on a range say nothing about a part of it.
+            verification.range_totals = RangeTotals::default();
             break;
         }
     }
@@ -151,6 +162,9 @@ fn run_unit(
         let coverage = std::mem::take(&mut run.observed.account);
         let failures = failure_names(&run.result.assessment);
         let unlisted = unlisted_invariants(case, &run.result.assessment);
+        if !is_default_seed && is_measured(case) {
+            partial.range_totals.merge(RangeTotals::of_run(case, &run.result));
+        }
         let (result, mut unmet) = check_result(case, run.result);
         if is_default_seed && occurs != Occurs::Never {
             unmet.extend(check_certificate_and_levels(case, &result, limits, interrupted));
@@ -190,8 +204,10 @@ fn run_unit(
                 }
             }
             (Occurs::Within, false) if unmet.is_empty() => {
-                partial.found_at = Some(seed);
-                break;
+                partial.found_at.get_or_insert(seed);
+                if partial.ends_search(case) {
+                    break;
+                }
             }
             (Occurs::Within, false) => {
                 partial.first_mismatch = partial.first_mismatch.take().or(unmet.into_iter().next());
@@ -235,6 +251,11 @@ fn forbidden_result(case: &Case<'_>, result: &RunResult) -> Mismatch {
 }
 
 impl Verification {
+    /// Returns whether a matching seed has been found, and nothing else needs the later ones.
+    fn ends_search(&self, case: &Case<'_>) -> bool {
+        self.found_at.is_some() && !is_measured(case)
+    }
+
     /// Completes the merged results of all the units of a case.
     fn finish(mut self, case: &Case<'_>) -> Self {
         if let Some(range) = case.variant.expect.seeds.filter(|range| range.occurs == Occurs::Within)
@@ -253,6 +274,10 @@ impl Verification {
                 ..mismatch
             });
         }
+        let totals = std::mem::take(&mut self.range_totals);
+        if !self.interrupted {
+            self.missed.extend(totals.mismatches(&case.variant.expect));
+        }
         anachron_sorted::by_key(&mut self.missed, |unmet| (unmet.seed, unmet.field));
         self
     }
@@ -263,6 +288,7 @@ impl Verification {
             self.own_seed = Some(Box::new(self.clone()));
         }
         self.runs += other.runs;
+        self.range_totals.merge(other.range_totals);
         self.coverage.merge(&other.coverage);
         for (name, runs) in other.failures {
             *self.failures.entry(name).or_default() += runs;

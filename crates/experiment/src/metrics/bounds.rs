@@ -13,6 +13,14 @@ pub(crate) fn to_number(bound: Quantity) -> f64 {
     }
 }
 
+/// Returns whether the bounds are on how often a run fails in some way, and allow for some runs but not all. One run has 0 or 1, so
+/// they can only be meant for a range of seeds.
+pub(crate) fn is_rate_of_runs(Bounds { metric, min, max }: &Bounds) -> bool {
+    const SHARES_OF_RUNS: [&str; 4] = ["broken-invariants", "diverged", "stuck", "violations"];
+    let is_fraction = |&bound: &Quantity| to_number(bound) > 0.0 && to_number(bound) < 1.0;
+    SHARES_OF_RUNS.contains(&metric.as_str()) && min.iter().chain(max).any(is_fraction)
+}
+
 /// Returns the reason why the bounds do not suit their metric, if there is one.
 pub(crate) fn problem(Bounds { metric: name, min, max }: &Bounds) -> Option<String> {
     let metric = name.rsplit(':').next()?.split('.').next()?;
@@ -29,7 +37,9 @@ pub(crate) fn problem(Bounds { metric: name, min, max }: &Bounds) -> Option<Stri
                 format!("a proportion from 0 to 1, but the bound {time} is a duration")
             }
             (Unit::Share, _) if number > 1.0 => {
-                format!("a proportion from 0 to 1, but the bound is {number}\nhint: write 5% as 0.05")
+                format!(
+                    "a proportion from 0 to 1, but the bound is {number}\nhint: write a percentage with its sign, as in \"5%\""
+                )
             }
             _ => continue,
         };

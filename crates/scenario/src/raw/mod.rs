@@ -15,7 +15,7 @@ pub(crate) use cluster::{Cluster, CustomRoundTrips, Disk, Network, RoundTrips};
 pub(crate) use keyword::{Keyword, Keywords};
 pub(crate) use latency::LatencyText;
 pub(crate) use unions::{Argument, CountOrNames, Initial, Names, NodeChoice, Scalar};
-pub(crate) use variant::{Available, Expect, OperatorAction, QuantityText, Variant};
+pub(crate) use variant::{Available, Bounds, Expect, OperatorAction, QuantityText, Variant};
 
 use std::collections::BTreeMap;
 

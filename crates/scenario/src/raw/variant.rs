@@ -9,7 +9,7 @@ use serde::de::Deserializer;
 use super::{Names, NodeChoice, Scalar};
 use crate::json::excerpt;
 use crate::quantity::{DurationText, RatioText, number_or_string};
-use crate::{Completes, ExpectedLevel, ExpectedVerdict, Fraction, Quantity, SeedRange, Strategy};
+use crate::{Completes, ExpectedLevel, ExpectedVerdict, Fraction, Occurs, Quantity, Strategy};
 
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -83,7 +83,18 @@ pub(crate) struct Expect {
     pub(crate) violates: Vec<String>,
     #[serde(default)]
     pub(crate) available: Vec<Available>,
-    pub(crate) seeds: Option<SeedRange>,
+    pub(crate) seeds: Option<Seeds>,
+    #[serde(default)]
+    pub(crate) metrics: BTreeMap<String, Bounds>,
+}
+
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct Seeds {
+    pub(crate) from: u64,
+    pub(crate) to: u64,
+    #[serde(default)]
+    pub(crate) occurs: Occurs,
     #[serde(default)]
     pub(crate) metrics: BTreeMap<String, Bounds>,
 }
@@ -95,7 +106,7 @@ pub(crate) struct Bounds {
     pub(crate) max: Option<QuantityText>,
 }
 
-/// A bound on a metric, written as a duration or a number: `"20ms"`, `"1/100"`, `"0.01"` or `"3"`.
+/// A bound on a metric, written as a duration or a number: `"20ms"`, `"5%"`, `"1/100"`, `"0.01"` or `"3"`.
 pub(crate) struct QuantityText(pub(crate) Quantity);
 
 /// Parses a number with up to six decimal places. A serialized bound may have too many digits for a [`Fraction`].
@@ -108,9 +119,18 @@ fn parse_millionths(text: &str) -> Option<u64> {
     format!("{integer}{decimals:0<6}").parse().ok()
 }
 
+/// Parses a percentage with up to four decimal places, and returns it in millionths.
+fn parse_percentage(text: &str) -> Option<u64> {
+    let number = text.strip_suffix('%')?;
+    let point = if number.contains('.') { "" } else { ".0" };
+    parse_millionths(&format!("{number}{point}"))
+        .filter(|scaled| scaled % 100 == 0)
+        .map(|scaled| scaled / 100)
+}
+
 impl<'de> Deserialize<'de> for QuantityText {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        number_or_string(deserializer, "a duration or a number such as \"20ms\", 3 or \"1/100\"")
+        number_or_string(deserializer, "a duration or a number such as \"20ms\", 3, \"5%\" or \"1/100\"")
     }
 }
 
@@ -122,14 +142,14 @@ impl FromStr for QuantityText {
             Some(Quantity::Time(duration.0))
         } else if let Ok(number) = text.parse::<Fraction>() {
             Some(Quantity::Millionths(number.millionths()))
-        } else if let Some(millionths) = parse_millionths(text) {
+        } else if let Some(millionths) = parse_millionths(text).or_else(|| parse_percentage(text)) {
             Some(Quantity::Millionths(millionths))
         } else {
             text.parse::<RatioText>().ok().filter(|ratio| ratio.0.is_zero()).map(|_| Quantity::Millionths(0))
         };
         let invalid = || {
             format!(
-                "expected a duration or a number such as \"20ms\", \"3\" or \"1/100\", found `{}`",
+                "expected a duration or a number such as \"20ms\", \"3\", \"5%\" or \"1/100\", found `{}`",
                 excerpt(text)
             )
         };

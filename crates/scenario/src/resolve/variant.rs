@@ -1,5 +1,7 @@
 //! Resolves variants, their expectations and operator actions.
 
+use std::collections::BTreeMap;
+
 use anachron_environment::OperatorAction;
 use anachron_sorted::SortedSet;
 use anachron_vocabulary::{Endpoint, NodeId, OperatorCommand, VirtualDuration, VirtualTime};
@@ -10,7 +12,7 @@ use super::names::{Names, with_paths};
 use crate::json::excerpt;
 use crate::path::Path;
 use crate::raw::{self, QuantityText};
-use crate::{Available, Bounds, Expectation, ExpectedVerdict, Variant};
+use crate::{Available, Bounds, Expectation, ExpectedVerdict, SeedRange, Variant};
 
 /// Each variant is prepared with regard to the others, so their cost is quadratic.
 const MAX_VARIANTS: usize = 1_000;
@@ -195,15 +197,12 @@ fn resolve_expectation(
     for (index, raw) in raw.available.into_iter().enumerate() {
         available.push(resolve_availability(cx, &available_path.index(index), names, duration, &raw));
     }
-    let metrics = raw.metrics.into_iter().map(|(metric, bounds)| {
-        if bounds.min.is_none() && bounds.max.is_none() {
-            cx.schema_error(&path.field("metrics").field(&metric), "expected `min`, `max` or both");
-        }
-        let [min, max] = [bounds.min, bounds.max].map(|bound| bound.map(|QuantityText(bound)| bound));
-        Bounds { metric, min, max }
-    });
-    let metrics = metrics.collect();
-    if let Some(seeds) = raw.seeds {
+    let metrics = resolve_bounds(cx, &path.field("metrics"), raw.metrics);
+    let range =
+        raw.seeds.as_ref().map(|seeds| SeedRange { from: seeds.from, to: seeds.to, occurs: seeds.occurs });
+    let range_metrics = raw.seeds.map(|seeds| seeds.metrics).unwrap_or_default();
+    let range_metrics = resolve_bounds(cx, &path.field("seeds").field("metrics"), range_metrics);
+    if let Some(seeds) = range {
         if seeds.to <= seeds.from {
             let message = format!(
                 "the seed range is empty\nhint: `to` is exclusive, so it must be greater than {}",
@@ -227,8 +226,21 @@ fn resolve_expectation(
         violates: raw.violates,
         available,
         metrics,
-        seeds: raw.seeds,
+        seeds: range,
+        range_metrics,
     }
+}
+
+fn resolve_bounds(cx: &mut Context<'_>, path: &Path, raw: BTreeMap<String, raw::Bounds>) -> Vec<Bounds> {
+    let mut all = Vec::new();
+    for (metric, bounds) in raw {
+        if bounds.min.is_none() && bounds.max.is_none() {
+            cx.schema_error(&path.field(&metric), "expected `min`, `max` or both");
+        }
+        let [min, max] = [bounds.min, bounds.max].map(|bound| bound.map(|QuantityText(bound)| bound));
+        all.push(Bounds { metric, min, max });
+    }
+    all
 }
 
 /// Resolves an availability expectation. By default it covers all clients for the entire run.

@@ -207,6 +207,9 @@ fn matches_pattern(text: &str, pattern: &str) -> bool {
         r"^([0-9]*[1-9][0-9]*(/[0-9]*[1-9][0-9]*|\.[0-9]+)?|0+\.[0-9]*[1-9][0-9]*)$" => {
             text.parse::<Fraction>().is_ok()
         }
+        r"^[0-9]+(\.[0-9]{1,4}0{0,2})?%$" => {
+            text.ends_with('%') && text.parse::<crate::raw::QuantityText>().is_ok()
+        }
         "[1-9]" => text.contains(|c| ('1'..='9').contains(&c)),
         "^[0.]*[1-9]" => text.trim_start_matches(['0', '.']).starts_with(|c: char| c.is_ascii_digit()),
         r"\S" => !text.trim().is_empty(),

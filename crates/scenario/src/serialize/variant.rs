@@ -82,7 +82,7 @@ fn expectation(expect: &Expectation, scenario: &Scenario, names: &Names<'_>) -> 
         .with_unless(expect.violates.is_empty(), "violates", expect.violates.clone())
         .with_unless(available.is_empty(), "available", available)
         .with_unless(expect.metrics.is_empty(), "metrics", metrics(&expect.metrics))
-        .with_some("seeds", expect.seeds.map(seeds))
+        .with_some("seeds", expect.seeds.map(|range| seeds(range, &expect.range_metrics)))
         .into()
 }
 
@@ -114,11 +114,16 @@ fn metrics(all: &[Bounds]) -> Json {
     Json::Object(all.iter().map(bounds).collect())
 }
 
-fn seeds(SeedRange { from, to, occurs }: SeedRange) -> Json {
+fn seeds(SeedRange { from, to, occurs }: SeedRange, bounds: &[Bounds]) -> Json {
     let word = match occurs {
         Occurs::Always => None,
         Occurs::Within => Some("within"),
         Occurs::Never => Some("never"),
     };
-    Object::default().with("from", from).with("to", to).with_some("occurs", word).into()
+    Object::default()
+        .with("from", from)
+        .with("to", to)
+        .with_some("occurs", word)
+        .with_unless(bounds.is_empty(), "metrics", metrics(bounds))
+        .into()
 }

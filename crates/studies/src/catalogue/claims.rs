@@ -214,7 +214,9 @@ impl Evaluator<'_> {
         let sweeps =
             [(source, variant.expect.clone()), (&delayed, Expectation::new(ExpectedVerdict::Linearizable))];
         let mut runs = 0;
-        for (source, expect) in sweeps {
+        for (source, mut expect) in sweeps {
+            // These bounds are about the variant's own range.
+            expect.range_metrics.clear();
             let verification =
                 self.verify_variant(source, variant, Expectation { seeds: Some(SEEDS), ..expect }, plan)?;
             runs += verification.runs;

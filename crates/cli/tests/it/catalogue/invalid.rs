@@ -56,6 +56,11 @@ fn bounds_must_suit_their_metric() {
     for (metric, bounds, code) in [
         ("stale-reads", r#""max": 1"#, 0),
         ("stale-reads", r#""max": 0.05"#, 1),
+        ("stale-reads", r#""max": "100%""#, 0),
+        ("stale-reads", r#""max": "0.5%""#, 1),
+        ("stale-reads", r#""max": "101%""#, 2),
+        ("stale-reads", r#""max": "%""#, 2),
+        ("latency.read.ok.mean", r#""max": "5%""#, 2),
         ("stale-reads", r#""max": 5"#, 2),
         ("stale-reads", r#""max": "5ms""#, 2),
         ("stale-reads", r#""min": 1, "max": 0.5"#, 2),
