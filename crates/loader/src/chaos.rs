@@ -111,6 +111,11 @@ impl Named {
         if flags.faults.iter().any(|name| name != "all") {
             self.paths.insert("fault_plan".to_owned());
         }
+        for request in super::flags::fault_requests(&flags.faults) {
+            if request.sizes.iter().any(|size| size.is_length()) {
+                self.paths.insert(request.path() + ".lasting");
+            }
+        }
     }
 
     pub(super) fn add_change(&mut self, change: &Change) {

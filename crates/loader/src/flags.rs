@@ -1,6 +1,7 @@
 //! Builds or modifies a scenario from the few settings that command-line flags express.
 
 mod benchmark;
+mod fault_sizes;
 mod faults;
 mod strategies;
 mod timeouts;
@@ -14,6 +15,7 @@ use anachron_strategies::StrategyEntry;
 use anachron_strategies::description::Purpose;
 use anachron_strategies::mode::{Cluster, Crashes};
 use anachron_strategies::names::mode_size;
+pub(super) use faults::requests as fault_requests;
 use serde_json::{Value as Json, json};
 use strategies::Choice;
 pub use strategies::possible_modes;
@@ -74,7 +76,7 @@ pub struct Flags {
     pub clock_skew: Option<String>,
     /// The largest error in the rate of a clock, such as `30%` or `200ppm`.
     pub clock_drift: Option<String>,
-    /// The kinds of random fault, or `none`.
+    /// The kinds of random fault, or `none`. Each may have sizes, as in `partition:100ms`.
     pub faults: Vec<String>,
     /// Whether the workload is one for measuring, instead of one for finding bugs.
     pub benchmark: bool,
@@ -279,6 +281,12 @@ impl Flags {
     /// Returns whether `--strategy` accepts a name.
     pub fn is_strategy(name: &str, table: &'static [StrategyEntry]) -> bool {
         strategies::choose(table, &[name.to_owned()]).is_ok()
+    }
+
+    /// Splits a value of `--faults` into those of a sweep's rows.
+    #[doc(hidden)] // for the command line
+    pub fn fault_rows(text: &str) -> Vec<String> {
+        anachron_scenario::fault_request::split_rows(text)
     }
 
     /// Returns whether `--faults` accepts a name.

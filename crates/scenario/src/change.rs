@@ -15,7 +15,8 @@
 //! assert_eq!(change("clients.*.timeout", "2s")["clients"][0]["timeout"], "2s");
 //! ```
 //!
-//! Missing fields are created. The result is not validated; use [`Document::resolve`](crate::Document::resolve)
+//! Missing fields are created. In a fault plan, `every` and `uptime` replace each other, and a path into a distribution replaces
+//! any other distribution. The result is not validated; use [`Document::resolve`](crate::Document::resolve)
 //! for that.
 
 use std::fmt;
@@ -88,6 +89,7 @@ impl Change {
             ));
         }
         canonicalize_path(&mut segments);
+        remove_alternative(scenario, &segments);
         set(scenario, &segments, &self.value)
     }
 }
@@ -103,6 +105,20 @@ impl fmt::Display for Change {
             value => write!(f, "{}={value}", self.path),
         }
     }
+}
+
+/// Removes the field of a random fault that a change at this path replaces: the other way to state its interval, or another form of
+/// one of its times.
+fn remove_alternative(scenario: &mut Json, segments: &[&str]) {
+    let ["fault_plan", group, kind, field @ ("every" | "uptime" | "lasting"), rest @ ..] = segments else {
+        return;
+    };
+    let entry = ["fault_plan", group, kind].iter().try_fold(scenario, |parent, name| parent.get_mut(name));
+    let Some(Json::Object(entry)) = entry else { return };
+
+    let is_other_interval = |name: &str| matches!((*field, name), ("every", "uptime") | ("uptime", "every"));
+    let is_other_form = |time: &Json| rest.first().is_some_and(|form| time.get(form).is_none());
+    entry.retain(|name, time| !(is_other_interval(name) || name == field && is_other_form(time)));
 }
 
 fn set(target: &mut Json, segments: &[&str], value: &Json) -> Result<(), String> {
@@ -182,6 +198,32 @@ mod tests {
         assert!(with("fast").is_ok_and(|text| text.starts_with(r#"{"a":0,"b":2,"#)));
         let message = "unknown setting \"odd\" for `pace`\nhint: expected `slow` or `fast`";
         assert_eq!(with("odd"), Err(message.to_owned()));
+    }
+
+    #[test]
+    fn a_time_of_a_random_fault_replaces_its_alternative() {
+        let plan = |entry: &str| format!(r#"{{"fault_plan":{{"kinds":{{"crash":{{{entry}}}}}}}}}"#);
+        for (before, path, after) in [
+            (r#""every":"1s""#, "uptime", r#""uptime":"2s""#),
+            (r#""uptime":"1s""#, "every", r#""every":"2s""#),
+            (r#""every":"1s""#, "lasting", r#""every":"1s","lasting":"2s""#),
+            (r#""lasting":"1s""#, "lasting.constant", r#""lasting":{"constant":"2s"}"#),
+            (
+                r#""lasting":{"constant":"1s"}"#,
+                "lasting.exponential.mean",
+                r#""lasting":{"exponential":{"mean":"2s"}}"#,
+            ),
+            (
+                r#""every":{"uniform":{"low":"1s"}}"#,
+                "every.uniform.high",
+                r#""every":{"uniform":{"low":"1s","high":"2s"}}"#,
+            ),
+        ] {
+            assert_eq!(
+                applied(&plan(before), &format!("fault_plan.kinds.crash.{path}"), "2s"),
+                Ok(plan(after))
+            );
+        }
     }
 
     #[test]

@@ -39,6 +39,7 @@ mod cluster;
 pub mod counts;
 mod document;
 mod error;
+pub mod fault_request;
 mod json;
 pub mod migrate;
 mod model;

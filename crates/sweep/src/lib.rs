@@ -57,6 +57,7 @@ mod saved_notes;
 mod selection;
 mod tally;
 pub mod text;
+mod varied_faults;
 mod warnings;
 
 pub use anachron_experiment::check::Limits;

@@ -17,6 +17,7 @@ use serde_json::Value as Json;
 use super::fields::{self, Column, Field};
 use super::header::{Case, Header};
 use super::metrics::{self, Statistic};
+use super::varied_faults::VariedSize;
 use super::{Criterion, Entry, Row};
 
 /// One run of a sweep.
@@ -195,14 +196,20 @@ fn parameter_cells<'a>(header: &'a Header, case: &'a Case) -> impl Iterator<Item
     })
 }
 
-/// Returns a parameter's value as a number, provided that all its values are durations or all are plain numbers.
+/// Returns a parameter's value as a number, provided that all its values are durations or all are plain numbers. That of
+/// `--faults` is the one size in which its rows differ.
 pub(super) fn parameter_number(header: &Header, path: &str, value: &Json) -> Option<Number> {
-    let parse = |value: &Json| Number::parse(&unquoted(value));
+    let size = VariedSize::find(header, path);
+    let parse = |value: &Json| match size {
+        Some(size) => Number::parse(&size.value(value)?),
+        None => Number::parse(&unquoted(value.get("constant").unwrap_or(value))),
+    };
     let number = parse(value)?;
     let is_alike = |case: &Case| {
         parse(&case.parameters[path]).is_some_and(|other| other.is_duration == number.is_duration)
     };
-    header.cases.iter().all(is_alike).then_some(number)
+    // One size has the same unit in every row.
+    (size.is_some() || header.cases.iter().all(is_alike)).then_some(number)
 }
 
 /// Formats a JSON value, omitting the quotes around a string.

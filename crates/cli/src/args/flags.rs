@@ -37,12 +37,10 @@ fn parse_numbers<T: FromStr<Err = ParseIntError> + ToString>(text: &str) -> Resu
 
 /// Splits a value of `--faults` into those of its rows.
 fn parse_faults(text: &str) -> Result<Values, String> {
-    // The type of message that follows a colon may have a slash of its own.
-    let is_one_row = text.contains(':') && !text.split([',', '/']).all(Flags::is_fault);
-    let rows = if is_one_row { vec![text] } else { text.split('/').collect() };
+    let rows = Flags::fault_rows(text);
     match (1..rows.len()).find(|&index| rows[..index].contains(&rows[index])) {
         Some(index) => Err(format!("duplicate row `{}`", rows[index])),
-        None => Ok(Values(rows.into_iter().map(str::to_owned).collect())),
+        None => Ok(Values(rows)),
     }
 }
 
@@ -96,6 +94,9 @@ pub(crate) struct FlagArgs {
     /// `anachron list faults` shows the names, and `all` selects those that the strategies tolerate. The prefix `leader-` aims a
     /// fault at the leader, and `client-` at a client. In `sweep` and `campaign`, a slash separates rows, as in
     /// `--faults none/partition/crash,drops`.
+    ///
+    /// A size follows a colon. It is the fault's magnitude if it has one, as in `lossy:10%`, and otherwise its exact length, as
+    /// in `partition:100ms`. Further sizes have names, as in `slow-link:200ms:lasting=1s`.
     #[arg(long, aliases = ["fault", "nemesis"], value_name = "KINDS", value_parser = parse_faults, help_heading = HEADING)]
     faults: Vec<Values>,
     /// Use a workload for measuring, instead of one for finding bugs

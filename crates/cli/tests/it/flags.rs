@@ -2,6 +2,7 @@
 
 mod benchmark;
 mod fault_rows;
+mod fault_sizes;
 
 use anachron_strategies::built_in_strategies;
 use serde_json::Value as Json;

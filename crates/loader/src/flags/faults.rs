@@ -1,12 +1,13 @@
 //! Turns the names given to `--faults` into a fault plan.
 
-use anachron_environment::{Assumption, FAULTS, FaultType, Scope, TargetType};
+use anachron_environment::{Assumption, FAULTS, Scope, TargetType};
 use anachron_scenario::Change;
+use anachron_scenario::fault_request::{FaultRequest, FaultRequestError, MESSAGES};
 use anachron_strategies::Mode;
 use anachron_strategies::mode::{Clocks, Crashes};
 use serde_json::{Value as Json, json};
 
-use super::{change, duration_text, normalize, timeouts};
+use super::{change, duration_text, fault_sizes, normalize, timeouts};
 use crate::{Error, did_you_mean};
 
 /// The name that removes all faults.
@@ -15,91 +16,52 @@ pub(super) const NONE: &str = "none";
 /// The name of every fault that the strategies tolerate.
 pub(super) const ALL: &str = "all";
 
-/// The prefixes that aim a fault.
-const PREFIXES: [(&str, Scope); 2] = [("leader-", Scope::Leader), ("client-", Scope::Clients)];
-
-/// The parameter that follows a colon, because no value suits every strategy.
-const MESSAGES: &str = "messages";
-
 /// The factor by which the faults of [`ALL`] are rarer than named ones, so that operations still succeed.
 const RARITY_OF_ALL: u64 = 5;
-
-/// A fault that `--faults` asks for.
-#[derive(Clone, Copy)]
-struct Request<'a> {
-    fault_type: &'static FaultType,
-    scope: Scope,
-    messages: Option<&'a str>,
-}
-
-impl<'a> Request<'a> {
-    fn of(fault_type: &'static FaultType) -> Self {
-        Self { fault_type, scope: fault_type.scopes[0], messages: None }
-    }
-
-    fn parse(typed: &'a str) -> Option<Self> {
-        let (name, messages) = typed.split_once(':').map_or((typed, None), |(name, rest)| (name, Some(rest)));
-        let name = normalize(name);
-        let request = ["", "s", "es"].iter().find_map(|plural| Self::find(name.strip_suffix(plural)?))?;
-        (messages.is_none() || request.needs_messages()).then_some(Self { messages, ..request })
-    }
-
-    fn find(name: &str) -> Option<Self> {
-        let name = if name == "failover" { "leader-crash" } else { name };
-        if let Some(fault_type) = find_type(name) {
-            return Some(Self::of(fault_type));
-        }
-        let prefixed = PREFIXES.iter().find_map(|&(prefix, scope)| Some((name.strip_prefix(prefix)?, scope)));
-        let (name, scope) = prefixed.or(name.strip_suffix("-leader").map(|name| (name, Scope::Leader)))?;
-        let fault_type = find_type(name).filter(|fault_type| fault_type.scopes.contains(&scope))?;
-        Some(Self { scope, ..Self::of(fault_type) })
-    }
-
-    fn needs_messages(self) -> bool {
-        self.fault_type.parameters.contains(&MESSAGES)
-    }
-
-    /// Returns the spelling without aliases.
-    fn name(self) -> String {
-        let is_aimed = self.scope != self.fault_type.scopes[0];
-        let prefix = PREFIXES
-            .iter()
-            .find(|(_, scope)| is_aimed && *scope == self.scope)
-            .map_or("", |(prefix, _)| prefix);
-        let messages = self.messages.map(|messages| format!(":{messages}")).unwrap_or_default();
-        format!("{prefix}{}{messages}", self.fault_type.name)
-    }
-}
-
-fn find_type(name: &str) -> Option<&'static FaultType> {
-    FAULTS.iter().find(|fault_type| fault_type.name == name || fault_type.aliases.contains(&name))
-}
 
 /// Resolves aliases and plurals to the names that a fault plan uses, with a prefix for those at the leader or the clients.
 pub(super) fn names(typed: &[String]) -> Result<Vec<String>, Error> {
     let names: Vec<String> = typed.iter().map(|typed| resolve(typed)).collect::<Result<_, _>>()?;
-    let with_types = || names.iter().filter_map(|name| name.split_once(':'));
-    for (fault, messages) in with_types() {
-        if with_types().any(|(other, other_messages)| other == fault && other_messages != messages) {
+    let requests = requests(&names);
+    for request in &requests {
+        let fault = request.name();
+        let namesakes = || requests.iter().filter(|other| other.name() == fault);
+        if namesakes().any(|other| other.messages != request.messages) {
             return Err(Error::Flag(format!(
                 "`{fault}` can delay only one type of message\nhint: run one sweep for each type"
+            )));
+        }
+        if namesakes().any(|other| other.sizes != request.sizes) {
+            return Err(Error::Flag(format!(
+                "`{fault}` is given twice, with different sizes\nhint: in a sweep, separate them with `/` to get a row for each"
             )));
         }
     }
     Ok(names)
 }
 
+/// Returns the faults among some names, which excludes [`ALL`] and [`NONE`].
+pub(crate) fn requests(names: &[String]) -> Vec<FaultRequest<'_>> {
+    names.iter().filter_map(|name| FaultRequest::parse(name).ok()).collect()
+}
+
 fn resolve(typed: &str) -> Result<String, Error> {
     let name = normalize(typed);
-    match Request::parse(typed) {
-        Some(request) if request.needs_messages() && request.messages.is_none_or(str::is_empty) => {
+    match FaultRequest::parse(typed) {
+        Ok(request) if request.needs_messages() && request.messages.is_none_or(str::is_empty) => {
             Err(Error::Flag(format!(
                 "the fault `{name}` needs a type of message\nhint: for example, `slow-messages:AppendEntries` for Raft"
             )))
         }
-        Some(request) => Ok(request.name()),
-        None if name == NONE || name == ALL => Ok(name),
-        None => {
+        Ok(request) => fault_sizes::validate(&request).map(|()| request.to_string()),
+        Err(FaultRequestError::UnknownSize { typed: size, known }) => {
+            Err(fault_sizes::unknown(typed, size, &known))
+        }
+        Err(FaultRequestError::RepeatedSize(size)) => Err(fault_sizes::repeated(typed, size)),
+        Err(FaultRequestError::UnknownFault(_)) if name == NONE || name == ALL => Ok(name),
+        Err(FaultRequestError::UnknownFault(fault)) => {
+            // Neither `all` nor `none` has a size.
+            let name = if [ALL, NONE].contains(&fault) { name } else { normalize(fault) };
             let known: Vec<&str> =
                 FAULTS.iter().map(|fault_type| fault_type.name).chain([ALL, NONE]).collect();
             Err(Error::Flag(format!(
@@ -131,8 +93,8 @@ impl Target {
     pub(super) fn changes(&self, names: &[String]) -> Vec<Change> {
         let mut changes =
             if names.iter().any(|name| name == ALL) { self.all_tolerated(names) } else { Vec::new() };
-        for request in names.iter().filter_map(|name| Request::parse(name)) {
-            changes.push(self.entry(request, 1));
+        for request in requests(names) {
+            changes.push(self.entry(&request, 1));
             // By default a majority stays up, which would rule these crashes out.
             if request.fault_type.targets == TargetType::Cluster || self.nodes < 3 {
                 changes.push(change("fault_plan.max_down", self.nodes));
@@ -143,11 +105,12 @@ impl Target {
 
     fn all_tolerated(&self, named: &[String]) -> Vec<Change> {
         let mut changes = Vec::new();
-        for request in FAULTS.iter().map(Request::of).filter(|request| !request.needs_messages()) {
+        for request in FAULTS.iter().map(FaultRequest::of).filter(|request| !request.needs_messages()) {
             if !request.fault_type.violates.is_some_and(|assumption| self.assumes(assumption)) {
-                changes.push(self.entry(request, RARITY_OF_ALL));
+                changes.push(self.entry(&request, RARITY_OF_ALL));
                 let reason = "`--faults all` includes the faults that a strategy is immune to.";
-                if request.scope == Scope::Any && !named.contains(&request.name()) {
+                let is_named = requests(named).iter().any(|other| other.name() == request.name());
+                if request.scope == Scope::Any && !is_named {
                     changes.push(change(&format!("allow_idle.{}", request.fault_type.name), reason));
                 }
             }
@@ -171,7 +134,8 @@ impl Target {
         }
     }
 
-    fn entry(&self, Request { fault_type, scope, messages }: Request<'_>, rarity: u64) -> Change {
+    fn entry(&self, request: &FaultRequest<'_>, rarity: u64) -> Change {
+        let FaultRequest { fault_type, messages, .. } = *request;
         // Unless the run is short, most faults outlast an election timeout.
         let every = (self.duration / 2).min(self.time_scale.saturating_mul(1_000_000));
         let mut fields = json!({});
@@ -187,6 +151,7 @@ impl Target {
         if !fault_type.is_instantaneous {
             fields["lasting"] = duration_text(every * 2 / 5).into();
         }
-        change(&format!("fault_plan.{}.{}", scope.field(), fault_type.name), fields)
+        fault_sizes::apply(&request.sizes, &mut fields);
+        change(&request.path(), fields)
     }
 }

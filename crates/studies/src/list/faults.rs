@@ -3,6 +3,7 @@
 use anachron_environment::{FAULTS, FaultType, TargetType};
 use anachron_report::text::paragraph;
 use anachron_report::{Style, jsonl};
+use anachron_scenario::fault_request::size_names;
 use serde_json::json;
 
 use crate::Render;
@@ -39,6 +40,7 @@ impl Render for Faults {
             for (heading, items) in [
                 ("targets:   ", &[targets(fault)][..]),
                 ("parameters:", fault.parameters),
+                ("sizes:     ", &size_names(fault)),
                 ("fault_plan:", &plan_groups(fault)),
             ] {
                 if !items.is_empty() {
@@ -53,7 +55,7 @@ impl Render for Faults {
         let record = |fault: &FaultType| {
             let fields = json!({
                 "name": fault.name, "summary": fault.meaning, "targets": targets(fault), "parameters": fault.parameters,
-                "plan_groups": plan_groups(fault), "aliases": fault.aliases,
+                "plan_groups": plan_groups(fault), "aliases": fault.aliases, "sizes": size_names(fault),
             });
             jsonl::line("fault-type", fields)
         };

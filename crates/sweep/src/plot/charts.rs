@@ -1,8 +1,10 @@
 //! Builds the chart of one statistic from the rows of one panel.
 
+use anachron_report::Style;
 use anachron_report::plot::{
     Axes, Axis, Chart, Curve, Dot, Measured, Panel, PanelSettings, Steps, tick_label,
 };
+use anachron_report::text::sanitize;
 
 use super::roles::Dimension;
 use super::style::{CUMULATIVE_SHARE, names_metric, names_parameter};
@@ -10,6 +12,7 @@ use super::{Plotter, RowValues, group_by};
 use crate::header::Case;
 use crate::metrics::{Unit, display_unit};
 use crate::records::parameter_number;
+use crate::varied_faults::VariedSize;
 
 impl Plotter<'_> {
     /// Plots a statistic as the roles require.
@@ -70,7 +73,7 @@ impl Plotter<'_> {
         let ticks = positions.iter().map(|case| self.tick(axis, case)).collect();
         let has_durations = matches!(axis, Dimension::Field(path) if
             parameter_number(self.header, path, &positions[0].parameters[path]).is_some_and(|number| number.is_duration));
-        let over = self.style.dimension_label(axis) + if has_durations { " (ms)" } else { "" };
+        let over = self.style.dimension_label(self.header, axis) + if has_durations { " (ms)" } else { "" };
         Chart::Curves { over, ticks, curves: curves.collect() }
     }
 
@@ -79,6 +82,11 @@ impl Plotter<'_> {
         let label = self.style.value_label(axis, case);
         let Dimension::Field(path) = axis else { return (label, None) };
         let value = &case.parameters[path];
+        // The name of the axis has the fault.
+        let size = VariedSize::find(self.header, path)
+            .filter(|_| self.style.find_value_label(path, value).is_none());
+        let label =
+            size.and_then(|size| size.value(value)).map_or(label, |size| sanitize(&size, Style::default()));
         match parameter_number(self.header, path, value) {
             // The name of the axis has the unit.
             Some(time) if time.is_duration && self.style.find_value_label(path, value).is_none() => {
@@ -103,7 +111,7 @@ impl Plotter<'_> {
             (self.style.value_label(vertical, case), cells.map(|cell| cell.map(|(value, _)| value)).collect())
         });
         Chart::Heat {
-            over: [across, vertical].map(|dimension| self.style.dimension_label(dimension)),
+            over: [across, vertical].map(|dimension| self.style.dimension_label(self.header, dimension)),
             columns: columns.iter().map(|case| self.style.value_label(across, case)).collect(),
             rows: lines.collect(),
         }

@@ -2,7 +2,9 @@
 
 use anachron_experiment::metrics::distribution_name;
 
+use crate::header::Header;
 use crate::text::capitalize;
+use crate::varied_faults::{VariedSize, is_mean};
 
 /// The segments of a path that only say where a file keeps a field.
 const CONTAINERS: [&str; 7] = ["cluster", "variants", "strategy", "options", "workload", "kinds", "*"];
@@ -57,6 +59,15 @@ pub(super) fn count_unit(name: &str) -> &'static str {
 pub(super) fn field(path: &str) -> String {
     let segments: Vec<&str> = path.split('.').filter(|segment| !CONTAINERS.contains(segment)).collect();
     capitalize(&words(&if segments.is_empty() { path.to_owned() } else { segments.join(" ") }))
+}
+
+/// Like [`field`], but names the size in which faults differ, and says if a time is a mean.
+pub(super) fn varied_field(header: &Header, path: &str) -> String {
+    match VariedSize::find(header, path).and_then(|size| size.name(&header.cases[0].parameters[path])) {
+        Some(size) => capitalize(&size),
+        None if is_mean(header, path) => field(path) + ", mean",
+        None => field(path),
+    }
 }
 
 pub(super) fn words(name: &str) -> String {

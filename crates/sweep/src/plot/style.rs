@@ -252,12 +252,15 @@ impl PlotStyle {
     }
 
     /// Returns the name of an axis. The names of variants need no explanation.
-    pub(super) fn dimension_label(&self, dimension: Dimension<'_>) -> String {
+    pub(super) fn dimension_label(&self, header: &Header, dimension: Dimension<'_>) -> String {
         match dimension {
             Dimension::Variant => {
                 VARIANT_NAMES.iter().find_map(|name| self.find_label(name)).unwrap_or_default().to_owned()
             }
-            Dimension::Field(path) => self.parameter_label(path),
+            Dimension::Field(path) if self.labels.iter().any(|(key, _)| names_parameter(key, path)) => {
+                self.parameter_label(path)
+            }
+            Dimension::Field(path) => names::varied_field(header, path),
         }
     }
 

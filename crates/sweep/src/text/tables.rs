@@ -12,8 +12,10 @@ use crate::{Results, Row, Summary};
 pub(super) fn key_columns(results: &Results, first_heading: &str) -> Vec<Vec<String>> {
     let mut lines = vec![vec![first_heading.to_owned()]];
     let header = &results.header;
-    lines[0]
-        .extend(header.parameters().map(|path| sanitize(header.cases[0].short_path(path), Style::default())));
+    for path in header.parameters() {
+        let prefix = if crate::varied_faults::is_mean(header, path) { "mean " } else { "" };
+        lines[0].push(prefix.to_owned() + &sanitize(header.cases[0].short_path(path), Style::default()));
+    }
     for case in &header.cases {
         let variant = Case { extra_nodes: case.extra_nodes, ..Case::new(&case.variant) }.label();
         let values = case.parameters.values().map(|value| sanitize(&unquoted(value), Style::default()));

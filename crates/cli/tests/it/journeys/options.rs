@@ -53,6 +53,8 @@ pub(super) const SAMPLES: &[(&str, &[&str])] = &[
             "--faults partition",
             "--faults crash-all",
             "--faults partition/crash,drops",
+            "--faults pause:200ms,lossy:10%:mean_lasting=100ms",
+            "--faults partition:50ms/partition:300ms",
         ],
     ),
     ("benchmark", &["--benchmark"]),
