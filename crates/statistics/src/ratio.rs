@@ -36,7 +36,7 @@ impl Rate {
 }
 
 /// Returns the proportion `hits / trials` with its 95% Wilson interval. With no trials, the interval is 0 to
-/// 1. For one to three hits or misses, the interval is the modified one of Brown, Cai and DasGupta (2001, section 4.1.1).
+/// 1. For one to three hits or misses, the interval is widened by the method of Brown, Cai and DasGupta (2001).
 ///
 /// # Panics
 /// Panics if there are more hits than trials.
