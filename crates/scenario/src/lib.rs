@@ -40,6 +40,7 @@ pub mod counts;
 mod document;
 mod error;
 mod flags;
+pub mod fault_request;
 mod json;
 pub mod migrate;
 mod model;

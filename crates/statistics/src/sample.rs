@@ -15,7 +15,6 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 
 use crate::bucket::{Bucket, Precision};
-use crate::ratio::score_interval;
 use crate::{Estimate, Ratio, Z, t_quantile, to_f64};
 
 /// A histogram of the values from many runs.
@@ -142,7 +141,9 @@ impl Sample {
             self.buckets.len() > 1 || self.buckets[&index].extremes.is_some_and(|(min, max)| min < max);
         let interval = (self.mean.runs > 1 && varies).then(|| {
             let effective_size = self.effective_sample_size(cumulative);
-            let (low, high) = score_interval(q, effective_size);
+            // The number of values below the true quantile is binomial. Half a value is the correction for continuity.
+            let margin = Z * (q * (1.0 - q) / effective_size).sqrt() + 0.5 / effective_size;
+            let (low, high) = (q - margin, q + margin);
             let is_bounded = |tail: f64| tail * effective_size >= MIN_TAIL_COUNT;
             let extremes = |q| {
                 let index = self.quantile_bucket(q).map_or(index, |(index, _)| index);
@@ -162,10 +163,13 @@ impl Sample {
     pub fn has_few_tail_bursts(&self, q: f64) -> bool {
         const MIN_BURSTS: f64 = 30.0;
         const MAX_DESIGN_EFFECT: f64 = 1.5;
-        let Some((index, _)) = self.quantile_bucket(q) else { return false };
-        let effective_size = self.effective_sample_size(self.sums_up_to(index));
+        const TAIL_START: f64 = 0.9;
+        let size_at = |q| Some(self.effective_sample_size(self.sums_up_to(self.quantile_bucket(q)?.0)));
+        let Some((effective_size, tail_size)) = size_at(q).zip(size_at(TAIL_START)) else { return false };
         let bursts = ((1.0 - q) * effective_size).min(to_f64(self.mean.runs.into()));
-        q >= 0.9 && bursts < MIN_BURSTS && to_f64(self.mean.of) > MAX_DESIGN_EFFECT * effective_size
+        // The few values beyond a far quantile may happen not to show the dependence that the whole tail has.
+        let is_dependent = to_f64(self.mean.of) > MAX_DESIGN_EFFECT * effective_size.min(tail_size);
+        q >= TAIL_START && bursts < MIN_BURSTS && is_dependent
     }
 
     /// Returns the index of the bucket that contains the `q`-quantile, and an estimate of that quantile.
@@ -197,7 +201,7 @@ impl Sample {
     /// and each run counts as one value.
     fn effective_sample_size(&self, cumulative: Bucket) -> f64 {
         let (total, runs) = (to_f64(self.mean.of), to_f64(self.mean.runs.into()));
-        if self.mean.of_of == self.mean.of {
+        if self.mean.has_one_trial_per_run() {
             return total;
         }
         let proportion = to_f64(cumulative.count.into()) / total;

@@ -47,6 +47,7 @@ mod seeds;
 mod selection;
 pub mod tally;
 pub mod text;
+mod varied_faults;
 mod warnings;
 
 pub use anachron_findings::Summary;

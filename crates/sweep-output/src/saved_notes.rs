@@ -37,6 +37,14 @@ pub enum When {
 }
 
 impl Header {
+    /// Makes the commands that the notes suggest name the scenario's file by another path.
+    pub(super) fn rename_scenario_in_notes(&mut self, old: &str, new: &str) {
+        let [old, new] = [old, new].map(|path| format!(" {} ", anachron_report::shell::quote_path(path.as_ref(), anachron_report::Style::default())));
+        for note in &mut self.notes {
+            note.hint = note.hint.replacen(&old, &new, 1);
+        }
+    }
+
     /// Adds a note, unless the header already has it.
     pub fn add_note(&mut self, Notice { code, text, hint, .. }: Notice, when: When) {
         let note = SavedNote { code, text, hint, when };

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use anachron_statistics::{Estimate, Pair, Ratio, Sample, Survival, event_rate};
+use anachron_statistics::{Estimate, Estimator, Pair, Ratio, Sample, Survival, event_rate};
 use serde::{Deserialize, Serialize};
 
 use super::{MetricValue, Metrics, distribution_name, matches_prefix};
@@ -114,14 +114,13 @@ impl Sum {
         }
     }
 
-    /// Returns the totals behind the proportion, ratio or mean, and the function that estimates it.
-    fn ratio(&self) -> (&Ratio, fn(&Ratio) -> Option<Estimate>) {
+    /// Returns the totals behind the proportion, ratio or mean, and its estimator.
+    fn ratio(&self) -> (&Ratio, Estimator) {
         match self {
-            Self::Share(sum) => (sum, Ratio::proportion),
-            Self::Ratio(sum) => (sum, Ratio::ratio),
-            Self::Times(sum) | Self::Counts(sum) => (&sum.mean, Ratio::ratio),
-            Self::TimeToEvent(Survival { exposure: sum, .. }) | Self::HourlyRate(sum) => (sum, hourly_rate),
-            Self::Negative(sum) => (sum, |_| None),
+            Self::Share(sum) => (sum, Estimator::Proportion),
+            Self::Ratio(sum) => (sum, Estimator::Ratio),
+            Self::Times(sum) | Self::Counts(sum) => (&sum.mean, Estimator::Ratio),
+            Self::TimeToEvent(Survival { exposure: sum, .. }) | Self::HourlyRate(sum) | Self::Negative(sum) => (sum, Estimator::Ratio),
         }
     }
 
@@ -135,15 +134,19 @@ impl Sum {
                 return sample.max().map(|value| Estimate { value, interval: None });
             }
         }
-        if let Self::TimeToEvent(survival) = self {
-            return match split_percentile(statistic) {
+        match self {
+            Self::TimeToEvent(survival) => match split_percentile(statistic) {
                 Some((_, quantile)) => survival.quantile(quantile),
                 None if statistic.strip_suffix(".mean").is_some() => survival.mean(),
                 None => survival.max().map(|value| Estimate { value, interval: None }),
-            };
+            },
+            Self::HourlyRate(exposure) => hourly_rate(exposure),
+            Self::Negative(_) => None,
+            _ => {
+                let (ratio, estimator) = self.ratio();
+                estimator.estimate(ratio)
+            }
         }
-        let (ratio, estimate) = self.ratio();
-        estimate(ratio)
     }
 
     fn unit(&self) -> Unit {
@@ -158,9 +161,9 @@ impl Sum {
         matches!(self, Self::Times(_) | Self::Counts(_) | Self::TimeToEvent(_))
     }
 
-    /// Returns whether it estimates how rare an event is. The sums of a [`Pair`] do not suit such estimates.
-    fn is_of_events(&self) -> bool {
-        matches!(self, Self::TimeToEvent(_) | Self::HourlyRate(_))
+    /// Returns whether the sums of a [`Pair`] suit its estimate. They do not suit the rate of a rare event.
+    fn can_be_paired(&self) -> bool {
+        !matches!(self, Self::TimeToEvent(_) | Self::HourlyRate(_) | Self::Negative(_))
     }
 }
 
@@ -288,12 +291,12 @@ impl Sums {
     /// Estimates a statistic minus the same statistic of `other`, without pairing the runs by seed.
     pub fn unpaired_difference(&self, statistic: &str, other: &Self) -> Option<Estimate> {
         let name = distribution_name(statistic).unwrap_or(statistic);
-        if name != statistic || self.0.get(name)?.is_of_events() {
+        if name != statistic || !self.0.get(name)?.can_be_paired() || !other.0.get(name)?.can_be_paired() {
             let estimate = |sums: &Self| sums.0.get(name)?.estimate(statistic);
             return Some(estimate(self)?.minus(estimate(other)?, 0.0));
         }
-        let (left, estimate) = self.0.get(statistic)?.ratio();
-        Pair::unpaired_difference(left, other.0.get(statistic)?.ratio().0, estimate)
+        let (left, estimator) = self.0.get(statistic)?.ratio();
+        Pair::unpaired_difference(left, other.0.get(statistic)?.ratio().0, estimator)
     }
 
     pub(super) fn ratios(&self) -> impl Iterator<Item = (&str, &Ratio)> {
@@ -333,12 +336,12 @@ impl Pairs {
             return self.0.get(name).and_then(|_| left.unpaired_difference(statistic, right));
         }
         let name = statistic.strip_suffix(".mean").unwrap_or(statistic);
-        if left.0.get(name)?.is_of_events() {
+        if !left.0.get(name)?.can_be_paired() || !right.0.get(name)?.can_be_paired() {
             return left.unpaired_difference(statistic, right);
         }
-        let other = right.0.get(name).filter(|sum| !matches!(sum, Sum::Negative(_)))?;
-        let ((left, estimate), (right, _)) = (left.0.get(name)?.ratio(), other.ratio());
-        self.0.get(name)?.difference(left, right, estimate)
+        let other = right.0.get(name)?;
+        let ((left, estimator), (right, _)) = (left.0.get(name)?.ratio(), other.ratio());
+        self.0.get(name)?.difference(left, right, estimator)
     }
 }
 
