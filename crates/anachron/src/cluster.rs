@@ -4,12 +4,12 @@
 //! use std::sync::atomic::AtomicBool;
 //!
 //! use anachron::cluster::{Cluster, RunOptions};
-//! use anachron::runs::Status;
+//! use anachron::runs::Severity;
 //!
 //! let mut cluster = Cluster::load("examples/clusters/etcd/cluster.toml")?;
 //! cluster.set_variable("READS", "serializable")?;
 //! let run = cluster.run(17, &RunOptions::default(), &AtomicBool::new(false))?;
-//! assert_eq!(run.status(), Status::Violation); // a stale read, which seed 17 reproduces
+//! assert_eq!(run.status(), Severity::Violation); // a stale read, which seed 17 reproduces
 //! # Ok::<(), anachron::cluster::Error>(())
 //! ```
 //!

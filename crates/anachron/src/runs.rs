@@ -3,18 +3,18 @@
 //! ```
 //! use std::sync::atomic::AtomicBool;
 //!
-//! use anachron::runs::{Runner, Status};
+//! use anachron::runs::{Runner, Severity};
 //! use anachron::scenarios::Source;
 //!
 //! let source = Source::load("lost-acked-write-on-failover")?;
 //! let interrupt = AtomicBool::new(false);
 //!
 //! let report = Runner::new(&source, source.variant(None)?)?.run(&interrupt)?;
-//! assert_eq!(report.status(), Status::Violation);
+//! assert_eq!(report.status(), Severity::Violation);
 //! assert!(report.to_string().starts_with("✗ NOT LINEARIZABLE: stale read"));
 //!
 //! let fixed = Runner::new(&source, source.variant(Some("raft"))?)?.run(&interrupt)?;
-//! assert_eq!(fixed.status(), Status::Pass);
+//! assert_eq!(fixed.status(), Severity::Pass);
 //! # Ok::<(), anachron::runs::Error>(())
 //! ```
 //!
@@ -23,6 +23,6 @@
 
 pub use anachron_run::{
     Advice, Coverage, CoverageWarning, CustomMetric, Error, Fingerprint, Html, Layout, MAX_OTHER_VARIANTS,
-    Reduction, Report, Runner, ShrinkError, ShrinkOptions, Shrunk, Size, Status, failures_json,
+    Reduction, Report, Runner, Severity, ShrinkError, ShrinkOptions, Shrunk, Size, failures_json,
     invariant_title, strategy_line,
 };

@@ -31,7 +31,7 @@
 pub use anachron_sweep::{
     Axis, ComparedMode, Comparison, Context, Criterion, Error, ImageFile, Limits, Merge, MergeProblem,
     Mismatch, Options, Parameter, PlotFiles, PlotSize, PlotStyle, Recorded, RecordedModes, Results,
-    ResultsError, Row, RunIdentity, RunRecord, Shard, SmallCase, StopAt, Storage, Summary, Sweep, case_name,
+    ResultsError, Row, RunIdentity, RunInRow, Shard, SmallCase, StopAt, Storage, Summary, Sweep, case_name,
     ensure_generator, first_example, grid, is_sweep_of, open_scenario_copy, report_grid, row_source,
     small_examples, text,
 };

@@ -16,7 +16,7 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::Duration;
 
 use anachron::check::VerdictKind;
-use anachron::runs::{Runner, Status};
+use anachron::runs::{Runner, Severity};
 use anachron::scenarios::Source;
 use anachron::strategy::*;
 use anachron::sweeps;
@@ -476,7 +476,7 @@ fn a_panic_fails_a_run_whose_violation_is_expected() {
     source.strategies = &CUSTOM_STRATEGIES;
     let variant = source.variant(None).unwrap();
     let report = Runner::new(&source, variant).unwrap().run(&NEVER_INTERRUPTED).unwrap();
-    assert_eq!(report.status_expecting(VerdictKind::NotLinearizable, None), Status::Failure);
+    assert_eq!(report.status_expecting(VerdictKind::NotLinearizable, None), Severity::Failure);
     report.self_check().unwrap();
 
     let summary = sweep_summary(&source, 3);
@@ -485,7 +485,7 @@ fn a_panic_fails_a_run_whose_violation_is_expected() {
 
 #[test]
 fn a_panic_fails_a_run_outside_the_fault_model() {
-    for (bugs, status) in [(r#"["panic"]"#, Status::Failure), ("[]", Status::Pass)] {
+    for (bugs, status) in [(r#"["panic"]"#, Severity::Failure), ("[]", Severity::Pass)] {
         let text = r#"{
             "strategy": {"name": "buggy", "weakenings": BUGS}, "cluster": {"nodes": 1}, "duration": "1s",
             "clients": [{"name": "A", "operations": [{"at": "10ms", "f": "write", "arg": 1}, {"at": "90ms", "f": "write", "arg": 2}]}],

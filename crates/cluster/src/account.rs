@@ -3,7 +3,7 @@
 use anachron_environment::Fault;
 use anachron_experiment::{Coverage, Miss};
 use anachron_report::number::count;
-use anachron_run::Status;
+use anachron_run::Severity;
 use anachron_sorted::SortedSet;
 use anachron_vocabulary::{Outcome, VirtualDuration};
 
@@ -39,7 +39,7 @@ impl ClusterRun {
 
     /// Like [`account`](Self::account), but a run that has failed or was stopped need not have exercised anything.
     pub(super) fn account_for_warnings(&self) -> Coverage {
-        if matches!(self.status(), Status::Pass | Status::Empty) && self.until.is_none() {
+        if matches!(self.status(), Severity::Pass | Severity::Empty) && self.until.is_none() {
             return self.account();
         }
         // These may explain a failure.

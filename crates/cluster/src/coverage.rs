@@ -10,7 +10,7 @@ use anachron_files::display_path;
 use anachron_report::number::{count, thousands};
 use anachron_report::text::{paragraph, sanitize};
 use anachron_report::{Style, jsonl};
-use anachron_sweep::{Entry, Results, intern};
+use anachron_sweep::{Results, RunRecord, intern};
 use anachron_trace::EventKind;
 use anachron_vocabulary::Outcome;
 use serde_json::{Value as Json, json};
@@ -122,7 +122,7 @@ impl Coverage {
         }
     }
 
-    pub(super) fn add_to(self, entry: &mut Entry) {
+    pub(super) fn add_to(self, entry: &mut RunRecord) {
         entry.milestones = self
             .counts
             .keys()

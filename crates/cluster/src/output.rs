@@ -13,7 +13,7 @@ use anachron_report::number::{count, thousands};
 use anachron_report::text::{paragraph, sanitize, truncate};
 use anachron_report::verdict::footer;
 use anachron_report::{CauseLine, NodeName, ReportInput, Style, jsonl};
-use anachron_run::{Status, warning_notices};
+use anachron_run::{Severity, warning_notices};
 use anachron_run_output::notices;
 use anachron_scenario::Scenario;
 use anachron_trace::EventKind;
@@ -195,8 +195,8 @@ impl ClusterRun {
     /// Returns why a run that found no problem does not count as a pass, unless its history is simply empty.
     fn inconclusive_reason(&self) -> Option<&'static str> {
         match self.status() {
-            Status::Empty if self.has_missed_every_fault() => Some("the test ended before the first fault"),
-            Status::Empty if self.verdict() == Verdict::Pass => {
+            Severity::Empty if self.has_missed_every_fault() => Some("the test ended before the first fault"),
+            Severity::Empty if self.verdict() == Verdict::Pass => {
                 Some("no write succeeded, so the reads prove nothing")
             }
             _ => None,
@@ -212,7 +212,7 @@ impl ClusterRun {
         }
         let has_known_failure = !self.known.found.is_empty();
         if self.needs_no_history() || has_known_failure && self.verdict() == Verdict::Empty {
-            let is_pass = self.status() == Status::Pass && !has_known_failure;
+            let is_pass = self.status() == Severity::Pass && !has_known_failure;
             return if is_pass {
                 let has_succeeded = self.cluster.file.workload.is_test && self.outcome.finish.is_some();
                 let reason = if has_succeeded { "the test succeeded" } else { "no assertion failed" };
@@ -291,7 +291,7 @@ impl ClusterRun {
     /// or the faults and the lost data of any other.
     pub fn text(&self, style: Style) -> String {
         // The error of a broken test has the same logs, unless a violation takes its place.
-        let is_error = self.test_error().is_some() && self.status() != Status::Violation;
+        let is_error = self.test_error().is_some() && self.status() != Severity::Violation;
         let logs = if is_error { String::new() } else { self.finding_logs() + "\n" };
         let finding = self.finding_headline().map(|headline| {
             paragraph(if style.ascii { "X " } else { "✗ " }, &format!("FAILED: {headline}"), style)
@@ -299,7 +299,7 @@ impl ClusterRun {
                 + &logs
         });
         let mut parts = [finding.unwrap_or_default(), self.verdict_text(style)];
-        if self.status() == Status::Violation {
+        if self.status() == Severity::Violation {
             parts.reverse();
         }
         let nondeterminism = self.nondeterminism().map(|text| {
@@ -312,7 +312,7 @@ impl ClusterRun {
         });
         let mut out: String = nondeterminism.into_iter().chain(known).chain(parts).collect();
         let faults = self.injected_faults();
-        if self.status() != Status::Pass || !self.known.found.is_empty() {
+        if self.status() != Severity::Pass || !self.known.found.is_empty() {
             let sections = [faults_text(&faults, style), self.losses_text(style), self.damages_text(style)];
             for section in sections.iter().filter(|section| !section.is_empty()) {
                 let gap = if out.ends_with("\n\n") { "" } else { "\n" };
@@ -328,7 +328,7 @@ impl ClusterRun {
             format!("fingerprint {:.8}", self.fingerprint().to_string()),
         ];
         out += &footer(&details, style);
-        if self.status() == Status::Pass {
+        if self.status() == Severity::Pass {
             out = format!("{out}\n{}\n", self.coverage().text(style));
         }
         out

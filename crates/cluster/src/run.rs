@@ -13,9 +13,9 @@ use anachron_files::display_path;
 use anachron_history_check::check::{Report, Verdict};
 use anachron_history_check::cluster_support;
 use anachron_report::notice::Notice;
-use anachron_run::Status;
+use anachron_run::Severity;
 use anachron_scenario::Scenario;
-use anachron_sweep::{Entry, Repeat};
+use anachron_sweep::{Repeat, RunRecord};
 use anachron_trace::{EventKind, Fingerprint, FingerprintHasher};
 use anachron_vocabulary::{Diagnostic, NodeId, VirtualDuration, VirtualTime};
 
@@ -220,10 +220,10 @@ impl ClusterRun {
     }
 
     /// Returns the overall result. Unless the history has a violation, a failed assertion, a server that exits, a cluster that does not recover or [replay](Self::repeat), or
-    /// a [`test_error`](Self::test_error) gives [`Status::Failure`].
-    /// An otherwise passing run that attempted writes but had none acknowledged is [`Status::Empty`], as is a test that ends
+    /// a [`test_error`](Self::test_error) gives [`Severity::Failure`].
+    /// An otherwise passing run that attempted writes but had none acknowledged is [`Severity::Empty`], as is a test that ends
     /// before its first fault.
-    pub fn status(&self) -> Status {
+    pub fn status(&self) -> Severity {
         self.assess().severity()
     }
 
@@ -368,8 +368,8 @@ impl ClusterRun {
     }
 
     /// Returns the run's entry in a sweep. Only a sweep that is saved needs the hashes of every run's files.
-    fn sweep_entry(&self, seed: u64, is_saved: bool) -> Entry {
-        let mut entry = Entry::new(seed, self.fingerprint(), &self.assess());
+    fn sweep_entry(&self, seed: u64, is_saved: bool) -> RunRecord {
+        let mut entry = RunRecord::new(seed, self.fingerprint(), &self.assess());
         let counterexample = self.report.counterexample().filter(|_| !self.known.has_violation);
         entry.counterexample_size = counterexample.map_or(0, |operations| operations.len());
         entry.ending.has_progressed = entry.ending.has_progressed.or(self.finding.is_none().then_some(true));
@@ -381,7 +381,7 @@ impl ClusterRun {
         self.coverage().add_to(&mut entry);
         entry.coverage = self.account();
         // The faults of one seed may block every write, which is counted but does not end the search.
-        entry.cause.take_if(|_| self.status() == Status::Empty);
+        entry.cause.take_if(|_| self.status() == Severity::Empty);
         entry.identity =
             (entry.cause.is_some() && self.is_deterministic() != Some(false)).then(|| self.identity());
         if is_saved {
@@ -470,9 +470,9 @@ pub(super) fn sweep_entry(
     repeat: Repeat,
     is_saved: bool,
     interrupted: &AtomicBool,
-) -> Option<Entry> {
+) -> Option<RunRecord> {
     let result = result.and_then(|mut run| {
-        let has_failed = !matches!(run.status(), Status::Pass | Status::Empty);
+        let has_failed = !matches!(run.status(), Severity::Pass | Severity::Empty);
         if has_failed && repeat.after_failure || !has_failed && repeat.after_pass {
             run.repeat(None, interrupted)?;
         }
@@ -485,10 +485,10 @@ pub(super) fn sweep_entry(
 }
 
 /// Returns the entry in a sweep for a seed that could not be run.
-fn failed_entry(seed: u64, error: &Error) -> Entry {
+fn failed_entry(seed: u64, error: &Error) -> RunRecord {
     let finding = broken_test(error.to_string().lines().next().unwrap_or_default());
     let assessment = Assessment::from_iter([finding, assess::Finding::empty()]);
-    Entry::new(seed, FingerprintHasher::default().fingerprint(), &assessment)
+    RunRecord::new(seed, FingerprintHasher::default().fingerprint(), &assessment)
 }
 
 fn broken_test(problem: &str) -> assess::Finding {

@@ -13,8 +13,8 @@ pub use caveats::CONTEXT;
 pub use distortions::Distortion;
 use names::matches_prefix;
 pub use names::{
-    ANOMALY_RATE, FIRST_ANOMALY, LATENCY, OVERALL, collected_statistics, distribution_name, exact_name, is_related, split_prefix,
-    split_window, window_length,
+    ANOMALY_RATE, FIRST_ANOMALY, LATENCY, OVERALL, collected_statistics, distribution_name, exact_name,
+    is_related, split_prefix, split_window, window_length,
 };
 pub use sums::{Pairs, Statistic, Sums, Unit, selected_statistics};
 

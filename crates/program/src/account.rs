@@ -3,7 +3,7 @@
 use anachron_experiment::assess::Policy;
 use anachron_experiment::{Coverage, Miss, Request};
 use anachron_report::notice::{Notice, Shown};
-use anachron_run::{Status, warning_notices};
+use anachron_run::{Severity, warning_notices};
 use anachron_run_output::notices;
 use anachron_sim::Fault;
 use anachron_vocabulary::Outcome;
@@ -37,7 +37,7 @@ impl TestRun<'_> {
         found.extend(in_text.map(|notice| notice.shown(Shown::InResult)));
 
         // What a run has not exercised matters little once it has failed.
-        let shown = if self.status() == Status::Pass { Shown::Always } else { Shown::IfVerbose };
+        let shown = if self.status() == Severity::Pass { Shown::Always } else { Shown::IfVerbose };
         let coverage = self.exercised();
         found.extend(
             warning_notices(&coverage, &coverage.warnings(), Policy::RUN)

@@ -2,7 +2,7 @@
 
 use anachron_loader::{PROGRAM_STRATEGY, Source};
 use anachron_report::notice::Notice;
-use anachron_run::{Report, Status};
+use anachron_run::{Report, Severity};
 use anachron_scenario::{AfterTimeout, Scenario, ScriptedOperation};
 use anachron_sim::Fault;
 use anachron_vocabulary::{Endpoint, Operation};
@@ -16,7 +16,7 @@ impl Program {
         let scenario = &report.source().scenario;
         let variant = Some(report.variant()).filter(|variant| variant.strategy.name == PROGRAM_STRATEGY)?;
         match report.status() {
-            Status::Empty if !variant.strategy.options.contains_key(WARM_UP) => {
+            Severity::Empty if !variant.strategy.options.contains_key(WARM_UP) => {
                 let options =
                     self.measurements(Workload::for_model(scenario.model)?).ok()?.campaign_options();
                 let text = "the program serves no request at first, probably until it has elected a leader";
@@ -26,7 +26,7 @@ impl Program {
                     options.get(WARM_UP)?.as_str()?
                 )))
             }
-            Status::Violation => {
+            Severity::Violation => {
                 let mut updates =
                     report.run().history().records.iter().filter(|record| !record.operation.is_read());
                 let has_retry = updates.any(|record| {

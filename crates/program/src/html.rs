@@ -19,7 +19,7 @@ mod relevance;
 
 use anachron_history_check::check::Limits;
 use anachron_history_check::check::analysis::Wording;
-use anachron_run::Status;
+use anachron_run::Severity;
 use anachron_sweep::text::capitalize;
 
 use super::report::omitted_findings;
@@ -90,7 +90,7 @@ impl TestRun<'_> {
         let wording = Wording::default();
         let mut text =
             self.recorded_text(wording).map_err(io::Error::other)? + &self.statistics(wording.style);
-        if self.status() == Status::Pass {
+        if self.status() == Severity::Pass {
             text +=
                 &anachron_report::text::paragraph("Exercised: ", &self.account().summary(), wording.style);
         }

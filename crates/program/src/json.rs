@@ -4,7 +4,7 @@ use std::path::Path;
 
 use anachron_experiment::assess::Finding;
 use anachron_report::jsonl;
-use anachron_run::Status;
+use anachron_run::Severity;
 use serde_json::{Value as Json, json};
 
 use super::TestRun;
@@ -17,7 +17,7 @@ impl TestRun<'_> {
     ///
     /// Unless the run passed, this [repeats](Self::repeat) it.
     pub fn json_summary(&self, runs: u64, replay: Option<&str>, store: Option<&Path>) -> String {
-        if self.status() != Status::Pass {
+        if self.status() != Severity::Pass {
             self.repeat();
         }
         let verdict = match self.verdict {

@@ -4,7 +4,7 @@ use anachron_experiment::watch::InvariantViolation;
 use anachron_report::Style;
 use anachron_report::notice::Notice;
 use anachron_report::text::paragraph;
-use anachron_run::Status;
+use anachron_run::Severity;
 
 use super::TestRun;
 use super::invariants::Evidence;
@@ -33,7 +33,7 @@ impl TestRun<'_> {
         let diagnostics = self.shared_state.diagnostics();
         let first = |kind| diagnostics.iter().find(|report| report.kind == kind).cloned();
         first(DiagnosticKind::Uncaught)
-            .or_else(|| first(DiagnosticKind::Traceback).filter(|_| self.status() != Status::Pass))
+            .or_else(|| first(DiagnosticKind::Traceback).filter(|_| self.status() != Severity::Pass))
     }
 
     /// Returns whether a thread or a task died while its node kept running.

@@ -9,7 +9,7 @@ use anachron_history_check::check::analysis::{Evidence, Wording};
 use anachron_report::number::{count, thousands};
 use anachron_report::text::{paragraph, sanitize};
 use anachron_report::{ReportInput, Style, Window, timeline, verdict};
-use anachron_run::Status;
+use anachron_run::Severity;
 use anachron_scenario::NodeChoice;
 use anachron_sorted::SortedSet;
 use anachron_trace::Loss;
@@ -54,7 +54,7 @@ impl TestRun<'_> {
     /// # Errors
     /// Fails on an interrupt.
     pub fn text(&self, wording: Wording) -> Result<String, Error> {
-        if self.status() != Status::Pass {
+        if self.status() != Severity::Pass {
             self.repeat();
         }
         self.recorded_text(wording)
@@ -65,7 +65,7 @@ impl TestRun<'_> {
         let style = wording.style;
         let (pass, fail) = if style.ascii { ("OK", "X ") } else { ("✓", "✗ ") };
         let render = |violation| render_violation(violation, fail, style);
-        let state = self.state_violation.iter().filter(|_| self.status() != Status::Pass);
+        let state = self.state_violation.iter().filter(|_| self.status() != Severity::Pass);
         let mut causes: String = state.map(render).collect();
         causes += &self.render_exception(style);
         let mut failures: String = self.protocol_errors().map(render).collect();

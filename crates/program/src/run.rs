@@ -17,7 +17,7 @@ use anachron_history_check::check;
 use anachron_history_check::check::History;
 use anachron_history_check::check::analysis::Deadline;
 use anachron_report::number::thousands;
-use anachron_run::{Fingerprint, Status};
+use anachron_run::{Fingerprint, Severity};
 use anachron_scenario::{NodeChoice, Scenario};
 use anachron_sim::{Environment, Run};
 use anachron_vocabulary::{ClientId, VirtualTime};
@@ -329,8 +329,8 @@ impl<'a> TestRun<'a> {
     }
 
     /// Returns the overall result. A protocol error, a liveness failure or low availability is a
-    /// [`Status::Failure`], unless the history also has a violation.
-    pub fn status(&self) -> Status {
+    /// [`Severity::Failure`], unless the history also has a violation.
+    pub fn status(&self) -> Severity {
         self.assessment.severity()
     }
 

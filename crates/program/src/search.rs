@@ -9,10 +9,10 @@ use std::{env, fs};
 
 use anachron_files::sha256::sha256;
 use anachron_report::Style;
-use anachron_run::Status;
+use anachron_run::Severity;
 use anachron_sweep as sweeps;
 use anachron_sweep::{
-    Entry, FileHashes, Options, Programs, Repeatability, Results, Row, RunIdentity, StopAt, Sweep,
+    FileHashes, Options, Programs, Repeatability, Results, Row, RunIdentity, RunRecord, StopAt, Sweep,
 };
 use serde_json::{Value as Json, json};
 
@@ -108,7 +108,7 @@ impl Test {
         let (kept, error) = (Mutex::new(None::<TestRun<'a>>), OnceLock::new());
         let lock = || kept.lock().unwrap_or_else(PoisonError::into_inner);
         let rank = |run: &TestRun<'_>| match run.status() {
-            Status::Pass => (1, u64::MAX - run.seed()),
+            Severity::Pass => (1, u64::MAX - run.seed()),
             _ => (0, run.seed()),
         };
         let stops_at_failure = sweep.stop_at() == Some(StopAt::Failure);
@@ -118,7 +118,7 @@ impl Test {
                 return None;
             }
             let run = self.run(seed, interrupt).map_err(|reason| error.set(reason)).ok()?;
-            let mut entry = Entry::new(seed, run.fingerprint(), &run.assessment);
+            let mut entry = RunRecord::new(seed, run.fingerprint(), &run.assessment);
             entry.binaries.clone_from(&interpreter);
             entry.identity = (entry.cause.is_some() && !self.is_live)
                 .then(|| RunIdentity::new(scripts.get_or_init(|| self.scripts()), run.fingerprint()));

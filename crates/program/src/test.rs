@@ -10,7 +10,7 @@ use anachron_history_check::check::analysis::Wording;
 use anachron_history_check::check::{IsolationLevel, Limits};
 use anachron_loader::PROGRAM_STRATEGY;
 use anachron_report::Style;
-use anachron_run::Status;
+use anachron_run::Severity;
 use anachron_scenario::Scenario;
 use anachron_sweep::in_tests::{replay_command, replayed_generator, replayed_seed};
 use anachron_vocabulary::VirtualDuration;
@@ -359,7 +359,7 @@ impl Test {
                 self.run_with(self.fault_generator.or(named).unwrap_or(Generator::Swarm), seed, &interrupt)
             }
             (Ok(None), _) => match self.search_until_failure(seeds, &interrupt, &|| {}) {
-                Ok((run, totals)) if run.status() == Status::Pass && totals.status() != Status::Pass => {
+                Ok((run, totals)) if run.status() == Severity::Pass && totals.status() != Severity::Pass => {
                     let account = totals.account(false);
                     panic!("{}\n{}", account.headline(Style::default()), account.all_remarks())
                 }
@@ -368,7 +368,7 @@ impl Test {
             (Err(message), _) | (_, Err(message)) => panic!("{message}"),
         };
         let run = match result {
-            Ok(run) if run.status() == Status::Pass => return,
+            Ok(run) if run.status() == Severity::Pass => return,
             Ok(run) => run,
             Err(error) => panic!("{error}"),
         };

@@ -7,7 +7,7 @@ use anachron_experiment::catalogue::check_expectations;
 use anachron_history_check::check::{Limits, VerdictKind};
 use anachron_scenario::{ExpectedVerdict, Strategy, Variant};
 
-use super::{Report, Runner, Status};
+use super::{Report, Runner, Severity};
 
 /// After a run with more steps than this, which take about a tenth of a second, no other variant is tried.
 pub(super) const MAX_STEPS: u64 = 500_000;
@@ -45,7 +45,7 @@ pub(super) fn advice<'a>(report: &Report<'a>, seed: Option<u64>) -> Option<Advic
     let passes = |variant, seed| {
         run_variant(report, variant, seed).is_some_and(|other| {
             other.run.is_linearizable()
-                && other.status() == Status::Pass
+                && other.status() == Severity::Pass
                 && (!report.source().scenario.has_steps()
                     || is_answered_in(&report.scenario_run(), other.run.history()))
                 && (verdict == VerdictKind::NotLinearizable || meets_expectations(&other))
@@ -67,7 +67,7 @@ pub(super) fn strategy_to_try(report: &Report<'_>) -> Option<&'static str> {
         let variant = Variant::new(name, Strategy::named(name));
         let other = run_variant(report, &variant, variant.seed);
         other.is_some_and(|other| {
-            other.status() == Status::Pass && is_answered_in(&report.scenario_run(), other.run.history())
+            other.status() == Severity::Pass && is_answered_in(&report.scenario_run(), other.run.history())
         })
     })
 }

@@ -27,7 +27,7 @@ use super::failure::{explained_failure, leading_failure, weaker_mode, with_evide
 use super::nearby::Neighbourhood;
 use super::notes::{failover_note, is_own_scenario, notes};
 use super::promise::broken_promise;
-use super::{Layout, Report, Runner, Status, account, census};
+use super::{Layout, Report, Runner, Severity, account, census};
 use crate::simulation::Run;
 
 /// The parts of a run's analysis that have been computed so far.
@@ -109,7 +109,7 @@ fn timed_run(report: &Report<'_>, has_leading_failure: bool, layout: Layout, sty
         has_leading_failure && report.violated_invariants().next().is_none() && report.run.is_linearizable();
     let is_explained_stall = is_stall && !notes.is_empty() && failover_note(report).is_some();
 
-    let is_pass = !has_leading_failure && report.status() == Status::Pass;
+    let is_pass = !has_leading_failure && report.status() == Severity::Pass;
     TimedRun {
         nearby,
         notes,
@@ -156,7 +156,7 @@ fn script_run<'r>(report: &'r Report<'_>, script: &'r Script, style: Style) -> S
             original_steps: theirs.step_accounts(experiment, script, style),
         }
     });
-    let is_pass = report.status() == Status::Pass;
+    let is_pass = report.status() == Severity::Pass;
     ScriptRun {
         script,
         steps: step_accounts(report, script, style),

@@ -8,7 +8,7 @@ use anachron_report::notice::{Level, Notice};
 use anachron_run_output::notices;
 use anachron_scenario::Variant;
 
-use super::{Report, Status};
+use super::{Report, Severity};
 
 /// Returns whether `control` gives another run than `result` with the same seed, or `None` if it cannot run.
 pub fn differs(
@@ -26,7 +26,7 @@ pub fn differs(
 
 /// Returns the notes on what a passing run has not exercised.
 pub(super) fn coverage_notes(report: &Report<'_>) -> Vec<Notice> {
-    if report.status() != Status::Pass {
+    if report.status() != Severity::Pass {
         return Vec::new();
     }
     // The other notes are about what a search has not reached, which one run cannot be expected to.

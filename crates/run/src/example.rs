@@ -13,7 +13,7 @@ use anachron_report::number::count;
 use anachron_report::text::paragraph;
 use anachron_vocabulary::VirtualTime;
 
-use super::{Layout, Reduction, Report, Runner, ShrinkOptions, Status, analysis};
+use super::{Layout, Reduction, Report, Runner, Severity, ShrinkOptions, analysis};
 
 /// The number of simulation steps that shrinking may take for one example.
 const TOTAL_STEPS: u64 = 300_000;
@@ -47,7 +47,8 @@ pub(super) fn labelled_example(report: &Report<'_>, label: &str, style: Style) -
         return example;
     }
     let is_violation = report.run.verdict() == VerdictKind::NotLinearizable;
-    let has_failed = is_violation || report.status() == Status::Failure && !report.run.failures().is_empty();
+    let has_failed =
+        is_violation || report.status() == Severity::Failure && !report.run.failures().is_empty();
     if !has_failed
         || report.stopped_after_steps().is_some()
         || report.run.history().records.len() <= SHORT_RUN_OPERATIONS

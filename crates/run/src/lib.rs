@@ -46,7 +46,7 @@ use anachron_experiment::shrink::{Settings, Shrinker};
 pub use anachron_experiment::shrink::{ShrinkError, Shrunk, Size};
 pub use anachron_experiment::{Coverage, CoverageWarning};
 use anachron_experiment::{Ending, Experiment, RunResult};
-pub use anachron_findings::Severity as Status;
+pub use anachron_findings::Severity;
 use anachron_history_check::check::Limits;
 use anachron_history_check::check::analysis::Deadline;
 use anachron_loader as scenarios;

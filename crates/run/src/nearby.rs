@@ -23,7 +23,7 @@ use anachron_report::text::paragraph;
 use edit::{Edit, Kind};
 use search::{Found, Goal, Search};
 
-use super::{Report, Status};
+use super::{Report, Severity};
 
 /// The number of warnings for which a remedy is sought.
 const MAX_REMEDIES: usize = 3;
@@ -77,7 +77,7 @@ impl Report<'_> {
     fn search_neighbourhood(&self) -> Option<Neighbourhood> {
         let mut search = Search::new(self)?;
         let mut found = Neighbourhood::default();
-        if self.status() == Status::Empty {
+        if self.status() == Severity::Empty {
             found.first_success = search.find_remedy(&TOWARDS_SUCCESS, Goal::Success);
         }
         for warning in self.warnings().into_iter().filter(needs_remedy).take(MAX_REMEDIES) {
@@ -97,7 +97,7 @@ impl Report<'_> {
         if let Some(failure) = found
             .failure
             .as_ref()
-            .filter(|failure| failure.edit.changes.len() == 1 || self.status() == Status::Pass)
+            .filter(|failure| failure.edit.changes.len() == 1 || self.status() == Severity::Pass)
         {
             for (warning, remedy) in &mut found.remedies {
                 if search.meets(failure, Goal::Without(warning)) {
@@ -112,7 +112,7 @@ impl Report<'_> {
     pub(super) fn nearby_text(&self, counts_passes: bool, style: Style) -> String {
         let Neighbourhood { tried, failure, first_success, .. } = self.neighbourhood();
         let Some(found) = failure.as_ref().or(first_success.as_ref()) else {
-            if !counts_passes || *tried == 0 || self.status() != Status::Pass {
+            if !counts_passes || *tried == 0 || self.status() != Severity::Pass {
                 return String::new();
             }
             let sentence =

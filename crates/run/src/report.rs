@@ -26,7 +26,7 @@ use anachron_vocabulary::VirtualTime;
 
 use super::example::{self, Example};
 use super::failure::{explained_failure, leading_failure, with_evidence};
-use super::{Advice, Error, Html, Layout, Runner, Status, account, advice, analysis, html, json};
+use super::{Advice, Error, Html, Layout, Runner, account, advice, analysis, html, json};
 use crate::simulation::Run;
 
 /// A finished run with its verdict and explanation. `Display` prints it as `anachron run` does.
@@ -104,16 +104,16 @@ impl<'a> Report<'a> {
 
     /// Returns the overall result for a history that should be linearizable. A scenario of the full generator, or a shrunk
     /// failure of any campaign, needs to satisfy only the guarantee of its mode.
-    pub fn status(&self) -> Status {
+    pub fn status(&self) -> Severity {
         self.status_under(Policy::RUN)
     }
 
     /// Returns the overall result for a history that should have this verdict and, if given, this anomaly.
-    pub fn status_expecting(&self, verdict: VerdictKind, anomaly: Option<AnomalyKind>) -> Status {
+    pub fn status_expecting(&self, verdict: VerdictKind, anomaly: Option<AnomalyKind>) -> Severity {
         self.status_under(Policy::RUN.expecting(Some(Expectation { verdict, anomaly })))
     }
 
-    pub(super) fn status_under(&self, policy: Policy) -> Status {
+    pub(super) fn status_under(&self, policy: Policy) -> Severity {
         judge_run(&self.run.trial, self.anomaly(), &[&self.coverage], self.experiment().requirements, policy)
     }
 

@@ -18,8 +18,8 @@ use anachron_loader::PROGRAM_STRATEGY;
 use anachron_report::notice::Notice;
 use anachron_strategies::{Mode, StrategyEntry};
 use anachron_sweep as sweeps;
-use anachron_sweep::{Entry, ModeSettings, Results, Row, SmallCase, Sweep};
-use render::{ModeRecord, RunRecord};
+use anachron_sweep::{ModeSettings, Results, Row, RunRecord, SmallCase, Sweep};
+use render::{FindingRecord, ModeRecord};
 
 use super::{Error, Evaluator, Event, Status, StrategyMode, is_custom};
 
@@ -239,7 +239,7 @@ impl Evaluator<'_> {
         }
 
         let mut error = None;
-        let mut observer = |records: &[sweeps::RunRecord<'_>]| {
+        let mut observer = |records: &[sweeps::RunInRow<'_>]| {
             self.emit(Event::Advanced);
             for (entry, result) in records.iter().map(|record| record.entry).zip(&mut results) {
                 let Some(run) = entry.mode_run.as_deref() else { continue };
@@ -254,7 +254,12 @@ impl Evaluator<'_> {
                 if entry.cause.is_some() {
                     self.emit(Event::Failed);
                 }
-                self.emit(Event::Result(&RunRecord { mode, run, assessment, engine: generator.engine() }));
+                self.emit(Event::Result(&FindingRecord {
+                    mode,
+                    run,
+                    assessment,
+                    engine: generator.engine(),
+                }));
                 result.digest.add(run.fingerprint);
                 result.add_failure(entry, generator, self);
             }
@@ -307,7 +312,7 @@ impl ModeResult {
     }
 
     /// Keeps a run if it is the first with its cause.
-    fn add_failure(&mut self, entry: &Entry, generator: Generator, evaluator: &Evaluator<'_>) {
+    fn add_failure(&mut self, entry: &RunRecord, generator: Generator, evaluator: &Evaluator<'_>) {
         let Some((cause, run)) = Cause::of(&entry.assessment).zip(entry.mode_run.as_deref()) else { return };
         if self.failures.iter().any(|failure| failure.cause == cause) {
             return;

@@ -40,7 +40,7 @@ impl Results {
         account
     }
 
-    /// Like [`account`](Self::account), but each failure also has its causes and replay commands from the [`grid`](Self::grid).
+    /// Like [`account`](Self::account), but each failure also has its causes and replay commands from the `grid` of its report.
     pub fn detailed_account(&self, is_strict: bool, grid: &Grid) -> Account {
         let mut account = self.account(is_strict);
         // GitLab keeps only one test case of each name, and a job may run several sweeps of a scenario.

@@ -12,14 +12,14 @@ use serde_json::{Value as Json, json};
 use super::header::{Case, Header};
 use super::metrics::{self, Statistic, Unit, missing};
 use super::tally::BROKEN_GUARANTEE;
-use super::{Row, RunRecord};
+use super::{Row, RunInRow};
 
-/// The [`counts`](super::Entry::counts) of a run that have a column of their own. A chaos sweep lists all others among the states that it has reached.
+/// The [`counts`](super::RunRecord::counts) of a run that have a column of their own. A chaos sweep lists all others among the states that it has reached.
 pub(super) const COLUMN_COUNTS: &[&str] = &[BROKEN_GUARANTEE];
 
 /// Returns the fields of a record of kind `seed`.
-pub(super) fn of_run<'a>() -> Vec<Field<RunRecord<'a>>> {
-    let field = Field::<RunRecord<'a>>::new;
+pub(super) fn of_run<'a>() -> Vec<Field<RunInRow<'a>>> {
+    let field = Field::<RunInRow<'a>>::new;
     vec![
         field("variant", |run| some(run.variant())).csv(Column::First),
         field("point", |run| point(run.case()))
@@ -260,7 +260,7 @@ fn point(case: &Case) -> Option<Json> {
     unless_empty(case.parameters.clone().into())
 }
 
-fn verdict_name(run: RunRecord<'_>) -> &'static str {
+fn verdict_name(run: RunInRow<'_>) -> &'static str {
     if run.entry.ending.is_empty { "nothing-observed" } else { run.entry.verdict_kind().name() }
 }
 
@@ -278,7 +278,7 @@ fn cause_json((cause, runs, seed): (&str, u64, u64)) -> Json {
     json!({ "cause": cause, "runs": runs, "first_seed": seed })
 }
 
-fn run_metrics(run: RunRecord<'_>) -> Option<Json> {
+fn run_metrics(run: RunInRow<'_>) -> Option<Json> {
     let names = &run.header.metrics;
     (!names.is_empty()).then(|| metrics::to_json(&metrics::statistics(&run.entry.metrics, names)))
 }

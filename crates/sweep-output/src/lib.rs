@@ -1,7 +1,7 @@
 //! The results of a sweep: the record of each run, the totals of each row, their file, and their text, plots and HTML report.
 //!
 //! ```text
-//! Entry ─▶ Tally ─▶ Results ─┬▶ sweep file (JSON Lines or CSV)
+//! RunRecord ─▶ Tally ─▶ Results ─┬▶ sweep file (JSON Lines or CSV)
 //!                            └▶ notices ─▶ text, plots, HTML report
 //! ```
 //!
@@ -15,7 +15,7 @@
 //!
 //! | Topic | Location |
 //! |---|---|
-//! | What one run contributes, and the totals of a row | `entry.rs`, `tally.rs` |
+//! | What one run contributes, and the totals of a row | `run_record.rs`, `tally.rs` |
 //! | The table of the fields in JSON and CSV | `fields.rs` |
 //! | Sweep files | `file.rs`, `header.rs`, `migrate.rs` |
 //! | Notices | `account.rs` |
@@ -25,7 +25,6 @@ mod account;
 mod comparison;
 pub mod coverage_text;
 pub mod criterion;
-pub mod entry;
 mod error;
 mod fields;
 pub mod file;
@@ -41,6 +40,7 @@ mod records;
 pub mod replay;
 pub mod report;
 pub mod results;
+pub mod run_record;
 pub mod samples;
 pub mod saved_notes;
 mod seeds;
@@ -53,15 +53,15 @@ mod warnings;
 pub use anachron_findings::Summary;
 pub use comparison::{ComparedMode, Comparison};
 pub use criterion::Criterion;
-pub use entry::Entry;
 pub use error::{Error, Mismatch};
 #[doc(hidden)] // the manual's list of fields is generated from it
 pub use fields::field_meanings;
 pub use modes::{FALLBACKS, RecordedModes};
 pub use plot::{ImageFile, PlotFiles, PlotStyle};
 pub use provenance::{FileHashes, RunIdentity, is_script};
-pub use records::RunRecord;
+pub use records::RunInRow;
 pub use replay::Recorded;
 pub use results::{Results, Row};
+pub use run_record::RunRecord;
 pub use seeds::{Shard, StopAt};
 pub use tally::{SavedCase, Tally};

@@ -18,20 +18,20 @@ use super::fields::{self, Column, Field};
 use super::header::{Case, Header};
 use super::metrics::{self, Statistic};
 use super::varied_faults::VariedSize;
-use super::{Criterion, Entry, Row};
+use super::{Criterion, Row, RunRecord};
 
-/// One run of a sweep.
+/// The record of a run, together with its row of the sweep.
 #[derive(Clone, Copy, Debug)]
 #[allow(missing_docs)] // the names document the fields
-pub struct RunRecord<'a> {
+pub struct RunInRow<'a> {
     #[doc(hidden)] // only for `anachron-sweep`
     pub header: &'a Header,
     #[doc(hidden)] // only for `anachron-sweep`
     pub row: usize,
-    pub entry: &'a Entry,
+    pub entry: &'a RunRecord,
 }
 
-impl<'a> RunRecord<'a> {
+impl<'a> RunInRow<'a> {
     /// Returns the seed.
     pub fn seed(self) -> u64 {
         self.entry.seed

@@ -15,7 +15,7 @@ use super::header::{Case, Header};
 use super::metrics::{Estimate, Statistic, anomalies};
 use super::report::SeedMap;
 use super::tally::{BROKEN_GUARANTEE, EMPTY_RUN, SavedCase, Tally};
-use super::{Criterion, Entry, Error, RunIdentity, StopAt, Summary, records};
+use super::{Criterion, Error, RunIdentity, RunRecord, StopAt, Summary, records};
 
 /// The progress and running totals of a sweep.
 #[derive(Clone, PartialEq, Debug)]
@@ -83,7 +83,7 @@ impl Results {
 
     /// Adds the runs of one seed to the tallies of their `rows`.
     #[doc(hidden)] // only for `anachron-sweep`
-    pub fn add_seed(&mut self, rows: &Range<usize>, entries: &[Entry]) {
+    pub fn add_seed(&mut self, rows: &Range<usize>, entries: &[RunRecord]) {
         let Self { header, progress, baselines, .. } = self;
         for (row, entry) in rows.clone().zip(entries) {
             let tally = &mut progress.tallies[row];
@@ -244,7 +244,7 @@ impl Results {
     }
 }
 
-fn ends_sweep(entry: &Entry, header: &Header) -> bool {
+fn ends_sweep(entry: &RunRecord, header: &Header) -> bool {
     match header.stop_at {
         Some(StopAt::Violation) => entry.verdict_kind() == VerdictKind::NotLinearizable,
         Some(StopAt::Failure) => entry.severity > Severity::Empty || entry.cause.is_some(),
@@ -375,17 +375,17 @@ impl<'a> Row<'a> {
         self.tally().excused.iter().map(|(label, &runs)| (&**label, runs))
     }
 
-    /// Returns the sums of the [`counts`](super::Entry::counts) of the runs.
+    /// Returns the sums of the [`counts`](super::RunRecord::counts) of the runs.
     pub fn counts(self) -> &'a std::collections::BTreeMap<String, u64> {
         &self.tally().counts
     }
 
-    /// Returns the first seed of each of the runs' [`milestones`](super::Entry::milestones).
+    /// Returns the first seed of each of the runs' [`milestones`](super::RunRecord::milestones).
     pub fn first_seeds(self) -> &'a std::collections::BTreeMap<String, u64> {
         &self.tally().first_seeds
     }
 
-    /// Returns the sum of one of the [`counts`](super::Entry::counts) of the runs.
+    /// Returns the sum of one of the [`counts`](super::RunRecord::counts) of the runs.
     pub fn count(self, name: &str) -> u64 {
         self.tally().count(name)
     }

@@ -6,7 +6,7 @@ use anachron_trace::Fingerprint;
 use serde::{Deserialize, Serialize};
 use serde_json::Value as Json;
 
-use super::Entry;
+use super::RunRecord;
 use super::tally::Tally;
 
 /// The number of a row's first seeds of which its totals keep a [`Sample`].
@@ -22,7 +22,7 @@ impl Sample {
         Self(fingerprint.and_then(|fingerprint| u32::try_from(fingerprint.0 >> 96).ok()), has_failed)
     }
 
-    pub(super) fn of(entry: &Entry) -> Self {
+    pub(super) fn of(entry: &RunRecord) -> Self {
         let has_failed = entry.has_run_failure() || entry.verdict_kind() == VerdictKind::NotLinearizable;
         // An undecided verdict depends on the speed of the machine.
         Self::new(
@@ -101,7 +101,7 @@ impl SavedRun {
     }
 
     /// Returns whether a new run of the seed confirms this one.
-    pub fn matches(self, entry: &Entry) -> bool {
+    pub fn matches(self, entry: &RunRecord) -> bool {
         self.sample.agrees_with(Sample::of(entry)) && (!self.has_cause || entry.severity > Severity::Empty)
     }
 }

@@ -39,7 +39,12 @@ pub enum When {
 impl Header {
     /// Makes the commands that the notes suggest name the scenario's file by another path.
     pub(super) fn rename_scenario_in_notes(&mut self, old: &str, new: &str) {
-        let [old, new] = [old, new].map(|path| format!(" {} ", anachron_report::shell::quote_path(path.as_ref(), anachron_report::Style::default())));
+        let [old, new] = [old, new].map(|path| {
+            format!(
+                " {} ",
+                anachron_report::shell::quote_path(path.as_ref(), anachron_report::Style::default())
+            )
+        });
         for note in &mut self.notes {
             note.hint = note.hint.replacen(&old, &new, 1);
         }

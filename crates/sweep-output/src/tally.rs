@@ -10,10 +10,10 @@ use anachron_trace::Fingerprint;
 use serde::{Deserialize, Serialize};
 
 use super::criterion::Severities;
-use super::entry::Entry;
 use super::file::parse_cause;
 use super::header::Header;
 use super::provenance::FileHashes;
+use super::run_record::RunRecord;
 use super::samples::{SAMPLES, Sample};
 
 /// The milestone of a scenario's run in which no operation succeeded.
@@ -62,32 +62,32 @@ pub struct Tally {
     pub coverage: Coverage,
     /// The metrics paired, seed by seed, with those of the baseline row.
     pub pairs: Pairs,
-    /// The number of runs and the first seed of each [`Entry::cause`].
+    /// The number of runs and the first seed of each [`RunRecord::cause`].
     pub causes: BTreeMap<String, (u64, u64)>,
     /// The causes whose runs were undecided or empty, and have not failed.
     pub inconclusive_causes: BTreeSet<String>,
-    /// The number of runs for each of [`Entry::excused`].
+    /// The number of runs for each of [`RunRecord::excused`].
     pub excused: BTreeMap<String, u64>,
-    /// The sums of [`Entry::counts`].
+    /// The sums of [`RunRecord::counts`].
     pub counts: BTreeMap<String, u64>,
-    /// The first seed of each of [`Entry::milestones`].
+    /// The first seed of each of [`RunRecord::milestones`].
     pub first_seeds: BTreeMap<String, u64>,
-    /// The union of [`Entry::binaries`].
+    /// The union of [`RunRecord::binaries`].
     pub binaries: FileHashes,
-    /// The [`Entry::identity`] of the first seed of each cause, by cause.
+    /// The [`RunRecord::identity`] of the first seed of each cause, by cause.
     pub identities: BTreeMap<String, String>,
-    /// The [`Entry::saved`] of the first seed of each cause and milestone.
+    /// The [`RunRecord::saved`] of the first seed of each cause and milestone.
     pub saved: Vec<SavedCase>,
 }
 
 impl Tally {
-    /// Returns the sum of one of the [`Entry::counts`].
+    /// Returns the sum of one of the [`RunRecord::counts`].
     pub fn count(&self, name: &str) -> u64 {
         self.counts.get(name).copied().unwrap_or(0)
     }
 
     /// Counts the run of the next seed of a sweep.
-    pub fn add(&mut self, entry: &Entry, header: &Header) {
+    pub fn add(&mut self, entry: &RunRecord, header: &Header) {
         self.severities = self.severities.plus(Severities::of_run(entry.severity));
         // The searches of `test` and `cluster` record every run instead.
         if header.stated_criterion.is_some() {
@@ -115,8 +115,8 @@ impl Tally {
     }
 
     /// Adds a run to the totals that do not depend on a sweep's options.
-    pub fn add_totals(&mut self, entry: &Entry) {
-        let Entry { seed, cause, excused, counts, milestones, identity, saved, .. } = entry;
+    pub fn add_totals(&mut self, entry: &RunRecord) {
+        let RunRecord { seed, cause, excused, counts, milestones, identity, saved, .. } = entry;
         self.binaries.extend(&entry.binaries);
         self.metrics.add(&entry.metrics);
         self.coverage.merge(&entry.coverage);

@@ -16,8 +16,8 @@ use anachron_trace::Fingerprint;
 use super::fixed::FixedRow;
 use super::modes::{self, ModeSettings};
 use super::rows::{RunSettings, SmallCase};
-use super::simulated::{entry_of_drawn, entry_of_mode};
-use super::{Entry, Error, Row};
+use super::simulated::{record_of_drawn, record_of_mode};
+use super::{Error, Row, RunRecord};
 use crate::context::StrategyMode;
 
 /// The number of seeds that are drawn in search of a scenario in which an injected bug can act.
@@ -80,7 +80,7 @@ impl DrawnRow {
     }
 
     /// Runs and checks a seed. The verdict is about linearizability, and the cause about the configuration's own guarantees.
-    pub(super) fn run(&self, seed: u64, settings: RunSettings<'_>) -> Option<Entry> {
+    pub(super) fn run(&self, seed: u64, settings: RunSettings<'_>) -> Option<RunRecord> {
         let case = self.draw(seed)?;
         let names_faults = matches!(self.origin, Origin::Scenario { names_faults: true, .. });
         let assessor = Assessor {
@@ -94,11 +94,11 @@ impl DrawnRow {
         }
 
         let Origin::Scenario { own, named, .. } = &self.origin else {
-            let mut entry = entry_of_mode(&case, seed, &run, settings.policy);
+            let mut entry = record_of_mode(&case, seed, &run, settings.policy);
             modes::add_gaps(&mut entry, &self.runner, &case);
             return Some(entry);
         };
-        let mut entry = entry_of_drawn(seed, &run, settings.policy);
+        let mut entry = record_of_drawn(seed, &run, settings.policy);
         if let Ok(run) = run {
             named.add_to(&mut entry.coverage, &run.observed.account);
             entry.counts.extend(entry.coverage.states());

@@ -16,8 +16,8 @@ use anachron_vocabulary::VirtualDuration;
 
 use super::census::Census;
 use super::rows::{RunSettings, SmallCase};
-use super::simulated::entry_of_run;
-use super::{Entry, Limits};
+use super::simulated::record_of_run;
+use super::{Limits, RunRecord};
 
 /// One seed in this many runs again without each injected bug, to see whether the bug has changed it.
 const CONTROL_INTERVAL: u64 = 100;
@@ -49,7 +49,7 @@ impl FixedRow {
         }
     }
 
-    pub(super) fn run(&self, seed: u64, settings: RunSettings<'_>) -> Option<Entry> {
+    pub(super) fn run(&self, seed: u64, settings: RunSettings<'_>) -> Option<RunRecord> {
         let Self { source, variant, experiment, .. } = self;
         let RunSettings { policy, limits, interrupted, .. } = settings;
         let prepare = &|scenario: &_, variant: &_| source.prepare(scenario, variant);
@@ -64,7 +64,7 @@ impl FixedRow {
         let has_weaker_guarantee = run
             .requirements
             .is_some_and(|required| !required.rejects_weak_histories && !required.mode.is_linearizable());
-        let mut entry = entry_of_run(&run, policy, has_weaker_guarantee && policy.expectation.is_none());
+        let mut entry = record_of_run(&run, policy, has_weaker_guarantee && policy.expectation.is_none());
         if !run.unanswered.is_told {
             entry.counts.push((UNANSWERED, 1));
             entry

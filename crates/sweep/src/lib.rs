@@ -48,8 +48,8 @@ pub use anachron_findings::records::ANSWERED;
 pub use anachron_page::grid;
 pub use anachron_report::plot::{Axis, Size as PlotSize};
 pub use anachron_sweep_output::{
-    ComparedMode, Comparison, Criterion, Entry, Error as ResultsError, FALLBACKS, FileHashes, ImageFile,
-    Mismatch, PlotFiles, PlotStyle, Recorded, RecordedModes, Results, Row, RunIdentity, RunRecord, SavedCase,
+    ComparedMode, Comparison, Criterion, Error as ResultsError, FALLBACKS, FileHashes, ImageFile, Mismatch,
+    PlotFiles, PlotStyle, Recorded, RecordedModes, Results, Row, RunIdentity, RunInRow, RunRecord, SavedCase,
     Shard, StopAt, Summary, Tally, coverage_text, grouping, is_script, metrics, text,
 };
 pub use context::{Context, StrategyMode, is_custom};
@@ -62,5 +62,5 @@ pub use rerun::{case_name, ensure_generator, open_scenario_copy, row_source};
 pub use rows::SmallCase;
 pub use run::{Repeat, Sweep};
 pub use saved::{Programs, Repeatability};
-pub use simulated::entry_of_mode;
+pub use simulated::record_of_mode;
 pub use subjects::{is_sweep_of, report_grid};

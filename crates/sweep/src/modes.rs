@@ -3,7 +3,7 @@
 use anachron_experiment::campaign::{Case, Generator, Runner};
 use anachron_loader::MissingGenerator;
 use anachron_sweep_output::modes::{FALLBACKS, RecordedModes, warn_about_models};
-use anachron_sweep_output::{Entry, coverage_text};
+use anachron_sweep_output::{RunRecord, coverage_text};
 
 /// What the rows of a sweep of modes have in common.
 #[derive(Clone, Copy, Debug)]
@@ -32,7 +32,7 @@ impl<'a> ModeSettings<'a> {
 }
 
 /// Adds to the entry of a case what the generator could not test.
-pub(super) fn add_gaps(entry: &mut Entry, runner: &Runner<'_>, case: &Case<'_>) {
+pub(super) fn add_gaps(entry: &mut RunRecord, runner: &Runner<'_>, case: &Case<'_>) {
     entry.counts.push((FALLBACKS, runner.is_fallback(case).into()));
     let untested = runner.untested_models().into_iter().map(coverage_text::describe_untested);
     warn_about_models(&mut entry.coverage, &untested.collect::<Vec<_>>());

@@ -9,7 +9,7 @@ use anachron_strategies::StrategyEntry;
 
 use super::drawn::DrawnRow;
 use super::fixed::FixedRow;
-use super::{Entry, Limits, Sweep};
+use super::{Limits, RunRecord, Sweep};
 use crate::context::is_custom;
 
 /// The maximum number of runs for shrinking one failure.
@@ -52,7 +52,7 @@ pub struct SmallCase {
 
 impl Cases {
     /// Runs and checks a seed. Returns `None` if the sweep must end, as after an interrupt.
-    pub(super) fn run(&self, seed: u64, settings: RunSettings<'_>) -> Option<Entry> {
+    pub(super) fn run(&self, seed: u64, settings: RunSettings<'_>) -> Option<RunRecord> {
         match self {
             Self::Fixed(row) => row.run(seed, settings),
             Self::Drawn(row) => row.run(seed, settings),

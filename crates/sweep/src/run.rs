@@ -18,11 +18,11 @@ use super::drawn::DrawnRow;
 use super::fixed::FixedRow;
 use super::rows::{Cases, RunSettings};
 use super::saved::Loaded;
-use super::{Criterion, Entry, Error, Limits, Results, RunRecord, StopAt};
+use super::{Criterion, Error, Limits, Results, RunInRow, RunRecord, StopAt};
 
 /// A function that runs one seed of an input that is not a scenario, such as a cluster file. Its second argument says
 /// which runs to repeat. It returns `None` if interrupted.
-pub(crate) type Runner = Arc<dyn Fn(u64, Repeat, &AtomicBool) -> Option<Entry> + Send + Sync>;
+pub(crate) type Runner = Arc<dyn Fn(u64, Repeat, &AtomicBool) -> Option<RunRecord> + Send + Sync>;
 
 /// The results after which a seed must run a second time, to test that it is deterministic.
 #[derive(Clone, Copy)]
@@ -33,10 +33,10 @@ pub struct Repeat {
 }
 
 /// A function that runs one seed of one row. `None` ends the sweep.
-type Work<'a> = &'a (dyn Fn(usize, u64) -> Option<Entry> + Sync);
+type Work<'a> = &'a (dyn Fn(usize, u64) -> Option<RunRecord> + Sync);
 
 /// A function that receives the runs of each seed, and decides whether to go on.
-type Observer<'a> = &'a mut (dyn FnMut(&[RunRecord<'_>]) -> ControlFlow<()> + Send);
+type Observer<'a> = &'a mut (dyn FnMut(&[RunInRow<'_>]) -> ControlFlow<()> + Send);
 
 /// A sweep that has been validated and is ready to run. No file is modified until it runs.
 #[allow(missing_docs)] // the names document the fields
@@ -158,7 +158,7 @@ impl Sweep {
     pub fn run_with(
         mut self,
         interrupted: &AtomicBool,
-        mut observer: impl FnMut(&[RunRecord<'_>]) -> ControlFlow<()> + Send,
+        mut observer: impl FnMut(&[RunInRow<'_>]) -> ControlFlow<()> + Send,
     ) -> Result<Results, Error> {
         self.search(interrupted, &mut observer)
     }
@@ -218,7 +218,7 @@ impl Sweep {
     }
 
     /// Runs one seed of one row, without counting it.
-    pub fn run_seed(&self, row: usize, seed: u64, interrupted: &AtomicBool) -> Option<Entry> {
+    pub fn run_seed(&self, row: usize, seed: u64, interrupted: &AtomicBool) -> Option<RunRecord> {
         self.rows[row].run(seed, self.run_settings(interrupted))
     }
 
@@ -300,7 +300,7 @@ impl Sweep {
         time: Option<Duration>,
         interrupted: &AtomicBool,
         work: Work<'_>,
-        consume: &mut (dyn FnMut(&mut Results, &[Entry]) -> ControlFlow<()> + Send),
+        consume: &mut (dyn FnMut(&mut Results, &[RunRecord]) -> ControlFlow<()> + Send),
     ) -> bool {
         let seeds = self.remaining_seeds();
         let search = SeedSearch { seeds, rows: rows.len(), time, threads: self.limits.threads, interrupted };
@@ -343,6 +343,6 @@ impl Sweep {
     }
 }
 
-fn records_of<'a>(header: &'a Header, rows: &Range<usize>, entries: &'a [Entry]) -> Vec<RunRecord<'a>> {
-    rows.clone().zip(entries).map(|(row, entry)| RunRecord { header, row, entry }).collect()
+fn records_of<'a>(header: &'a Header, rows: &Range<usize>, entries: &'a [RunRecord]) -> Vec<RunInRow<'a>> {
+    rows.clone().zip(entries).map(|(row, entry)| RunInRow { header, row, entry }).collect()
 }

@@ -14,7 +14,7 @@ use anachron_sweep_output::file::StoredSweep;
 use anachron_sweep_output::provenance::FileHashes;
 use anachron_sweep_output::samples::SavedRun;
 
-use super::{Entry, Error, Limits, Mismatch};
+use super::{Error, Limits, Mismatch, RunRecord};
 
 /// The time after which a file of the same build is trusted, once its failures and one seed of each row have recurred.
 pub(super) const CONFIRMATION_TIME: Duration = Duration::from_millis(500);
@@ -132,7 +132,7 @@ impl Loaded {
     /// Runs the saved seeds again. Returns false if `run` gives no result, as after an interrupt.
     pub(super) fn confirm(
         &self,
-        run: &(dyn Fn(usize, u64) -> Option<Entry> + Sync),
+        run: &(dyn Fn(usize, u64) -> Option<RunRecord> + Sync),
         limits: Limits,
         interrupted: &AtomicBool,
     ) -> Result<bool, Error> {
@@ -158,7 +158,7 @@ impl Loaded {
     fn repeat(
         &self,
         saved: SavedRun,
-        run: &dyn Fn(usize, u64) -> Option<Entry>,
+        run: &dyn Fn(usize, u64) -> Option<RunRecord>,
     ) -> Option<Result<(), Mismatch>> {
         let entry = run(saved.row, saved.seed)?;
         if let Some(file) = entry.binaries.conflict(&self.binaries) {

@@ -1,20 +1,20 @@
-//! Reduces a simulated run to the entry that a sweep keeps of it.
+//! Reduces a simulated run to the record that a sweep keeps of it.
 
 use anachron_experiment::assess::AssessedRun;
 use anachron_experiment::campaign::Case;
 use anachron_findings::records::ModeRun;
 use anachron_findings::{Assessment, Cause, Finding, Kind, Policy, Severity};
-use anachron_sweep_output::entry::{Ending, Entry};
+use anachron_sweep_output::run_record::{Ending, RunRecord};
 use anachron_sweep_output::tally::{BROKEN_GUARANTEE, EMPTY_RUN, FALSE_STATEMENT, STEP_LIMIT};
 use anachron_trace::Fingerprint;
 
-/// Creates the entry of a scenario's run, whose verdict is about linearizability unless `is_about_guarantee`.
-pub(super) fn entry_of_run(run: &AssessedRun, policy: Policy, is_about_guarantee: bool) -> Entry {
+/// Creates the record of a scenario's run, whose verdict is about linearizability unless `is_about_guarantee`.
+pub(super) fn record_of_run(run: &AssessedRun, policy: Policy, is_about_guarantee: bool) -> RunRecord {
     let result = &run.result;
-    let mut entry = Entry::new(result.seed, result.run.fingerprint, &run.result.assessment);
+    let mut record = RunRecord::new(result.seed, result.run.fingerprint, &run.result.assessment);
     if !is_about_guarantee {
-        entry.verdict = result.verdict_finding(run.anomaly);
-        entry.counterexample_size = entry.verdict.as_ref().map_or(0, |verdict| verdict.operations.len());
+        record.verdict = result.verdict_finding(run.anomaly);
+        record.counterexample_size = record.verdict.as_ref().map_or(0, |verdict| verdict.operations.len());
     }
 
     let final_state = result.run.rest.as_ref();
@@ -31,70 +31,70 @@ pub(super) fn entry_of_run(run: &AssessedRun, policy: Policy, is_about_guarantee
         (FALSE_STATEMENT, has_false_statement),
     ];
     let reached = milestones.into_iter().filter(|(_, is_reached)| *is_reached);
-    Entry {
+    RunRecord {
         failures: result.failures().to_vec(),
         ending,
         severity: run.severity(policy),
         cause: None,
         counts: has_false_statement.then_some((FALSE_STATEMENT, 1)).into_iter().collect(),
         milestones: reached.map(|(name, _)| name.to_owned()).collect(),
-        ..entry
+        ..record
     }
 }
 
-/// Creates the entry of a drawn scenario's run, or of the panic that has aborted it.
-pub(super) fn entry_of_drawn(seed: u64, run: &Result<AssessedRun, Assessment>, policy: Policy) -> Entry {
-    let mut entry = match run {
-        Ok(run) => entry_of_drawn_run(run, policy),
-        Err(panic) => Entry::new(seed, Fingerprint(0), panic),
+/// Creates the record of a drawn scenario's run, or of the panic that has aborted it.
+pub(super) fn record_of_drawn(seed: u64, run: &Result<AssessedRun, Assessment>, policy: Policy) -> RunRecord {
+    let mut record = match run {
+        Ok(run) => record_of_drawn_run(run, policy),
+        Err(panic) => RunRecord::new(seed, Fingerprint(0), panic),
     };
-    entry.counts.push((BROKEN_GUARANTEE, entry.cause.is_some().into()));
-    entry
+    record.counts.push((BROKEN_GUARANTEE, record.cause.is_some().into()));
+    record
 }
 
-fn entry_of_drawn_run(run: &AssessedRun, policy: Policy) -> Entry {
+fn record_of_drawn_run(run: &AssessedRun, policy: Policy) -> RunRecord {
     let assessment = &run.result.assessment;
-    let entry = entry_of_run(run, policy, false);
+    let record = record_of_run(run, policy, false);
 
     // Replicas that differ, or recover late, are counted only if the configuration promises otherwise.
     let ending = Ending {
-        has_converged: entry.ending.has_converged.map(|_| assessment.find(Kind::Divergence).is_none()),
-        has_progressed: entry.ending.has_progressed.map(|_| assessment.find(Kind::Liveness).is_none()),
-        ..entry.ending
+        has_converged: record.ending.has_converged.map(|_| assessment.find(Kind::Divergence).is_none()),
+        has_progressed: record.ending.has_progressed.map(|_| assessment.find(Kind::Liveness).is_none()),
+        ..record.ending
     };
-    let entry = Entry { ending, coverage: run.observed.states.clone(), ..entry };
+    let record = RunRecord { ending, coverage: run.observed.states.clone(), ..record };
 
     // The result under the configuration's own guarantees selects the group in which the run is counted.
     match assessment.severity() {
-        Severity::Pass | Severity::Empty => entry,
+        Severity::Pass | Severity::Empty => record,
         Severity::Undecided => {
-            Entry { verdict: assessment.find(Kind::Undecided).cloned(), failures: Vec::new(), ..entry }
+            RunRecord { verdict: assessment.find(Kind::Undecided).cloned(), failures: Vec::new(), ..record }
         }
         Severity::Failure | Severity::Violation => {
-            Entry { cause: assessment.cause().map(Finding::label), ..entry }
+            RunRecord { cause: assessment.cause().map(Finding::label), ..record }
         }
     }
 }
 
-/// Creates the entry of a run of a campaign, whether that tests a mode or a replica type.
-pub fn entry_of_mode(
+/// Creates the record of a run of a campaign, whether that tests a mode or a replica type.
+pub fn record_of_mode(
     case: &Case<'_>,
     seed: u64,
     run: &Result<AssessedRun, Assessment>,
     policy: Policy,
-) -> Entry {
-    let mut entry = entry_of_drawn(seed, run, policy);
-    let assessed = Entry::new(seed, entry.fingerprint, &entry.assessment);
-    entry.failures = assessed.failures;
-    entry.cause = Cause::of(&entry.assessment).as_ref().map(ToString::to_string);
+) -> RunRecord {
+    let mut record = record_of_drawn(seed, run, policy);
+    let assessed = RunRecord::new(seed, record.fingerprint, &record.assessment);
+    record.failures = assessed.failures;
+    record.cause = Cause::of(&record.assessment).as_ref().map(ToString::to_string);
     // Only a whole row, not each run, needs a successful operation.
-    entry.ending = Ending { is_cut_off: entry.ending.is_cut_off, is_empty: false, ..assessed.ending };
-    entry.milestones.clear();
+    record.ending = Ending { is_cut_off: record.ending.is_cut_off, is_empty: false, ..assessed.ending };
+    record.milestones.clear();
 
-    let record = mode_run(case, seed, run);
-    entry.counts.extend(record.counts());
-    entry.mode_run = Some(Box::new(record));
-    entry
+    let details = mode_run(case, seed, run);
+    record.counts.extend(details.counts());
+    record.mode_run = Some(Box::new(details));
+    record
 }
 
 fn mode_run(case: &Case<'_>, seed: u64, run: &Result<AssessedRun, Assessment>) -> ModeRun {

@@ -11,7 +11,7 @@ use anachron_experiment::{Experiment, ExperimentError};
 use anachron_scenario::{Against, Expectation, ExpectedVerdict, Variant};
 use anachron_sim::{Control, Environment};
 use anachron_strategies::mode::Convergence;
-use anachron_sweep::{ANSWERED, Tally, entry_of_mode};
+use anachron_sweep::{ANSWERED, Tally, record_of_mode};
 use anachron_trace::NoopObserver;
 
 use super::{Configured, Declared, Failure, Findings, Mode, Model, Replica, Retries, Scenario, Strategy};
@@ -269,7 +269,7 @@ impl Campaign {
                 determinism_index: Some(seed - first),
                 ..Assessor::new(&case.experiment, limits, interrupted)
             };
-            Some(entry_of_mode(&case, seed, &assessor.try_run(&case.experiment, seed), Policy::CAMPAIGN))
+            Some(record_of_mode(&case, seed, &assessor.try_run(&case.experiment, seed), Policy::CAMPAIGN))
         };
         let mut tally = Tally::default();
         let mut failures = Vec::new();

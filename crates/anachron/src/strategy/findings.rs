@@ -8,7 +8,7 @@ use anachron_experiment::campaign::{Cause, Coverage};
 use anachron_report::number::{count, thousands};
 use anachron_sweep::coverage_text::coverage_lines;
 use anachron_sweep::grouping::group;
-use anachron_sweep::{Entry, coverage_text};
+use anachron_sweep::{RunRecord, coverage_text};
 
 use super::Model;
 
@@ -122,7 +122,7 @@ pub enum FailureKind {
 
 impl Failure {
     /// Returns how the run of an entry failed, if it did.
-    pub(super) fn of_entry(entry: &Entry) -> Option<Self> {
+    pub(super) fn of_entry(entry: &RunRecord) -> Option<Self> {
         let failure = Self::new(entry.seed, &entry.assessment);
         if failure.is_some() || entry.severity != Severity::Undecided {
             return failure;

@@ -6,7 +6,7 @@ use std::sync::atomic::AtomicBool;
 use std::time::Duration;
 
 use anachron::programs::{Error, Nemesis, Program, Test, Workload};
-use anachron::runs::Status;
+use anachron::runs::Severity;
 
 static NEVER_INTERRUPTED: AtomicBool = AtomicBool::new(false);
 
@@ -37,7 +37,7 @@ fn a_correct_program_passes_every_seed() {
     let test = unique_ids_test("unique");
     test.assert(0..3);
     let (last, runs) = test.run_until_failure(5..9, &NEVER_INTERRUPTED, &|| {}).unwrap();
-    assert_eq!((last.status(), last.seed(), runs), (Status::Pass, 8, 4));
+    assert_eq!((last.status(), last.seed(), runs), (Severity::Pass, 8, 4));
     assert_eq!(test.run(8, &NEVER_INTERRUPTED).unwrap().fingerprint(), last.fingerprint());
 }
 
@@ -65,7 +65,7 @@ fn shrunk_scenario_fails_only_with_the_buggy_program() {
     let buggy = unique_ids_test("same");
     let shrunk = buggy.run(0, &NEVER_INTERRUPTED).unwrap().shrink(&|_| {}).unwrap();
     assert_eq!(shrunk.after.operations, 2);
-    for (id, expected) in [("same", Status::Violation), ("unique", Status::Pass)] {
+    for (id, expected) in [("same", Severity::Violation), ("unique", Severity::Pass)] {
         let test = unique_ids_test(id).scenario(shrunk.scenario.clone()).unwrap();
         assert_eq!(test.run(test.default_seed(), &NEVER_INTERRUPTED).unwrap().status(), expected);
     }

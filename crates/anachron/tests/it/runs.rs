@@ -5,7 +5,7 @@ use std::sync::LazyLock;
 use std::sync::atomic::AtomicBool;
 
 use anachron::check::{AnomalyKind, Checker, Verdict, VerdictKind};
-use anachron::runs::{Error, Report, Runner, ShrinkError, Status};
+use anachron::runs::{Error, Report, Runner, Severity, ShrinkError};
 use anachron::scenarios::{Change, Source};
 use anachron_strategies as strategy;
 use anachron_strategies::StrategyEntry;
@@ -42,11 +42,11 @@ fn with_custom_strategies(mut source: Source) -> Source {
 fn a_violation_is_explained_verified_and_reproducible() {
     let source = Source::load(FAILOVER).unwrap();
     let report = run(&source, None);
-    assert_eq!((report.status(), report.anomaly()), (Status::Violation, Some(AnomalyKind::StaleRead)));
-    assert_eq!(report.status_expecting(VerdictKind::NotLinearizable, report.anomaly()), Status::Pass);
+    assert_eq!((report.status(), report.anomaly()), (Severity::Violation, Some(AnomalyKind::StaleRead)));
+    assert_eq!(report.status_expecting(VerdictKind::NotLinearizable, report.anomaly()), Severity::Pass);
     assert_eq!(
         report.status_expecting(VerdictKind::NotLinearizable, Some(AnomalyKind::Phantom)),
-        Status::Violation
+        Severity::Violation
     );
     assert!(report.verify().unwrap().is_complete());
     report.self_check().unwrap();
@@ -63,7 +63,7 @@ fn a_run_without_responses_is_not_a_pass() {
     let source = Source::load(FAILOVER).unwrap().with_changes(&slow, &[]).unwrap();
     let report = run(&source, Some("raft"));
     assert!(report.run().is_linearizable());
-    assert_eq!(report.status(), Status::Empty);
+    assert_eq!(report.status(), Severity::Empty);
 }
 
 #[test]
@@ -88,7 +88,7 @@ fn custom_strategies_give_the_same_results_as_built_in_ones() {
     }
     // Client C's timeout is a failure only because C gets a response in the variant with the anomaly, so that
     // variant has to be run too.
-    assert_eq!(run(&custom, Some("raft")).status(), Status::Failure);
+    assert_eq!(run(&custom, Some("raft")).status(), Severity::Failure);
 }
 
 #[test]
@@ -111,5 +111,5 @@ fn a_run_of_a_custom_strategy_shrinks() {
     let shrunk = shrink_variant(None).unwrap();
     assert!(shrunk.after.operations < shrunk.before.operations);
     source.scenario = shrunk.scenario;
-    assert_eq!(run(&source, None).status(), Status::Violation);
+    assert_eq!(run(&source, None).status(), Severity::Violation);
 }

@@ -5,7 +5,7 @@ use std::ops::{ControlFlow, Range};
 use std::path::Path;
 use std::sync::atomic::AtomicBool;
 
-use anachron::runs::Status;
+use anachron::runs::Severity;
 use anachron::scenarios::{Change, Source};
 use anachron::sweeps::{
     Error, Limits, Merge, MergeProblem, Mismatch, Options, Parameter, Results, ResultsError, Storage, Sweep,
@@ -74,11 +74,11 @@ fn only_a_complete_sweep_can_pass() {
             .expect("results")
             .status()
     };
-    assert_eq!(status("raft", None, false), Status::Pass);
-    assert_eq!(status("raft", None, true), Status::Undecided);
-    assert_eq!(status("asynchronous", None, false), Status::Violation);
-    assert_eq!(status("asynchronous", Some("not-linearizable:stale-read"), false), Status::Pass);
-    assert_eq!(status("raft", Some("not-linearizable"), false), Status::Violation);
+    assert_eq!(status("raft", None, false), Severity::Pass);
+    assert_eq!(status("raft", None, true), Severity::Undecided);
+    assert_eq!(status("asynchronous", None, false), Severity::Violation);
+    assert_eq!(status("asynchronous", Some("not-linearizable:stale-read"), false), Severity::Pass);
+    assert_eq!(status("raft", Some("not-linearizable"), false), Severity::Violation);
 }
 
 #[test]

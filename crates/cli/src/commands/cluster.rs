@@ -8,7 +8,7 @@ use std::process::Command;
 use std::time::{Duration, Instant};
 
 use anachron::cluster::{Cluster, ClusterRun, Coverage, Error, GuidedRuns, RunOptions, check_support};
-use anachron::runs::{Fingerprint, Status};
+use anachron::runs::{Fingerprint, Severity};
 use anachron::scenarios::quote;
 use anachron::sweeps::{Results, Row, RunIdentity, Storage};
 use anachron_report::notice::{Account, Failure, Notice, Subject};
@@ -143,7 +143,7 @@ pub(crate) fn cluster(args: &ClusterArgs, output: &mut Output) -> Result<Exit, C
         return Err(if writes_files || args.attach.is_some() { error } else { error.with_hint(hint) });
     }
     let elapsed = start.elapsed();
-    let has_failed = run.status() != Status::Pass || earlier.is_some();
+    let has_failed = run.status() != Severity::Pass || earlier.is_some();
     if has_failed {
         let _progress = Progress::start(&format!("running seed {seed} again"), style);
         run.repeat(earlier, &INTERRUPTED)?;
@@ -171,7 +171,7 @@ pub(crate) fn cluster(args: &ClusterArgs, output: &mut Output) -> Result<Exit, C
     run.report().json_lines(&display_path(&args.file), |line| output.json_line(|| line))?;
     output.json_result(None, || run.json_summary(command.as_deref(), is_deterministic));
     output.print_notices()?;
-    if run.status() == Status::Violation && !writes_files {
+    if run.status() == Severity::Violation && !writes_files {
         crate::output::hint(
             "to investigate, replay with `--shrink FILE`, `--report FILE`, `--log FILE` or `--strace FILE`",
         );
@@ -379,7 +379,7 @@ fn save_runs(runs: &GuidedRuns, results: &Results, directory: &Path, output: &Ou
 }
 
 fn shrink(run: &ClusterRun, path: &Path, target: OutputTarget, output: &mut Output) -> Result<(), CliError> {
-    if !matches!(run.status(), Status::Violation | Status::Failure) {
+    if !matches!(run.status(), Severity::Violation | Severity::Failure) {
         output.notify(Notice::note("not-shrunk", "the run did not fail, so there is nothing to shrink"));
         return Ok(());
     }

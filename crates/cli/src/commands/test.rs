@@ -9,7 +9,7 @@ use std::time::{Duration, Instant};
 
 use anachron::check::IsolationLevel;
 use anachron::programs::{Error, Generator, Program, SearchError, Test, TestRun, Topology, Workload};
-use anachron::runs::Status;
+use anachron::runs::Severity;
 use anachron::scenarios::quote;
 use anachron::sweeps::{Options, Results, RunIdentity};
 use anachron_report::notice::{Failure, Level, Notice};
@@ -97,7 +97,7 @@ pub(crate) fn test(args: &TestArgs, output: &mut Output) -> Result<Exit, CliErro
         }
     };
     let runs = totals.as_ref().map_or(1, Results::runs);
-    if run.status() != Status::Pass {
+    if run.status() != Severity::Pass {
         let _progress = show_progress(&format!("running seed {} again", run.seed()));
         run.repeat();
     }
@@ -153,7 +153,7 @@ pub(crate) fn test(args: &TestArgs, output: &mut Output) -> Result<Exit, CliErro
 
 /// Prints what a run or a search has exercised, unless it has failed, and then the notices.
 fn print_exercised(run: &TestRun<'_>, totals: Option<&Results>, output: &mut Output) -> Result<(), CliError> {
-    if run.status() == Status::Pass {
+    if run.status() == Severity::Pass {
         output.text(&match totals {
             Some(totals) => sweep::exercised(totals, output.style),
             None => paragraph("Exercised: ", &run.account().summary(), output.style),
@@ -197,7 +197,7 @@ fn search<'a>(
     if options.stop_at.is_none()
         || options.time.is_some()
         || has_excused
-        || run.as_ref().is_some_and(|run| run.status() == Status::Pass) && !totals.is_fully_exercised()
+        || run.as_ref().is_some_and(|run| run.status() == Severity::Pass) && !totals.is_fully_exercised()
         || run.is_none() && totals.runs() > 0
     {
         sweep::print_causes(
@@ -318,7 +318,7 @@ fn print_result(
     output.text(&run.statistics(style))?;
     let work = if runs == 1 { "finished".to_owned() } else { count(runs, "run") };
     output.text(&verdict::footer(&[format!("{work} in {}", format_elapsed(elapsed))], style))?;
-    if !args.live && run.status() != Status::Pass {
+    if !args.live && run.status() != Severity::Pass {
         let command = replay_run(test, run, args, style);
         output.verbatim(&format!("Replay: {command}{}\n", replay_comment(run, args)))?;
     }
@@ -366,8 +366,9 @@ fn shrink(
             options = format!(" --consistency-models {}{options}", models.join(","));
         }
         // A smaller scenario may have a lower fraction of successes, even with a correct program.
-        if let Some(availability) =
-            args.availability.filter(|_| run.status() == Status::Failure && run.low_availability().is_some())
+        if let Some(availability) = args
+            .availability
+            .filter(|_| run.status() == Severity::Failure && run.low_availability().is_some())
         {
             options = format!(" --availability {availability}{options}");
         }

@@ -5,12 +5,12 @@ use anachron_findings::metrics::{CONTEXT, split_prefix, split_window, window_len
 use anachron_sim::Fault;
 use anachron_vocabulary::{Diagnostic, VirtualDuration};
 
-use anachron_findings::metrics::{ANOMALY_RATE, FIRST_ANOMALY};
 use super::first_anomaly;
 use super::scope::MAX_WINDOWS;
 use super::table::{Compute, has_idle_period, proportion};
 use super::{MetricValue, built_in_metrics, clients, distortions, is_related, waits};
 use crate::Experiment;
+use anachron_findings::metrics::{ANOMALY_RATE, FIRST_ANOMALY};
 
 /// A figure that is collected to qualify the selected metrics.
 pub(super) struct Context<'a> {

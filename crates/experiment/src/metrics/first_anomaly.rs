@@ -5,10 +5,10 @@
 
 use anachron_checker::VerdictKind;
 
-use anachron_findings::metrics::MetricValue;
 use super::clients::OperationSet;
 use super::table::proportion;
 use crate::workload::{to_virtual_time, workload_end};
+use anachron_findings::metrics::MetricValue;
 
 /// Returns the time of the response after which no linearization exists, if there is one.
 fn violation_time(set: &OperationSet<'_>) -> Option<u64> {

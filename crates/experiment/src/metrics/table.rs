@@ -20,9 +20,9 @@
 //! that old and new figures are not merged.
 
 use anachron_checker::VerdictKind;
+use anachron_checker::census::is_acknowledged_write;
 use anachron_findings::Finding;
 use anachron_findings::metrics::{ANOMALY_RATE, FIRST_ANOMALY, LATENCY};
-use anachron_checker::census::is_acknowledged_write;
 use anachron_monitor::metrics::{IDLE_PERIOD, Sent, Side};
 use anachron_vocabulary::VirtualDuration;
 

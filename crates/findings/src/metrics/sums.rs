@@ -120,7 +120,9 @@ impl Sum {
             Self::Share(sum) => (sum, Estimator::Proportion),
             Self::Ratio(sum) => (sum, Estimator::Ratio),
             Self::Times(sum) | Self::Counts(sum) => (&sum.mean, Estimator::Ratio),
-            Self::TimeToEvent(Survival { exposure: sum, .. }) | Self::HourlyRate(sum) | Self::Negative(sum) => (sum, Estimator::Ratio),
+            Self::TimeToEvent(Survival { exposure: sum, .. })
+            | Self::HourlyRate(sum)
+            | Self::Negative(sum) => (sum, Estimator::Ratio),
         }
     }
 

@@ -1,8 +1,8 @@
 //! Validates the sizes in `--faults`, such as that of `partition:100ms`, and writes them into an entry of a fault plan.
 
-use anachron_vocabulary::Diagnostic;
 use anachron_scenario::fault_request::{FaultRequest, LASTING, MEAN_LASTING, Size, size_names};
 use anachron_scenario::{Change, parse_duration};
+use anachron_vocabulary::Diagnostic;
 use serde_json::{Value as Json, json};
 
 use super::{drift_ppm, without_percent};
@@ -35,8 +35,13 @@ pub(super) fn validate(request: &FaultRequest<'_>) -> Result<(), Error> {
         } else {
             format!("expected {kind}, such as `{example}`")
         };
-        return Err(Error::Flag(Diagnostic::new(format!("invalid value `{}` for `{name}` of the fault `{fault}`",
-            value.escape_debug())).with_hint(advice)));
+        return Err(Error::Flag(
+            Diagnostic::new(format!(
+                "invalid value `{}` for `{name}` of the fault `{fault}`",
+                value.escape_debug()
+            ))
+            .with_hint(advice),
+        ));
     }
     Ok(())
 }
@@ -48,16 +53,18 @@ pub(super) fn unknown(fault: &str, size: &str, known: &[&str]) -> Error {
     } else {
         format!("its sizes are {}", known.join(", "))
     };
-    Error::Flag(Diagnostic::new(format!("unknown size `{}` in `{}`",
-        size.escape_debug(),
-        fault.escape_debug())).with_hint(advice))
+    Error::Flag(
+        Diagnostic::new(format!("unknown size `{}` in `{}`", size.escape_debug(), fault.escape_debug()))
+            .with_hint(advice),
+    )
 }
 
 /// Returns the error for a `size` that a fault already has.
 pub(super) fn repeated(fault: &str, size: &str) -> Error {
-    Error::Flag(Diagnostic::new(format!("`{}` repeats a size in `{}`",
-        size.escape_debug(),
-        fault.escape_debug())).with_hint("give each size once, and name all but the first, as in `slow-link:50ms:lasting=1s`"))
+    Error::Flag(
+        Diagnostic::new(format!("`{}` repeats a size in `{}`", size.escape_debug(), fault.escape_debug()))
+            .with_hint("give each size once, and name all but the first, as in `slow-link:50ms:lasting=1s`"),
+    )
 }
 
 /// Replaces the defaults of an entry with valid sizes.

@@ -28,10 +28,16 @@ pub(super) fn names(typed: &[String]) -> Result<Vec<String>, Error> {
         let fault = request.name();
         let namesakes = || requests.iter().filter(|other| other.name() == fault);
         if namesakes().any(|other| other.messages != request.messages) {
-            return Err(Error::Flag(Diagnostic::new(format!("`{fault}` can delay only one type of message")).with_hint("run one sweep for each type")));
+            return Err(Error::Flag(
+                Diagnostic::new(format!("`{fault}` can delay only one type of message"))
+                    .with_hint("run one sweep for each type"),
+            ));
         }
         if namesakes().any(|other| other.sizes != request.sizes) {
-            return Err(Error::Flag(Diagnostic::new(format!("`{fault}` is given twice, with different sizes")).with_hint("in a sweep, separate them with `/` to get a row for each")));
+            return Err(Error::Flag(
+                Diagnostic::new(format!("`{fault}` is given twice, with different sizes"))
+                    .with_hint("in a sweep, separate them with `/` to get a row for each"),
+            ));
         }
     }
     Ok(names)
@@ -46,7 +52,10 @@ fn resolve(typed: &str) -> Result<String, Error> {
     let name = normalize(typed);
     match FaultRequest::parse(typed) {
         Ok(request) if request.needs_messages() && request.messages.is_none_or(str::is_empty) => {
-            Err(Error::Flag(Diagnostic::new(format!("the fault `{name}` needs a type of message")).with_hint("for example, `slow-messages:AppendEntries` for Raft")))
+            Err(Error::Flag(
+                Diagnostic::new(format!("the fault `{name}` needs a type of message"))
+                    .with_hint("for example, `slow-messages:AppendEntries` for Raft"),
+            ))
         }
         Ok(request) => fault_sizes::validate(&request).map(|()| request.to_string()),
         Err(FaultRequestError::UnknownSize { typed: size, known }) => {

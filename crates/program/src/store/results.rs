@@ -22,7 +22,7 @@
 
 use std::collections::BTreeMap;
 
-use anachron_run::Status;
+use anachron_run::Severity;
 use anachron_vocabulary::{Operation, Outcome, Reply, Value};
 
 use super::edn::{Edn, map};
@@ -35,9 +35,9 @@ const MAX_EXAMPLES: usize = 48;
 
 pub(super) fn to_edn(run: &TestRun<'_>) -> Edn {
     let is_valid = match run.status() {
-        Status::Pass => Some(true),
-        Status::Undecided => None,
-        Status::Violation | Status::Failure | Status::Empty => Some(false),
+        Severity::Pass => Some(true),
+        Severity::Undecided => None,
+        Severity::Violation | Severity::Failure | Severity::Empty => Some(false),
     };
     #[allow(clippy::cast_possible_truncation)] // Maelstrom reports single precision
     let ok_fraction = run.success_fraction() as f32;

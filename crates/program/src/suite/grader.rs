@@ -20,7 +20,7 @@ use anachron_history_check::check::analysis::Wording;
 use anachron_report::number::format_elapsed;
 use anachron_report::text::{paragraph, sanitize};
 use anachron_report::{Style, verdict};
-use anachron_run::Status;
+use anachron_run::Severity;
 use anachron_sweep::in_tests::with_watchdog;
 use anachron_vocabulary::Diagnostic;
 
@@ -134,7 +134,7 @@ impl<'s> Grader<'s> {
             _ if has_protocol_error || run.has_uncaught_exception() || run.state_violation.is_some() => None,
             Verdict::Incorrect(_) | Verdict::ConsistencyViolation(_) => case.hint.as_ref(),
             _ if run.lacks_progress() => case.liveness_hint.as_ref().or(case.hint.as_ref()),
-            _ if run.status() == Status::Failure => case.hint.as_ref(),
+            _ if run.status() == Severity::Failure => case.hint.as_ref(),
             _ => None,
         };
         let generator =
@@ -236,7 +236,7 @@ impl<'s> Grading<'_, 's> {
             test.run_until_failure(seeds.clone(), &stop, &|| {})
         });
         let result = run.and_then(|(run, _)| {
-            if run.status() == Status::Pass {
+            if run.status() == Severity::Pass {
                 self.unchecked_states = self.unchecked_states.take().or(run.unchecked_logs.clone());
                 return Ok(None);
             }

@@ -25,7 +25,7 @@ pub(super) struct ModeRecord<'a> {
     pub(super) generator: Generator,
 }
 
-pub(super) struct RunRecord<'a> {
+pub(super) struct FindingRecord<'a> {
     pub(super) mode: &'a Mode,
     pub(super) run: &'a ModeRun,
     pub(super) assessment: &'a Assessment,
@@ -142,7 +142,7 @@ impl Render for ModeRecord<'_> {
     }
 }
 
-impl Render for RunRecord<'_> {
+impl Render for FindingRecord<'_> {
     fn json_lines(&self) -> Vec<String> {
         vec![jsonl::line("finding", self.run.to_json(self.mode.name, self.engine, self.assessment))]
     }

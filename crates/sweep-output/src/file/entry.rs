@@ -10,23 +10,23 @@ use anachron_trace::PANIC_INVARIANT;
 use serde::Deserialize as _;
 use serde_json::Value as Json;
 
-use crate::Entry;
+use crate::RunRecord;
 
 /// Parses a `seed` record, in which every field is a string if it comes from a CSV file.
 ///
 /// The entry has the run's result, verdict, cause and warning, and the rules of its failures. It has no totals.
-pub(crate) fn parse_entry(record: &Json, expectation: Option<Expectation>) -> Option<Entry> {
+pub(crate) fn parse_entry(record: &Json, expectation: Option<Expectation>) -> Option<RunRecord> {
     let seed = record["seed"].as_u64().or_else(|| record["seed"].as_str()?.parse().ok())?;
     let fingerprint = record["fingerprint"].as_str()?.parse().ok()?;
     let verdict = parse_verdict(record["verdict"].as_str()?);
     let anomaly = record["anomaly"].as_str().and_then(AnomalyKind::from_name);
     let assessment: Assessment = verdict.map(|finding| Finding { anomaly, ..finding }).into_iter().collect();
 
-    let mut entry = Entry {
+    let mut entry = RunRecord {
         failures: parse_failures(&record["troubles"]),
         cause: record["cause"].as_str().map(str::to_owned),
         counts: (record["warnings"][0] == UNANSWERED).then_some((UNANSWERED, 1)).into_iter().collect(),
-        ..Entry::new(seed, fingerprint, &assessment)
+        ..RunRecord::new(seed, fingerprint, &assessment)
     };
     entry.severity =
         Severity::deserialize(&record["result"]).unwrap_or_else(|_| judge_again(&entry, expectation));
@@ -69,7 +69,7 @@ fn parse_failures(field: &Json) -> Vec<Finding> {
 }
 
 /// Returns the result of a run whose record, such as a CSV row, does not state it.
-fn judge_again(entry: &Entry, expectation: Option<Expectation>) -> Severity {
+fn judge_again(entry: &RunRecord, expectation: Option<Expectation>) -> Severity {
     let cause = entry.cause.as_deref().map(parse_cause);
     let mut problems: Vec<Problem> = entry.failures.iter().map(Finding::problem).chain(cause).collect();
     problems.extend(entry.ending.is_empty.then_some(Problem::Empty));

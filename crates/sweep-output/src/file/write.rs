@@ -12,7 +12,7 @@ use super::read::for_each_run;
 use super::{Format, LineWriter, Prefix, StoredSweep};
 use crate::header::Header;
 use crate::results::Progress;
-use crate::{Error, Results, RunRecord};
+use crate::{Error, Results, RunInRow};
 
 /// The minimum time between checkpoints, which is roughly the amount of work that a crash can lose.
 const CHECKPOINT_INTERVAL: Duration = Duration::from_secs(1);
@@ -181,7 +181,7 @@ pub struct Appender {
 
 impl Appender {
     /// Records the runs of one seed, and writes a checkpoint if one is due.
-    pub fn add(&mut self, runs: &[RunRecord<'_>], progress: &Progress) -> Result<(), Error> {
+    pub fn add(&mut self, runs: &[RunInRow<'_>], progress: &Progress) -> Result<(), Error> {
         let mut write = || {
             for run in runs {
                 match self.file.format {

@@ -6,7 +6,7 @@ use anachron_findings::{Expectation, Severity};
 use anachron_monitor::invariant_title;
 use anachron_page::grid::Status;
 
-use crate::Entry;
+use crate::RunRecord;
 use crate::header::Header;
 use crate::tally::{FALSE_STATEMENT, STEP_LIMIT};
 
@@ -55,7 +55,7 @@ impl Rules {
     }
 
     /// Returns the status of a run's cell.
-    pub(super) fn status(self, entry: &Entry) -> Status {
+    pub(super) fn status(self, entry: &RunRecord) -> Status {
         let is_permitted_anomaly = entry.cause.is_none()
             && self.status_of_verdict(entry.verdict_kind(), entry.anomaly()) == Status::Expected;
         match entry.severity {
@@ -67,7 +67,7 @@ impl Rules {
     }
 
     /// Returns the causes of the findings that count a run.
-    pub(super) fn labels(self, entry: &Entry) -> Vec<String> {
+    pub(super) fn labels(self, entry: &RunRecord) -> Vec<String> {
         let mut labels = Vec::new();
         if self.expectation.is_some()
             && self.status_of_verdict(entry.verdict_kind(), entry.anomaly()) != Status::Passed

@@ -11,7 +11,7 @@ use super::result::Rules;
 use crate::file::{Format, StoredSweep, parse_entry};
 use crate::header::Header;
 use crate::selection::pick;
-use crate::{Entry, Error, Row, RunRecord};
+use crate::{Error, Row, RunInRow, RunRecord};
 
 /// The number of buckets in all rows together. A cell adds about 50 bytes to the report.
 const MAX_BUCKETS: u64 = 8_000;
@@ -107,7 +107,7 @@ impl SeedMap {
     }
 
     /// Adds the runs of the next seed, one for each row.
-    pub fn add(&mut self, records: &[RunRecord<'_>]) {
+    pub fn add(&mut self, records: &[RunInRow<'_>]) {
         for record in records {
             self.add_run(record.row, record.entry);
         }
@@ -123,7 +123,7 @@ impl SeedMap {
         }
     }
 
-    fn add_run(&mut self, subject: usize, entry: &Entry) {
+    fn add_run(&mut self, subject: usize, entry: &RunRecord) {
         let offset = entry.seed - self.first_seed;
         while offset / self.width >= self.max_buckets {
             self.width = self.width.saturating_mul(GROWTH);

@@ -1,7 +1,7 @@
 //! The argument-dependent parts of the output of `anachron run`: the header and suggested commands.
 
 use anachron::check::VerdictKind;
-use anachron::runs::{Advice, MAX_OTHER_VARIANTS, Report, Status, strategy_line};
+use anachron::runs::{Advice, MAX_OTHER_VARIANTS, Report, Severity, strategy_line};
 use anachron::scenarios::{changeable_fields, quote, quote_path};
 use anachron::{ClientPlan, Scenario, Value, Variant};
 use anachron_report::notice::Notice;
@@ -97,7 +97,7 @@ pub(super) fn next_steps(report: &Report<'_>, args: &RunArgs, style: Style) -> S
         script_suggestion(report, args, style)
     } else if args.verbose {
         parameters(report, style) + &format_other_variants(report, args.seed, style)
-    } else if args.scenario.is_none() && report.status() == Status::Pass {
+    } else if args.scenario.is_none() && report.status() == Severity::Pass {
         paragraph("", "Try `sweep` in place of `run` to test many seeds, or `-v` for details.", style)
     } else {
         suggestion(report, args, style)
@@ -129,7 +129,7 @@ pub(super) fn missing_anomaly(report: &Report<'_>, args: &RunArgs) -> Option<Not
 fn script_suggestion(report: &Report<'_>, args: &RunArgs, style: Style) -> String {
     // Another strategy does not fix the user's own, nor a false statement.
     if !is_as_written(args)
-        || report.status() != Status::Violation
+        || report.status() != Severity::Violation
         || report.run().is_linearizable()
         || report.experiment().strategy.declared().built_in_name().is_none()
     {
@@ -189,9 +189,9 @@ fn format_other_variants(report: &Report<'_>, seed: Option<u64>, style: Style) -
         let description = notes.collect::<Vec<_>>().join("; ");
         let sign = match other.map(|other| (other.run().verdict(), other.status())) {
             Some((VerdictKind::NotLinearizable, _)) => style.verdict(false),
-            Some((_, Status::Pass)) if expect.is_safe_but_unavailable() => style.no_response(),
-            Some((_, Status::Pass)) => style.verdict(true),
-            Some((_, Status::Failure | Status::Violation)) => "!",
+            Some((_, Severity::Pass)) if expect.is_safe_but_unavailable() => style.no_response(),
+            Some((_, Severity::Pass)) => style.verdict(true),
+            Some((_, Severity::Failure | Severity::Violation)) => "!",
             Some(_) => "?",
             None => " ",
         };

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::sync::atomic::AtomicBool;
 
-use anachron::runs::{Runner, Status};
+use anachron::runs::{Runner, Severity};
 use anachron::scenarios::Source;
 use anachron::strategy::{
     Answer, Configured, Context, Disk, Key, NodeId, Operation, Replica, Reply, Request, StrategyEntry, Value,
@@ -55,7 +55,7 @@ static STRATEGIES: [StrategyEntry; 1] =
 #[test]
 fn custom_strategy_follows_the_steps() {
     for (reach, status, phrase) in
-        [("n2", Status::Violation, "in flight to n3"), ("n3", Status::Pass, "n3 returns 1")]
+        [("n2", Severity::Violation, "in flight to n3"), ("n3", Severity::Pass, "n3 returns 1")]
     {
         let script = format!("strategy broadcast\nA writes X=1 reaching {reach}\nB reads X at n3");
         let mut source = Source::parse(script).expect("a valid script");

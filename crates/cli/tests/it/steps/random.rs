@@ -5,7 +5,7 @@ mod agreement;
 use std::fmt::Write as _;
 use std::sync::atomic::AtomicBool;
 
-use anachron::runs::{Runner, Status};
+use anachron::runs::{Runner, Severity};
 use anachron::scenarios::Source;
 
 use crate::harness::runs_all_cases;
@@ -146,7 +146,7 @@ pub(super) fn script(strategy: &str, random: &mut Random) -> String {
 }
 
 /// Runs random scripts, checks that each ends and replays exactly, and returns each script with its status and its output.
-fn run_scripts(strategy: &str) -> Vec<(String, Status, String)> {
+fn run_scripts(strategy: &str) -> Vec<(String, Severity, String)> {
     let count = std::env::var("ANACHRON_SCRIPTS")
         .map_or(if runs_all_cases() { 100 } else { 10 }, |count| count.parse().expect("a number"));
     let interrupt = AtomicBool::new(false);
@@ -171,10 +171,10 @@ fn random_scripts_never_accuse_a_linearizable_strategy() {
     for strategy in LINEARIZABLE {
         let runs = run_scripts(strategy);
         for (script, status, output) in &runs {
-            assert!(matches!(status, Status::Pass | Status::Empty), "{script}\n{output}");
+            assert!(matches!(status, Severity::Pass | Severity::Empty), "{script}\n{output}");
         }
 
-        let passes = runs.iter().filter(|(_, status, _)| *status == Status::Pass).count();
+        let passes = runs.iter().filter(|(_, status, _)| *status == Severity::Pass).count();
         assert!(2 * passes > runs.len(), "{strategy}: only {passes} scripts had a successful operation");
     }
 }
@@ -182,6 +182,6 @@ fn random_scripts_never_accuse_a_linearizable_strategy() {
 #[test]
 fn random_scripts_expose_weaker_strategies() {
     let runs: Vec<_> = WEAKER.into_iter().flat_map(run_scripts).collect();
-    let violations = runs.iter().filter(|(_, status, _)| *status == Status::Violation).count();
+    let violations = runs.iter().filter(|(_, status, _)| *status == Severity::Violation).count();
     assert!(10 * violations > runs.len(), "only {violations} of {} scripts had a violation", runs.len());
 }

@@ -6,7 +6,7 @@ mod copies;
 
 use std::sync::atomic::AtomicBool;
 
-use anachron::runs::{Runner, Status};
+use anachron::runs::{Runner, Severity};
 use anachron::scenarios::{Change, Flags, Source};
 use anachron::strategy::{Configure, Mode, OptionDoc, StrategyEntry, built_in_strategies};
 use anachron::studies::strategy_table;
@@ -108,7 +108,7 @@ fn a_shrunk_scenario_is_the_same() {
     let texts = assert_same_text(|entry, table| {
         let source = faulty(entry, table);
         let fails =
-            |&seed: &u64| runner(&source).seed(seed).run(&NEVER).unwrap().status() == Status::Violation;
+            |&seed: &u64| runner(&source).seed(seed).run(&NEVER).unwrap().status() == Severity::Violation;
         let Some(seed) = (0..4).find(fails) else { return String::new() };
         let shrunk = runner(&source).seed(seed).shrink(Some(max_runs), &NEVER, &|_| ()).unwrap();
         shrunk.scenario.to_json().unwrap()

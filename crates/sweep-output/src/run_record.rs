@@ -1,6 +1,8 @@
-//! What one run contributes to a sweep: its findings, how it ended, and what it has measured.
+//! The record of one run: its findings, how it ended, and what it has measured.
 //!
-//! The tables of a sweep separate the verdict from the other findings, so an entry does too:
+//! Strategies, campaigns, node programs and clusters all give this record. `fields.rs` writes it as JSON and CSV.
+//!
+//! The tables of a sweep separate the verdict from the other findings, so the record does too:
 //!
 //! ```text
 //! assessment ─┬▶ verdict:  stale read          ─▶ violations, anomalies
@@ -21,10 +23,10 @@ use anachron_trace::Fingerprint;
 use super::provenance::{FileHashes, RunIdentity};
 use super::tally::SavedCase;
 
-/// One run of a sweep.
+/// The record of one run, whatever has run.
 #[derive(Debug)]
 #[allow(missing_docs)] // the names document the fields
-pub struct Entry {
+pub struct RunRecord {
     pub seed: u64,
     pub fingerprint: Fingerprint,
     pub assessment: Assessment,
@@ -71,8 +73,8 @@ pub struct Ending {
     pub is_empty: bool,
 }
 
-impl Entry {
-    /// Creates the entry of a run that has only an assessment, such as that of a node program.
+impl RunRecord {
+    /// Creates the record of a run that has only an assessment, such as that of a node program.
     pub fn new(seed: u64, fingerprint: Fingerprint, assessment: &Assessment) -> Self {
         let verdict = assessment.find(Kind::Consistency).or(assessment.find(Kind::Undecided)).cloned();
 
