@@ -42,5 +42,7 @@ pub use anachron_sweep_output::field_meanings;
 pub mod metrics {
     pub use anachron_experiment::metrics::{CustomMetric, built_in_metrics};
     pub use anachron_sweep::measure::{select, sums_of_run};
-    pub use anachron_sweep_output::metrics::{Estimate, Statistic, Unit, describe_max_wait, format, to_json};
+    pub use anachron_sweep_output::metrics::{
+        Estimate, Statistic, Unit, describe_max_wait, format, negative_value_failures, to_json,
+    };
 }

@@ -48,7 +48,7 @@ fn modified_score_interval(hits: f64, trials: f64) -> (f64, f64) {
 }
 
 /// Returns Wilson's score interval (E. B. Wilson 1927) for a proportion observed in `n` independent trials.
-fn score_interval(estimate: f64, n: f64) -> (f64, f64) {
+pub(crate) fn score_interval(estimate: f64, n: f64) -> (f64, f64) {
     let denominator = 1.0 + Z * Z / n;
     let centre = (estimate + Z * Z / (2.0 * n)) / denominator;
     let half_width = Z * (estimate * (1.0 - estimate) / n + Z * Z / (4.0 * n * n)).sqrt() / denominator;

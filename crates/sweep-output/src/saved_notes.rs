@@ -42,7 +42,7 @@ impl Header {
         let [old, new] = [old, new].map(|path| {
             format!(
                 " {} ",
-                anachron_report::shell::quote_path(path.as_ref(), anachron_report::Style::default())
+                anachron_files::shell::quote_path(path.as_ref(), anachron_report::Style::default())
             )
         });
         for note in &mut self.notes {

@@ -11,6 +11,7 @@ use anachron_files::{Outputs, display_path};
 use anachron_loader::{Delays, PROGRAM_STRATEGY, Source, ensure_memory};
 use anachron_report::notice::Notice;
 use anachron_sorted::SortedMap;
+use anachron_sweep_output::Error as ResultsError;
 use anachron_sweep_output::criterion::parse_expectation;
 use anachron_sweep_output::file::{StoredSweep, SweepFile};
 use anachron_sweep_output::header::{Case, Header};
@@ -19,7 +20,6 @@ use anachron_sweep_output::provenance::HOST_SIMULATION;
 use anachron_sweep_output::replay::Replay;
 use anachron_sweep_output::saved_notes::When;
 use anachron_sweep_output::tally::Tally;
-use anachron_sweep_output::{Error as ResultsError, metrics};
 use anachron_vocabulary::Diagnostic;
 
 use super::build_id::build_id;

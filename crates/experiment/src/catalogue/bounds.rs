@@ -4,7 +4,7 @@
 
 use anachron_checker::VerdictKind;
 use anachron_findings::Problem;
-use anachron_findings::metrics::{Metrics, Statistic, Sums, Unit};
+use anachron_findings::metrics::{Statistic, Sums, Unit};
 use anachron_scenario::{Bounds, Expectation, Quantity, SeedRange};
 use anachron_sorted::SortedMap;
 use anachron_trace::Fingerprint;
@@ -122,7 +122,7 @@ impl RangeTotals {
 fn measure(all_bounds: &[&Bounds], experiment: &Experiment, result: &RunResult) -> Sums {
     let names: Vec<String> = all_bounds.iter().map(|bounds| bounds.metric.clone()).collect();
     let mut sums = Sums::default();
-    sums.add(&Metrics::with_groups(experiment, result, &names));
+    sums.add(&experiment.metrics_with_groups(result, &names));
     sums
 }
 
