@@ -169,7 +169,7 @@ fn simulating_renderers(manifests: &BTreeMap<String, String>) -> Vec<String> {
         manifests.iter().map(|(name, manifest)| (name.clone(), own_dependencies(manifest))).collect();
 
     let mut found = Vec::new();
-    for renderer in ["report", "page", "run-output", "sweep-output"] {
+    for renderer in ["report", "page", "run-output", "sweep-output", "studies-output"] {
         let used = reachable(&edges, renderer);
         let simulating = ["sim", "experiment"].into_iter().filter(|&name| used.contains(name));
         found.extend(simulating.map(|name| format!("{renderer} → {name}")));
@@ -182,7 +182,7 @@ fn renderers_cannot_reach_the_simulator() {
     let found = simulating_renderers(&manifests());
     assert!(
         found.is_empty(),
-        "compute this in `analysis` or `sweep`, and pass the result to the renderer: {found:?}"
+        "compute this in `analysis`, `sweep` or `studies`, and pass the result to the renderer: {found:?}"
     );
 }
 
@@ -198,12 +198,22 @@ fn detects_renderer_that_reaches_the_simulator() {
         with_dependency("run-output", "anachron-experiment = { workspace = true, optional = true }");
     assert_eq!(
         optional,
-        ["run-output → sim", "run-output → experiment", "sweep-output → sim", "sweep-output → experiment"]
+        [
+            "run-output → sim",
+            "run-output → experiment",
+            "sweep-output → sim",
+            "sweep-output → experiment",
+            "studies-output → sim",
+            "studies-output → experiment"
+        ]
     );
     let through_data = with_dependency("findings", "anachron-strategies.workspace = true");
-    assert_eq!(through_data, ["run-output → sim", "sweep-output → sim"]);
+    assert_eq!(through_data, ["run-output → sim", "sweep-output → sim", "studies-output → sim"]);
     let indirect = with_dependency("statistics", "anachron-explore.workspace = true");
-    assert_eq!(indirect, ["report → sim", "page → sim", "run-output → sim", "sweep-output → sim"]);
+    assert_eq!(
+        indirect,
+        ["report → sim", "page → sim", "run-output → sim", "sweep-output → sim", "studies-output → sim"]
+    );
 }
 
 /// Returns the dependencies that are part of a cycle.

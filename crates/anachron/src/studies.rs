@@ -21,6 +21,6 @@
 pub use anachron_studies::{
     Baseline, CampaignOptions, CampaignResults, CatalogueResults, ClockModel, Coverage, Error, Evaluator,
     Event, Expectation, Exploration, ExploreSettings, Generator, MATRIX_SEEDS, Matrix, Mutant, MutantBudget,
-    MutantResult, OwnRuns, Render, Selection, Severity, Status, StrategyMode, UnmetExpectation, find_anomaly,
-    is_custom, list, mutants_markdown, strategy_table,
+    MutantResult, OwnRuns, Render, ScenarioOutcomes, Selection, Severity, Status, StrategyMode,
+    UnmetExpectation, find_anomaly, is_custom, list, mutants_markdown, strategy_table,
 };

@@ -1,27 +1,25 @@
 //! Runs a sweep of modes, and reports its results as those of a campaign.
 
-mod render;
 mod retries;
-mod totals;
 
 use std::collections::BTreeMap;
 use std::ops::{ControlFlow, Range};
-use std::sync::LazyLock;
 use std::time::{Duration, Instant};
 
-use anachron_checker::VerdictKind;
-use anachron_experiment::assess::{Kind, Severity};
-use anachron_experiment::campaign::{Cause, Coverage, Digest, Generator, Runner};
+use anachron_experiment::assess::Kind;
+use anachron_experiment::campaign::{Cause, Digest, Generator, Runner};
 use anachron_experiment::shrink::{ShrinkError, Size};
 use anachron_findings::records::ModeRun;
 use anachron_loader::PROGRAM_STRATEGY;
 use anachron_report::notice::Notice;
 use anachron_strategies::{Mode, StrategyEntry};
+use anachron_studies_output::campaign::{
+    self as output, CampaignResults, FindingRecord, FirstFailure, ModeRecord, ModeResult, ShrunkCase,
+};
 use anachron_sweep as sweeps;
-use anachron_sweep::{ModeSettings, Results, Row, RunRecord, SmallCase, Sweep};
-use render::{FindingRecord, ModeRecord};
+use anachron_sweep::{ModeSettings, Row, RunRecord, SmallCase, Sweep};
 
-use super::{Error, Evaluator, Event, Status, StrategyMode, is_custom};
+use super::{Error, Evaluator, Event, StrategyMode, is_custom};
 
 /// The settings of [`Evaluator::plan_campaign`]. Start from [`CampaignOptions::default`] and assign to its fields.
 #[derive(Clone, Debug)]
@@ -45,38 +43,6 @@ impl Default for CampaignOptions {
     }
 }
 
-/// The results of [`Evaluator::campaign`].
-pub struct CampaignResults {
-    modes: Vec<ModeResult>,
-    options: CampaignOptions,
-    is_complete: bool,
-    /// The results of the sweep, unless there was no seed or no mode.
-    totals: Option<Results>,
-}
-
-/// What the records of a mode need beyond its row of the sweep.
-struct ModeResult {
-    mode: &'static Mode,
-    digest: Digest,
-    /// The first run of each cause, in seed order.
-    failures: Vec<FirstFailure>,
-    /// The shrunk failures, by seed.
-    shrunk: BTreeMap<u64, SmallCase>,
-    /// The number of seeds that were loaded from a file. The digest omits them.
-    resumed: u64,
-    /// The remedy for violations that occur only if clients retry.
-    retry_hint: Option<String>,
-}
-
-struct FirstFailure {
-    cause: Cause,
-    seed: u64,
-    /// The verdict on linearizability.
-    verdict: VerdictKind,
-    /// The command that replays the run.
-    replay: String,
-}
-
 impl Evaluator<'_> {
     /// Tests the guarantee of each mode under the random faults that it claims to tolerate.
     ///
@@ -94,8 +60,14 @@ impl Evaluator<'_> {
         let options = &CampaignOptions { seeds, bug: bug.map(str::to_owned), ..CampaignOptions::default() };
         if modes.is_empty() && options.bug.is_none() || options.seeds.is_empty() {
             let modes = self.modes_with_bug(modes, options)?;
-            let modes = modes.iter().map(|(_, mode)| ModeResult::new(mode)).collect();
-            return Ok(CampaignResults { modes, options: options.clone(), is_complete: true, totals: None });
+            let modes = modes.iter().map(|(_, mode)| empty_result(mode)).collect();
+            return Ok(CampaignResults::new(
+                modes,
+                None,
+                options.generator.name(),
+                options.bug.clone(),
+                true,
+            ));
         }
         let mut search = sweeps::Options::default();
         search.seeds = Some(options.seeds.clone());
@@ -153,13 +125,15 @@ impl Evaluator<'_> {
                 let cases = sweep.mode_row(row.index);
                 result.retry_hint = self.retry_hint((cases.strategy, cases.mode()), &result, options);
                 if options.shrinks {
-                    result.shrunk = self.shrink_failures(sweep, row);
+                    let shrunk = self.shrink_failures(sweep, row).into_iter();
+                    result.shrunk = shrunk.map(|(seed, case)| (seed, shrunk_case(case))).collect();
                 }
                 self.emit(Event::Result(&ModeRecord {
                     row,
                     result: &result,
-                    runner: &cases.runner,
-                    generator: options.generator,
+                    untested_models: cases.runner.untested_models(),
+                    generator: options.generator.name(),
+                    engine: options.generator.engine(),
                 }));
 
                 replays.extend(result.failures.iter().map(|failure| (row.index, failure.replay.clone())));
@@ -167,7 +141,8 @@ impl Evaluator<'_> {
                     && let Some(run) =
                         sweep.run_seed(row.index, seed, self.interrupted).and_then(|entry| entry.mode_run)
                 {
-                    replays.push((row.index, self.replay_command(cases.mode(), &run, options.generator)));
+                    replays
+                        .push((row.index, self.replay_command(cases.mode().name, &run, options.generator)));
                 }
                 tested.push(result);
             }
@@ -185,14 +160,20 @@ impl Evaluator<'_> {
         totals.shows_modes = true;
         totals.set_replay_commands(replays.into_iter());
         let is_complete = !self.is_interrupted() && !totals.is_interrupted();
-        Ok(CampaignResults { modes: tested, options: options.clone(), is_complete, totals: Some(totals) })
+        Ok(CampaignResults::new(
+            tested,
+            Some(totals),
+            options.generator.name(),
+            options.bug.clone(),
+            is_complete,
+        ))
     }
 
-    fn replay_command(&self, mode: &Mode, run: &ModeRun, generator: Generator) -> String {
+    fn replay_command(&self, mode: &str, run: &ModeRun, generator: Generator) -> String {
         let (scenario, seed) = (&run.scenario, run.seed);
         let expect =
             run.fingerprint.map(|fingerprint| format!(" --expect-run {fingerprint}")).unwrap_or_default();
-        let program = if mode.name == PROGRAM_STRATEGY { self.program_command } else { "" };
+        let program = if mode == PROGRAM_STRATEGY { self.program_command } else { "" };
         format!(
             "{} run {scenario} --seed {seed} --engine {}{expect}{program}",
             self.executable,
@@ -225,8 +206,7 @@ impl Evaluator<'_> {
         time: Option<Duration>,
         generator: Generator,
     ) -> Result<Vec<ModeResult>, Error> {
-        let mut results: Vec<_> =
-            rows.clone().map(|row| ModeResult::new(sweep.mode_row(row).mode())).collect();
+        let mut results: Vec<_> = rows.clone().map(|row| empty_result(sweep.mode_row(row).mode())).collect();
         let task = if let [only] = &results[..] { only.mode.name } else { "campaign" };
         // A file has only the first seed of each cause, so run those again to describe them.
         for (result, row) in results.iter_mut().zip(sweep.results().rows().skip(rows.start)) {
@@ -235,17 +215,20 @@ impl Evaluator<'_> {
                 .causes()
                 .into_iter()
                 .filter_map(|(.., seed)| sweep.run_seed(row.index, seed, self.interrupted));
-            entries.for_each(|entry| result.add_failure(&entry, generator, self));
+            entries.for_each(|entry| self.add_failure(result, &entry, generator));
         }
 
+        let mut digests = vec![Digest::default(); results.len()];
         let mut error = None;
         let mut observer = |records: &[sweeps::RunInRow<'_>]| {
             self.emit(Event::Advanced);
-            for (entry, result) in records.iter().map(|record| record.entry).zip(&mut results) {
+            for ((entry, result), digest) in
+                records.iter().map(|record| record.entry).zip(&mut results).zip(&mut digests)
+            {
                 let Some(run) = entry.mode_run.as_deref() else { continue };
-                let (mode, assessment) = (result.mode, &entry.assessment);
+                let (mode, assessment) = (result.mode.name, &entry.assessment);
                 if let Some(finding) = assessment.find(Kind::Nondeterminism) {
-                    error = Some(Error::Nondeterministic { mode: mode.name, details: finding.text.clone() });
+                    error = Some(Error::Nondeterministic { mode, details: finding.text.clone() });
                     return ControlFlow::Break(());
                 }
                 if time.is_some() && run.seed.is_multiple_of(256) {
@@ -260,8 +243,8 @@ impl Evaluator<'_> {
                     assessment,
                     engine: generator.engine(),
                 }));
-                result.digest.add(run.fingerprint);
-                result.add_failure(entry, generator, self);
+                digest.add(run.fingerprint);
+                self.add_failure(result, entry, generator);
             }
             ControlFlow::Continue(())
         };
@@ -269,7 +252,20 @@ impl Evaluator<'_> {
         let progress = time.is_none().then_some((seeds.end - seeds.start, "seed"));
         self.task(task, progress, || sweep.run_rows(rows.clone(), time, self.interrupted, &mut observer))
             .map_err(sweep_error)?;
+        for (result, digest) in results.iter_mut().zip(digests) {
+            result.digest = digest.fingerprint();
+        }
         error.map_or(Ok(results), Err)
+    }
+
+    /// Keeps a run in `result` if it is the first with its cause.
+    fn add_failure(&self, result: &mut ModeResult, entry: &RunRecord, generator: Generator) {
+        let Some((cause, run)) = Cause::of(&entry.assessment).zip(entry.mode_run.as_deref()) else { return };
+        if result.failures.iter().any(|failure| failure.cause == cause) {
+            return;
+        }
+        let replay = self.replay_command(result.mode.name, run, generator);
+        result.failures.push(FirstFailure { cause, seed: run.seed, verdict: entry.verdict_kind(), replay });
     }
 
     /// Shrinks the first run of each kind of failure in a row of any sweep, and returns the results by seed.
@@ -299,66 +295,60 @@ fn sweep_error(error: sweeps::Error) -> Error {
     }
 }
 
-impl ModeResult {
-    fn new(mode: &'static Mode) -> Self {
-        Self {
-            mode,
-            digest: Digest::default(),
-            failures: Vec::new(),
-            shrunk: BTreeMap::new(),
-            resumed: 0,
-            retry_hint: None,
-        }
-    }
-
-    /// Keeps a run if it is the first with its cause.
-    fn add_failure(&mut self, entry: &RunRecord, generator: Generator, evaluator: &Evaluator<'_>) {
-        let Some((cause, run)) = Cause::of(&entry.assessment).zip(entry.mode_run.as_deref()) else { return };
-        if self.failures.iter().any(|failure| failure.cause == cause) {
-            return;
-        }
-        let replay = evaluator.replay_command(self.mode, run, generator);
-        self.failures.push(FirstFailure { cause, seed: run.seed, verdict: entry.verdict_kind(), replay });
+/// Returns the result of a mode before its first run.
+fn empty_result(mode: &Mode) -> ModeResult {
+    ModeResult {
+        mode: output::Mode {
+            name: mode.name,
+            guarantee: mode.promise.name(),
+            guarantee_label: mode.promise.label(),
+            is_linearizable: mode.is_linearizable(),
+        },
+        digest: Digest::default().fingerprint(),
+        failures: Vec::new(),
+        shrunk: BTreeMap::new(),
+        resumed: 0,
+        retry_hint: None,
     }
 }
 
-impl CampaignResults {
-    /// Returns the overall result. Any failed run gives [`Status::Violation`], even if its history is consistent.
-    pub fn status(&self) -> Status {
-        match self.totals.as_ref().map_or(Severity::Empty, Results::status) {
-            _ if !self.is_complete => Status::Interrupted,
-            Severity::Violation | Severity::Failure => Status::Violation,
-            Severity::Undecided => Status::Undecided,
-            Severity::Empty => Status::Empty,
-            Severity::Pass => Status::Pass,
+fn shrunk_case(SmallCase { file_name, shrunk }: SmallCase) -> ShrunkCase {
+    let Size { operations, faults, .. } = shrunk.after;
+    ShrunkCase { file_name, scenario: shrunk.scenario, operations, faults }
+}
+
+#[cfg(test)]
+mod tests {
+    use anachron_strategies::modes;
+    use anachron_studies_output::campaign::REPORT_HEAD;
+
+    const REPORT_PATH: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../reports/strategy-campaign.md");
+
+    #[test]
+    fn report_has_10_000_clean_runs_per_checkable_mode() {
+        let report = std::fs::read_to_string(REPORT_PATH).expect("reports/strategy-campaign.md");
+        let tables = report.strip_prefix(REPORT_HEAD).expect("the report's introduction is up to date");
+        let rows: Vec<Vec<&str>> = tables
+            .lines()
+            .filter(|line| line.starts_with("| ") && !line.starts_with("| mode "))
+            .map(|row| row.split('|').map(str::trim).skip(1).collect())
+            .collect();
+        let reported: Vec<&str> = rows.iter().map(|row| row[0]).collect();
+        let checkable_modes = |linearizable: bool| {
+            modes()
+                .map(|(_, mode)| mode)
+                .filter(move |mode| mode.promise.is_checkable() && mode.is_linearizable() == linearizable)
+        };
+        let expected: Vec<&str> =
+            checkable_modes(true).chain(checkable_modes(false)).map(|mode| mode.name).collect();
+        assert_eq!(reported, expected, "regenerate the report with the command that it gives");
+        for row in &rows {
+            let number = |column: usize| row[column].parse::<u64>().expect("a number");
+            // Rows of weaker modes have the guarantee and "N of M" between the name and the seeds.
+            let (seeds_column, failure_columns) = if row.len() > 12 { (3, 8..11) } else { (1, 5..10) };
+            assert!(number(seeds_column) >= 10_000, "{row:?}");
+            assert!(failure_columns.into_iter().all(|column| number(column) == 0), "{row:?}");
+            assert!(seeds_column == 1 || row[2] == format!("{0} of {0}", row[3]), "{row:?}");
         }
-    }
-
-    /// Returns the results of the sweep, unless there was nothing to run.
-    pub fn totals(&self) -> Option<&Results> {
-        self.totals.as_ref()
-    }
-
-    /// Returns the number of runs, over all modes.
-    pub fn runs(&self) -> u64 {
-        self.totals.iter().flat_map(Results::rows).map(|row| row.summary().seeds).sum()
-    }
-
-    /// Returns the name of each mode and its coverage: the states of interest that its runs reached.
-    pub fn coverage(&self) -> impl Iterator<Item = (&'static str, &Coverage)> {
-        static NONE: LazyLock<Coverage> = LazyLock::new(Coverage::default);
-        self.rows().map(|(result, row)| (result.mode.name, row.map_or(&*NONE, Row::coverage)))
-    }
-
-    /// Returns each mode with its row of the sweep, which it lacks if there was no seed to run.
-    fn rows(&self) -> impl Iterator<Item = (&ModeResult, Option<Row<'_>>)> {
-        let mut rows = self.totals.iter().flat_map(Results::rows);
-        self.modes.iter().map(move |result| (result, rows.next()))
-    }
-
-    /// Returns the shrunk scenario of each mode and cause, with a file name for it.
-    pub fn shrunk_scenarios(&self) -> impl Iterator<Item = (String, &anachron_scenario::Scenario)> {
-        let cases = self.modes.iter().flat_map(|mode| mode.shrunk.values());
-        cases.map(|case| (case.file_name.clone(), &case.shrunk.scenario))
     }
 }

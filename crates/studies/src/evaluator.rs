@@ -3,9 +3,9 @@
 use std::sync::atomic::AtomicBool;
 
 use anachron_history_check::check::Limits;
-use anachron_report::Style;
 use anachron_report::notice::Notice;
 use anachron_strategies::{StrategyEntry, built_in_strategies};
+use anachron_studies_output::Render;
 use anachron_sweep::{Context, StrategyMode};
 
 /// Runs studies. Start from [`Evaluator::default`] and assign to its fields.
@@ -76,18 +76,4 @@ pub enum Event<'a> {
     Warning(&'a str),
     /// The same as the preceding [`Warning`](Self::Warning), with its parts.
     Notice(&'a Notice),
-}
-
-/// A result that can be displayed.
-pub trait Render {
-    /// Formats the result for a terminal. The text is empty if it is shown as part of a larger result.
-    fn text(&self, _style: Style) -> String {
-        String::new()
-    }
-
-    /// Formats the result as JSON Lines records, omitting any that an earlier [`Event::Result`] has already
-    /// provided.
-    fn json_lines(&self) -> Vec<String> {
-        Vec::new()
-    }
 }

@@ -1,6 +1,6 @@
 //! Verifies the catalogue, and runs campaigns, explorations, the matrix and the injected bugs.
 //!
-//! The module `anachron::studies` has its public names, and an example.
+//! The module `anachron::studies` has its public names, and an example. `anachron-studies-output` defines and renders the results.
 //!
 //! This crate is internal to Anachron, and may change in any release. Programs should depend on `anachron`.
 //!
@@ -39,47 +39,18 @@ use anachron_report::notice::Notice;
 pub use anachron_report::notice::markdown;
 use anachron_report::{Style, text};
 use anachron_strategies::{StrategyEntry, built_in_strategies, modes_in};
+pub use anachron_studies_output::campaign::CampaignResults;
+pub use anachron_studies_output::explore::Exploration;
+use anachron_studies_output::mark;
+pub use anachron_studies_output::matrix::{Matrix, ScenarioOutcomes};
+pub use anachron_studies_output::mutants::MutantResult;
+pub use anachron_studies_output::{Render, Status};
 pub use anachron_sweep::{StrategyMode, is_custom};
 use anachron_vocabulary::Diagnostic;
-pub use campaign::{CampaignOptions, CampaignResults};
+pub use campaign::CampaignOptions;
 pub use catalogue::{Baseline, CatalogueResults, OwnRuns, Selection, UnmetExpectation};
-pub use evaluator::{Evaluator, Event, Render};
-pub use explore::Exploration;
-pub use matrix::Matrix;
-pub use mutants::{MutantBudget, MutantResult, mutants_markdown};
-
-/// The overall result of a study. Later variants take precedence.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
-#[non_exhaustive]
-pub enum Status {
-    /// Every check passed.
-    Pass,
-    /// No operation succeeded, so nothing was checked.
-    Empty,
-    /// A limit was reached before there was a result.
-    Undecided,
-    /// The histories are as expected, but a run has an invariant, liveness or convergence failure. A campaign
-    /// reports such a failure as a [`Violation`](Self::Violation) instead.
-    Failure,
-    /// A guarantee was violated or an expectation was not met.
-    Violation,
-    /// The study was interrupted.
-    Interrupted,
-}
-
-impl Status {
-    /// Returns the result of the runs, or `None` if the study was interrupted.
-    fn severity(self) -> Option<Severity> {
-        Some(match self {
-            Self::Pass => Severity::Pass,
-            Self::Empty => Severity::Empty,
-            Self::Undecided => Severity::Undecided,
-            Self::Failure => Severity::Failure,
-            Self::Violation => Severity::Violation,
-            Self::Interrupted => return None,
-        })
-    }
-}
+pub use evaluator::{Evaluator, Event};
+pub use mutants::{MutantBudget, mutants_markdown};
 
 /// An error that prevents a study from producing a result.
 #[derive(Debug, thiserror::Error)]
@@ -239,9 +210,4 @@ impl Evaluator<'_> {
     fn is_interrupted(&self) -> bool {
         self.interrupted.load(Ordering::Relaxed)
     }
-}
-
-/// Returns the symbol for a pass or a failure.
-fn mark(passed: bool, style: Style) -> &'static str {
-    if passed && style.ascii { "ok" } else { style.verdict(passed) }
 }

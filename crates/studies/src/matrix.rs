@@ -1,35 +1,24 @@
-//! Determines by simulation which guarantees each mode provides.
+//! Determines by simulation which guarantees each mode provides, and the results of the built-in scenarios for its report.
 
-mod report;
-mod svg;
-
+use std::num::NonZeroUsize;
 use std::ops::ControlFlow;
 
 use anachron_checker::levels::Level;
+use anachron_experiment::catalogue::{Case, Outcome, has_reference_operations, outcome};
 use anachron_experiment::matrix::{
     Cell, CellStatus, FaultPattern, Guarantee, Row, SEEDS, check_support, row,
 };
-use anachron_experiment::sweep::in_order;
-use anachron_report::notice::{Account, Failure, Notice, Shown, Subject};
-use anachron_report::text::{self, paragraph, table};
-use anachron_report::{Style, jsonl};
-use serde_json::json;
+use anachron_experiment::sweep::{in_order, over_seeds};
+use anachron_history_check::check::Limits;
+use anachron_loader::{CATALOGUE, Source};
+use anachron_report::matrix::Mark;
+use anachron_report::notice::Notice;
+use anachron_scenario::Variant;
+use anachron_studies_output::matrix::{
+    self as output, Column, Matrix, RowResult, ScenarioOutcomes, VariantOutcome,
+};
 
-use super::{Error, Evaluator, Event, Render, Status, StrategyMode};
-
-/// The result of [`Evaluator::matrix`]: a row per mode, and a column per guarantee.
-pub struct Matrix {
-    rows: Vec<Row>,
-    seeds: u64,
-    executable: String,
-    /// Whether the text lists the evidence for each cell.
-    is_detailed: bool,
-    is_complete: bool,
-    /// A note for each mode that was skipped.
-    skipped: Vec<Notice>,
-}
-
-struct RowResult<'a>(&'a Matrix, &'a Row);
+use super::{Error, Evaluator, Event, StrategyMode};
 
 impl Evaluator<'_> {
     /// Tests every guarantee for each mode, using `seeds` runs with random faults and some runs with scripted faults.
@@ -58,6 +47,7 @@ impl Evaluator<'_> {
             self.notify(note);
         }
         let mut matrix = Matrix {
+            columns: Guarantee::ALL.map(column),
             rows: Vec::new(),
             seeds,
             executable: self.executable.to_owned(),
@@ -74,6 +64,7 @@ impl Evaluator<'_> {
         self.task("testing guarantees", Some((total, "mode")), || {
             in_order(0..total, self.limits.threads, self.interrupted, &test_mode, &mut |row| {
                 result = row.map(|row| {
+                    let row = self.describe_row(&row, seeds);
                     self.emit(Event::Advanced);
                     self.emit(Event::Result(&RowResult(&matrix, &row)));
                     matrix.rows.push(row);
@@ -84,41 +75,70 @@ impl Evaluator<'_> {
         matrix.is_complete = matrix.rows.len() == supported.len();
         result.map(|()| matrix)
     }
-}
 
-impl Matrix {
-    /// Returns the overall result, which is a pass if every mode provides the guarantees that it claims.
-    pub fn status(&self) -> Status {
-        match self.account().failure() {
-            _ if !self.is_complete => Status::Interrupted,
-            None => Status::Pass,
-            Some(Failure::Undecided) => Status::Undecided,
-            Some(_) => Status::Violation,
+    /// Runs every built-in scenario with its default seed, for [`Matrix::markdown`]. Returns `None` if interrupted.
+    ///
+    /// # Errors
+    /// Fails if a run does not fit in memory.
+    pub fn scenario_outcomes(&self) -> Result<Option<ScenarioOutcomes>, Error> {
+        let sources =
+            CATALOGUE.iter().map(|built_in| self.load(built_in.id)).collect::<Result<Vec<_>, _>>()?;
+        let mut cases = Vec::new();
+        for source in &sources {
+            for variant in &source.scenario.variants {
+                cases.push((source, Case { variant, experiment: source.experiment(variant)? }));
+            }
         }
+        let limits = Limits { time: None, threads: NonZeroUsize::MIN, ..Limits::default() };
+        let run = |index: u64| {
+            let (source, case) = &cases[usize::try_from(index).ok()?];
+            Some(describe_outcome(source, case.variant, outcome(case, limits, self.interrupted)))
+        };
+        let mut variants = Vec::new();
+        over_seeds(0..cases.len() as u64, self.limits.threads, self.interrupted, &run, &mut |outcome| {
+            variants.push(outcome.clone());
+        });
+
+        let same_operations =
+            sources.iter().filter(|source| has_reference_operations(&source.scenario)).count();
+        Ok((!self.is_interrupted()).then_some(ScenarioOutcomes {
+            scenarios: sources.len(),
+            same_operations,
+            variants,
+        }))
     }
 
-    /// Returns the account of the matrix. Each mode is a subject, with a failure for each guarantee that it claims but lacks.
-    pub fn account(&self) -> Account {
-        self.account_of(
-            self.rows.iter().map(|row| Subject::new(row.mode.name, "", failures(row, None))).collect(),
-        )
-    }
-
-    fn account_of(&self, subjects: Vec<Subject>) -> Account {
-        let mut account = Account::new("", "", subjects);
-        account.notices.clone_from(&self.skipped);
-        account
-    }
-
-    /// Returns the number of modes that were tested.
-    pub fn modes(&self) -> u64 {
-        self.rows.len() as u64
+    /// Completes the results of a mode with its names, its claims and the replay commands.
+    fn describe_row(&self, row: &Row, seeds: u64) -> output::Row {
+        let claimed = row.claimed_guarantees();
+        let unmet = row.unmet_guarantees();
+        let cells = row.columns().map(|(guarantee, cell)| output::Cell {
+            column: column(guarantee),
+            mark: mark(cell.answer),
+            answer: cell.answer.name(),
+            said: cell.said.clone(),
+            runs: cell.runs,
+            is_claimed: claimed.contains(&guarantee),
+            is_unmet: unmet.iter().any(|&(other, _)| other == guarantee),
+            replay: self.replay_cell(row, guarantee, cell, seeds),
+        });
+        let Row { entry, mode, .. } = row;
+        output::Row {
+            mode: mode.name,
+            options: mode.options,
+            guarantee: mode.promise.label(),
+            strategy: entry.name,
+            family: entry.family,
+            summary: entry.summary,
+            scenario: row.scenario(FaultPattern::Faults).id(),
+            cells: cells.collect(),
+        }
     }
 
     /// Returns the command that reproduces a cell: a single run if one demonstrates the result, and otherwise all the runs.
     /// Returns `None` if the guarantee does not apply to the mode.
-    fn replay(&self, row: &Row, guarantee: Guarantee, cell: &Cell) -> Option<String> {
-        let (mode, seeds) = (row.mode.name, self.seeds);
+    fn replay_cell(&self, row: &Row, guarantee: Guarantee, cell: &Cell, seeds: u64) -> Option<String> {
+        let mode = row.mode.name;
         let flag = match guarantee {
             Guarantee::Level(Level::Linearizable) | Guarantee::Convergence => "",
             Guarantee::Level(_) => " --levels",
@@ -138,101 +158,61 @@ impl Matrix {
         };
         Some(format!("{} {arguments}", self.executable))
     }
-
-    /// Lists a row's cells, each with its replay command.
-    fn evidence(&self, row: &Row, style: Style) -> String {
-        let title = format!(
-            "{} (strategy: {}, guarantee: {})",
-            row.mode.name,
-            row.entry.name,
-            row.mode.promise.label()
-        );
-        let mut out = format!("\n{}", paragraph("", &title, style));
-        out.extend(row.columns().map(|(guarantee, cell)| {
-            let symbol = symbol(cell.answer, style);
-            let summary =
-                text::pad(if cell.answer == CellStatus::NotDefined { symbol } else { &cell.said }, 9);
-            let replay = self.replay(row, guarantee, cell).unwrap_or_default();
-            format!("  {symbol} {}  {summary}  {replay}", text::pad(guarantee.title(), 24))
-                .trim_end()
-                .to_owned()
-                + "\n"
-        }));
-        out
-    }
 }
 
-impl Render for Matrix {
-    fn text(&self, style: Style) -> String {
-        let line = |first: &str, cell: &dyn Fn(usize) -> String| -> [String; Guarantee::ALL.len() + 1] {
-            std::array::from_fn(|column| column.checked_sub(1).map_or_else(|| first.to_owned(), cell))
+fn describe_outcome(source: &Source, variant: &Variant, outcome: Outcome) -> VariantOutcome {
+    let scenario = &source.scenario;
+    let matches_reference =
+        match (variant.name == scenario.variants[0].name, has_reference_operations(scenario)) {
+            (true, true) => Some(true),
+            (true, false) if scenario.number.is_some() => Some(false),
+            _ => None,
         };
-        let mut lines = vec![line("mode", &|column| abbreviation(Guarantee::ALL[column]).to_owned())];
-        lines.extend(self.rows.iter().map(|row| {
-            line(row.mode.name, &|column| match Guarantee::ALL[column] {
-                Guarantee::Crashes => row.cells[column].said.replace("f = ", ""),
-                _ => symbol(row.cells[column].answer, style).to_owned(),
-            })
-        }));
-        let [holds, partly, violated] =
-            [CellStatus::Holds, CellStatus::Partly, CellStatus::Broken].map(|status| symbol(status, style));
-        let legend = format!(
-            "{holds} holds in every run, {partly} holds in some cases, {violated} violated, ? undecided. The columns are \
-             consistency levels, convergence, reads and writes in a minority (r<, w<), and the number of crashes tolerated (f). \
-             Run `{} matrix <MODE>` for their full names and the evidence for each result.",
-            self.executable
-        );
-        let mut out = format!("{}\n{}", table(&lines, style), paragraph("", &legend, style));
-        for row in &self.rows {
-            if self.is_detailed {
-                out += &self.evidence(row, style);
-            }
-            out.extend(failures(row, None).map(|failure| paragraph("", &failure.text, style)));
-        }
-        out
+    let Outcome { decision, kind, holds, undecided, k, converged, progressed } = outcome;
+    VariantOutcome {
+        scenario: scenario.id.clone(),
+        file: source.file.clone(),
+        matches_reference,
+        variant: variant.name.clone(),
+        strategy: [std::slice::from_ref(&variant.strategy.name), &variant.strategy.weakenings].concat(),
+        decision,
+        kind,
+        holds,
+        undecided,
+        k,
+        converged,
+        progressed,
+        command: format!(
+            "{} run {} --variant {} --seed {}",
+            source.executable, source.name, variant.name, variant.seed
+        ),
     }
 }
 
-impl Render for RowResult<'_> {
-    fn json_lines(&self) -> Vec<String> {
-        let Self(matrix, row) = self;
-        let claimed = row.claimed_guarantees();
-        let records = row.columns().map(|(guarantee, cell)| {
-            let subject = Subject::new(row.mode.name, "", failures(row, Some(guarantee)));
-            json!({
-                "mode": row.mode.name, "strategy": row.entry.name, "guarantee": guarantee.name(),
-                "answer": cell.answer.name(), "said": cell.said, "runs": cell.runs,
-                "promised": claimed.contains(&guarantee), "replay": matrix.replay(row, guarantee, cell),
-                "notices": matrix.account_of(vec![subject]).to_json(None),
-            })
-        });
-        records.map(|fields| jsonl::line("cell", fields)).collect()
+fn mark(status: CellStatus) -> Mark {
+    match status {
+        CellStatus::Holds => Mark::Holds,
+        CellStatus::Partly => Mark::Partly,
+        CellStatus::Broken => Mark::Broken,
+        CellStatus::Undecided => Mark::Undecided,
+        CellStatus::NotDefined => Mark::NotDefined,
     }
 }
 
-/// Returns a failure for each guarantee that a mode claims but was not seen to provide, or `only` for one.
-fn failures(row: &Row, only: Option<Guarantee>) -> impl Iterator<Item = Notice> {
-    let unmet = row.unmet_guarantees().into_iter();
-    unmet.filter(move |(guarantee, _)| only.is_none_or(|only| only == *guarantee)).map(|(guarantee, cell)| {
-        let (failure, result) = match cell.answer {
-            CellStatus::Undecided => (Failure::Undecided, "the result is undecided"),
-            _ => (Failure::Violation, "the guarantee does not hold"),
-        };
-        let text =
-            format!("{} claims \"{}\", but {result} ({})", row.mode.name, guarantee.title(), cell.said);
-        Notice::failure(failure, "unmet-guarantee", text).shown(Shown::InResult)
-    })
-}
-
-fn symbol(status: CellStatus, style: Style) -> &'static str {
-    let (unicode, ascii) = match status {
-        CellStatus::Holds => ("✓", "+"),
-        CellStatus::Partly => ("◐", "~"),
-        CellStatus::Broken => ("✗", "X"),
-        CellStatus::NotDefined => ("–", "-"),
-        CellStatus::Undecided => ("?", "?"),
+fn column(guarantee: Guarantee) -> Column {
+    let begins = match guarantee {
+        Guarantee::Level(Level::Linearizable) => Some("consistency"),
+        Guarantee::Convergence => Some("liveness"),
+        Guarantee::MinorityReads => Some("availability"),
+        _ => None,
     };
-    if style.ascii { ascii } else { unicode }
+    Column {
+        name: guarantee.name(),
+        title: guarantee.title(),
+        abbreviation: abbreviation(guarantee),
+        begins,
+        counts_crashes: guarantee == Guarantee::Crashes,
+    }
 }
 
 fn abbreviation(guarantee: Guarantee) -> &'static str {

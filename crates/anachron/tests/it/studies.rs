@@ -124,7 +124,7 @@ fn a_panic_is_never_a_pass_and_does_not_break_the_lists() {
 
     let text = StrategyDetails::named(evaluator.strategies, &["panics"]).unwrap().text(Style::default());
     assert!(text.contains("guarantee  linearizable") && !text.contains("messages: "), "{text}");
-    let records = Modes(std::slice::from_ref(modes[0].0)).json_lines();
+    let records = Modes::measure(std::slice::from_ref(modes[0].0)).json_lines();
     assert!(records[0].contains(r#""write":null"#), "{records:?}");
 }
 

@@ -27,6 +27,7 @@ pub(crate) fn list(args: &ListArgs, output: &mut Output) -> Result<Exit, CliErro
     let flag = flags.into_iter().find_map(|(is_set, name)| is_set.then_some(name));
     let words: Vec<&str> = flag.into_iter().chain(args.names.iter().map(String::as_str)).collect();
     let table = crate::strategies();
+    let shows_costs = output.format == Format::Jsonl;
     match words.as_slice() {
         ["clocks"] if output.format == Format::Human => output.verbatim(&ClockSizes.text(output.style))?,
         ["clocks"] => output.print(&ClockSizes)?,
@@ -36,11 +37,15 @@ pub(crate) fn list(args: &ListArgs, output: &mut Output) -> Result<Exit, CliErro
                  `anachron list --modes` for all modes.",
                 table.len()
             ))?;
-            output.print(&Strategies(table))?;
+            output.print(&if shows_costs {
+                Strategies::measure(table)
+            } else {
+                Strategies::without_costs(table)
+            })?;
         }
         ["strategies", names @ ..] => describe_strategies(names, output)?,
         ["modes"] => {
-            output.print(&Modes(table))?;
+            output.print(&if shows_costs { Modes::measure(table) } else { Modes::without_costs(table) })?;
             output.line("")?;
             output.advice("Run `anachron campaign <MODE>` to test a guarantee under random faults.")?;
         }

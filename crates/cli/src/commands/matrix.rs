@@ -32,9 +32,9 @@ pub(crate) fn matrix(args: &MatrixArgs, output: &mut Output) -> Result<Exit, Cli
         return Err(study::interrupted_error());
     }
     if let Some(directory) = &args.report {
-        let report = study::run(limits, output, |evaluator| evaluator.matrix_markdown(&matrix))?
+        let outcomes = study::run(limits, output, |evaluator| evaluator.scenario_outcomes())?
             .ok_or_else(study::interrupted_error)?;
-        let files = [("catalogue.md", report), ("strategy-matrix.svg", matrix.svg())];
+        let files = [("catalogue.md", matrix.markdown(&outcomes)), ("strategy-matrix.svg", matrix.svg())];
         Outputs::new(&[])
             .write_directory(directory, &files.map(|(name, text)| (name.to_owned(), text.into())))?;
     }

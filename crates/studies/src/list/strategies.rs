@@ -22,20 +22,72 @@ fn tagline(entry: &StrategyEntry) -> &'static str {
 }
 
 /// A list of strategies, one per line. The JSON records also describe every mode.
-pub struct Strategies(pub &'static [StrategyEntry]);
+pub struct Strategies(Modes);
 
 /// A list of the modes of some strategies, with their guarantees.
-pub struct Modes(pub &'static [StrategyEntry]);
+pub struct Modes {
+    table: &'static [StrategyEntry],
+    costs: Costs,
+}
 
 /// The modes, costs, options and injectable bugs of some strategies.
-pub struct StrategyDetails(Vec<&'static StrategyEntry>);
+pub struct StrategyDetails {
+    entries: Vec<&'static StrategyEntry>,
+    costs: Costs,
+}
+
+/// The measured costs of some modes.
+#[derive(Default)]
+struct Costs(Vec<ModeCosts>);
+
+impl Costs {
+    /// Simulates each mode. A custom mode is omitted unless it completes a write and a read with every cluster size.
+    fn measure(modes: impl Iterator<Item = StrategyMode>) -> Self {
+        let measured = modes.filter_map(|(entry, mode)| {
+            let [small, large] = SIZES.map(|nodes| measure(entry, mode, nodes).ok());
+            Some(ModeCosts { entry, mode, costs: [small?, large?] })
+        });
+        Self(measured.collect())
+    }
+
+    /// Returns the cost of a write and of a read, if they were measured.
+    fn of(&self, (entry, mode): StrategyMode) -> Option<[CostComparison; 2]> {
+        let costs =
+            self.0.iter().find(|costs| costs.entry.name == entry.name && costs.mode.name == mode.name)?;
+        Some([costs.write(), costs.read()])
+    }
+}
+
+impl Strategies {
+    /// Lists a table, and simulates its modes to measure their costs.
+    pub fn measure(table: &'static [StrategyEntry]) -> Self {
+        Self(Modes::measure(table))
+    }
+
+    /// Lists a table without simulating. The text is the same, but the costs in the JSON records are `null`.
+    pub fn without_costs(table: &'static [StrategyEntry]) -> Self {
+        Self(Modes::without_costs(table))
+    }
+}
+
+impl Modes {
+    /// Lists the modes of a table, and simulates them to measure their costs.
+    pub fn measure(table: &'static [StrategyEntry]) -> Self {
+        Self { table, costs: Costs::measure(modes_in(table)) }
+    }
+
+    /// Lists the modes of a table without simulating. The text is the same, but the costs in the JSON records are `null`.
+    pub fn without_costs(table: &'static [StrategyEntry]) -> Self {
+        Self { table, costs: Costs::default() }
+    }
+}
 
 impl Render for Strategies {
     fn text(&self, style: Style) -> String {
-        let width = self.0.iter().map(|entry| entry.name.len()).max().unwrap_or(0);
+        let width = self.0.table.iter().map(|entry| entry.name.len()).max().unwrap_or(0);
         let line =
             |entry: &StrategyEntry| paragraph(&format!("  {:<width$}  ", entry.name), tagline(entry), style);
-        let families = group(self.0.iter().map(|entry| (entry.family, line(entry))));
+        let families = group(self.0.table.iter().map(|entry| (entry.family, line(entry))));
         families
             .iter()
             .map(|(family, lines)| ["\n", &capitalize(family), ":\n", &lines.concat()].concat())
@@ -43,7 +95,7 @@ impl Render for Strategies {
     }
 
     fn json_lines(&self) -> Vec<String> {
-        Modes(self.0).json_lines().into_iter().chain(self.0.iter().map(strategy_record)).collect()
+        self.0.json_lines().into_iter().chain(self.0.table.iter().map(strategy_record)).collect()
     }
 }
 
@@ -51,18 +103,18 @@ impl Render for Modes {
     fn text(&self, style: Style) -> String {
         let mut rows = vec![["mode", "strategy", "guarantee"].map(str::to_owned)];
         rows.extend(
-            modes_in(self.0)
+            modes_in(self.table)
                 .map(|(entry, mode)| [mode.name, entry.name, mode.promise.label()].map(str::to_owned)),
         );
         let mut text = table(&rows, style);
         let with_heading = |(entry, mode): StrategyMode| {
             Some((entry.declared().mode_heading(mode.name)?, mode.name.to_owned()))
         };
-        for (heading, modes) in group(modes_in(self.0).filter_map(with_heading)) {
+        for (heading, modes) in group(modes_in(self.table).filter_map(with_heading)) {
             text += "\n";
             text += &paragraph(&format!("{heading}: "), &modes.join(", "), style);
         }
-        if modes_in(self.0).any(|(_, mode)| mode.cluster == Cluster::Locks) {
+        if modes_in(self.table).any(|(_, mode)| mode.cluster == Cluster::Locks) {
             text += "\n";
             text += &paragraph("", &format!("The guarantee of a lock {LOCK_SCOPE}."), style);
         }
@@ -70,42 +122,49 @@ impl Render for Modes {
     }
 
     fn json_lines(&self) -> Vec<String> {
-        modes_in(self.0).map(mode_record).collect()
+        modes_in(self.table).map(|mode| mode_record(mode, &self.costs)).collect()
     }
 }
 
 impl StrategyDetails {
-    /// Selects strategies from a table by name.
+    /// Selects strategies from a table by name, and simulates their modes to measure the costs.
     ///
     /// # Errors
     /// Returns [`Error::UnknownStrategy`] for the first name that is not in the table.
     pub fn named(table: &'static [StrategyEntry], names: &[&str]) -> Result<Self, Error> {
         let available: Vec<&str> = table.iter().map(|entry| entry.name).collect();
-        match names.iter().find(|name| !available.contains(name)) {
-            Some(&name) => Err(Error::UnknownStrategy { name: name.to_owned(), available }),
-            None => Ok(Self(table.iter().filter(|entry| names.contains(&entry.name)).collect())),
+        if let Some(&name) = names.iter().find(|name| !available.contains(name)) {
+            return Err(Error::UnknownStrategy { name: name.to_owned(), available });
         }
+
+        let entries = table.iter().filter(|entry| names.contains(&entry.name)).collect();
+        let costs = Costs::measure(modes_in(table).filter(|(entry, _)| names.contains(&entry.name)));
+        Ok(Self { entries, costs })
     }
 }
 
 impl Render for StrategyDetails {
     fn text(&self, style: Style) -> String {
-        self.0.iter().map(|entry| describe_strategy(entry, style)).collect::<Vec<_>>().join("\n")
+        self.entries
+            .iter()
+            .map(|entry| describe_strategy(entry, &self.costs, style))
+            .collect::<Vec<_>>()
+            .join("\n")
     }
 
     fn json_lines(&self) -> Vec<String> {
-        self.0.iter().copied().map(strategy_record).collect()
+        self.entries.iter().copied().map(strategy_record).collect()
     }
 }
 
-fn describe_strategy(entry: &'static StrategyEntry, style: Style) -> String {
+fn describe_strategy(entry: &'static StrategyEntry, costs: &Costs, style: Style) -> String {
     let mut out = paragraph("", &format!("{} ({})", entry.name, entry.family), style);
     out += &paragraph("  ", &capitalize(entry.summary), style);
     if entry.campaign_modes().iter().any(|mode| mode.cluster == Cluster::Locks) {
         out += &paragraph("  ", &format!("Each guarantee {LOCK_SCOPE}."), style);
     }
     out += "\nModes:\n";
-    out.extend(entry.campaign_modes().iter().map(|mode| describe_mode((entry, mode), style)));
+    out.extend(entry.campaign_modes().iter().map(|mode| describe_mode((entry, mode), costs, style)));
     let [small, large] = SIZES;
     let legend = if is_custom(entry) {
         format!(
@@ -143,14 +202,7 @@ fn describe_strategy(entry: &'static StrategyEntry, style: Style) -> String {
     out
 }
 
-/// Measures the cost of a write and of a read. Returns `None` if a custom mode does not complete them with every cluster size.
-fn costs((entry, mode): StrategyMode) -> Option<[CostComparison; 2]> {
-    let [small, large] = SIZES.map(|nodes| measure(entry, mode, nodes).ok());
-    let mode_costs = ModeCosts { entry, mode, costs: [small?, large?] };
-    Some([mode_costs.write(), mode_costs.read()])
-}
-
-fn describe_mode((entry, mode): StrategyMode, style: Style) -> String {
+fn describe_mode((entry, mode): StrategyMode, costs: &Costs, style: Style) -> String {
     let faults = match mode.clocks {
         Clocks::Anything => mode.crashes.description().to_owned(),
         clocks @ Clocks::DriftWithin(_) => format!("{}; {clocks}", mode.crashes.description()),
@@ -165,14 +217,14 @@ fn describe_mode((entry, mode): StrategyMode, style: Style) -> String {
     };
     let mut rows = vec![("guarantee", mode.promise.label().to_owned()), ("tolerates", faults)];
     rows.extend(
-        ["write", "read"].into_iter().zip(costs((entry, mode)).into_iter().flatten().map(describe_cost)),
+        ["write", "read"].into_iter().zip(costs.of((entry, mode)).into_iter().flatten().map(describe_cost)),
     );
     let mut out = paragraph("  ", mode.name, style);
     out.extend(rows.iter().map(|(label, value)| paragraph(&format!("      {label:<9}  "), value, style)));
     out
 }
 
-fn mode_record((entry, mode): StrategyMode) -> String {
+fn mode_record((entry, mode): StrategyMode, costs: &Costs) -> String {
     let by_size = |costs: [Cost; SIZES.len()]| {
         let sizes = SIZES.into_iter().zip(costs);
         sizes
@@ -189,7 +241,7 @@ fn mode_record((entry, mode): StrategyMode) -> String {
         })
     };
     let [write, read] =
-        costs((entry, mode)).map(|comparisons| comparisons.map(cost_record)).unwrap_or_default();
+        costs.of((entry, mode)).map(|comparisons| comparisons.map(cost_record)).unwrap_or_default();
     let violation = match mode.promise {
         Consistency::Linearizable => None,
         Consistency::Less { shown_by: run, .. } => Some(

@@ -2,34 +2,45 @@
 
 use std::fmt::Write as _;
 
-use anachron_experiment::assess::Assessment;
-use anachron_experiment::campaign::{Generator, Runner};
+use anachron_findings::Assessment;
 use anachron_findings::records::ModeRun;
 use anachron_report::notice::Shown;
 use anachron_report::number::count;
 use anachron_report::text::paragraph;
 use anachron_report::{Style, jsonl};
-use anachron_strategies::Mode;
-use anachron_sweep::coverage_text::percentage;
-use anachron_sweep::{FALLBACKS, Row, SmallCase, Summary, text};
+use anachron_scenario::Model;
+use anachron_sweep_output::coverage_text::percentage;
+use anachron_sweep_output::{FALLBACKS, Row, Summary, text};
 use serde_json::{Value as Json, json};
 
 use super::totals::{markdown_report, totals_json};
-use super::{CampaignResults, FirstFailure, ModeResult};
+use super::{CampaignResults, FirstFailure, ModeResult, ShrunkCase};
 use crate::Render;
 
-pub(super) struct ModeRecord<'a> {
-    pub(super) row: Row<'a>,
-    pub(super) result: &'a ModeResult,
-    pub(super) runner: &'a Runner<'static>,
-    pub(super) generator: Generator,
+/// The `campaign` record of one mode.
+pub struct ModeRecord<'a> {
+    /// The mode's row of the sweep.
+    pub row: Row<'a>,
+    /// The rest of its results.
+    pub result: &'a ModeResult,
+    /// The data types that the strategy accepts, but that the campaign could not test.
+    pub untested_models: Vec<Model>,
+    /// The name of the fault generator.
+    pub generator: &'static str,
+    /// The engine version.
+    pub engine: u32,
 }
 
-pub(super) struct FindingRecord<'a> {
-    pub(super) mode: &'a Mode,
-    pub(super) run: &'a ModeRun,
-    pub(super) assessment: &'a Assessment,
-    pub(super) engine: u32,
+/// The `finding` record of one run.
+pub struct FindingRecord<'a> {
+    /// The name of the mode.
+    pub mode: &'static str,
+    /// The run.
+    pub run: &'a ModeRun,
+    /// Its findings.
+    pub assessment: &'a Assessment,
+    /// The engine version.
+    pub engine: u32,
 }
 
 impl CampaignResults {
@@ -44,10 +55,10 @@ impl CampaignResults {
         if !remarks.is_empty() {
             let _ = writeln!(text, "\n## Remarks\n\n- {}", remarks.join("\n- "));
         }
-        if let Some(bug) = &self.options.bug {
+        if let Some(bug) = &self.bug {
             let _ = writeln!(text, "\nThese runs have the injected bug `{bug}`.");
         }
-        let generator = self.options.generator.name();
+        let generator = self.generator;
         let _ = write!(
             text,
             "\n## Coverage\n\nThe share of runs that reached each state, with the `{generator}` generator.\n\n"
@@ -67,7 +78,7 @@ impl CampaignResults {
         let empty = Summary::default();
         for (result @ ModeResult { mode, .. }, row) in self.rows() {
             let summary = row.map_or(&empty, Row::summary);
-            if mode.is_linearizable() && summary.kinds.is_empty() {
+            if mode.is_linearizable && summary.kinds.is_empty() {
                 continue;
             }
             let kinds =
@@ -78,7 +89,7 @@ impl CampaignResults {
                 summary.kinds.values().fold(summary.violations, |rest, (runs, _)| rest.saturating_sub(*runs));
             kinds.extend((unnamed > 0).then(|| format!("{unnamed} of unknown kind")));
             let kinds = if kinds.is_empty() { "none".to_owned() } else { kinds.join(", ") };
-            lines.push(format!("Anomalies in {} (guarantee: {}): {kinds}", mode.name, mode.promise.label()));
+            lines.push(format!("Anomalies in {} (guarantee: {}): {kinds}", mode.name, mode.guarantee_label));
             lines.extend(result.resumed_remark());
         }
         let hints = self.modes.iter().filter_map(|mode| mode.retry_hint.clone());
@@ -109,10 +120,11 @@ impl Render for CampaignResults {
 
 impl ModeRecord<'_> {
     fn cause_json(&self, FirstFailure { cause, seed, replay, .. }: &FirstFailure) -> Json {
-        let shrunk = self.result.shrunk.get(seed).map(|SmallCase { file_name, shrunk }| {
-            json!({"file": file_name, "operations": shrunk.after.operations, "faults": shrunk.after.faults,
-                   "operator_actions": shrunk.scenario.operator.len()})
-        });
+        let shrunk =
+            self.result.shrunk.get(seed).map(|ShrunkCase { file_name, scenario, operations, faults }| {
+                json!({"file": file_name, "operations": operations, "faults": faults,
+                   "operator_actions": scenario.operator.len()})
+            });
         let group = self.row.causes().into_iter().find(|(.., first)| first == seed);
         json!({
             "cause": cause.to_string(), "runs": group.map_or(1, |(_, runs, _)| runs), "first_seed": seed,
@@ -123,14 +135,19 @@ impl ModeRecord<'_> {
 
 impl Render for ModeRecord<'_> {
     fn json_lines(&self) -> Vec<String> {
-        let Self { row, result: ModeResult { mode, digest, failures, resumed, .. }, runner, generator } =
-            self;
-        let mut fields = totals_json(mode, *row, digest.fingerprint());
+        let Self {
+            row,
+            result: ModeResult { mode, digest, failures, resumed, .. },
+            untested_models,
+            generator,
+            engine,
+        } = self;
+        let mut fields = totals_json(mode, *row, *digest);
         let details = json!({
-            "engine": generator.engine(), "generator": generator.name(),
+            "engine": engine, "generator": generator,
             "coverage": row.coverage().states().collect::<Json>(),
             "operation_coverage": row.coverage().operations_json(),
-            "untested_models": runner.untested_models().iter().map(|model| model.name()).collect::<Json>(),
+            "untested_models": untested_models.iter().map(|model| model.name()).collect::<Json>(),
             "causes": failures.iter().map(|failure| self.cause_json(failure)).collect::<Json>(),
             "excused": row.excused().collect::<Json>(), "fallbacks": row.count(FALLBACKS), "resumed": resumed,
             "notices": row.notices_json(),
@@ -144,6 +161,6 @@ impl Render for ModeRecord<'_> {
 
 impl Render for FindingRecord<'_> {
     fn json_lines(&self) -> Vec<String> {
-        vec![jsonl::line("finding", self.run.to_json(self.mode.name, self.engine, self.assessment))]
+        vec![jsonl::line("finding", self.run.to_json(self.mode, self.engine, self.assessment))]
     }
 }
