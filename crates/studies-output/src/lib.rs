@@ -9,12 +9,14 @@
 //!
 //! | Topic | Location |
 //! |---|---|
+//! | The catalogue, its claims and its baseline | `catalogue.rs` |
 //! | Campaigns | `campaign.rs` |
 //! | Model checking | `explore.rs` |
 //! | The guarantee matrix | `matrix.rs` |
 //! | Injected bugs | `mutants.rs` |
 
 pub mod campaign;
+pub mod catalogue;
 pub mod explore;
 pub mod matrix;
 pub mod mutants;
@@ -70,6 +72,6 @@ pub trait Render {
 }
 
 /// Returns the symbol for a pass or a failure.
-pub fn mark(passed: bool, style: Style) -> &'static str {
+fn mark(passed: bool, style: Style) -> &'static str {
     if passed && style.ascii { "ok" } else { style.verdict(passed) }
 }

@@ -4,32 +4,34 @@
 //! verify, this module runs each variant against its expectations, tests the claims, and compares the results with the
 //! baseline.
 
-mod account;
 mod baseline;
 mod claims;
 mod declare;
 mod own_runs;
 mod rare_faults;
 mod remarks;
-mod render;
-mod report;
 
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
+use anachron_analysis::views::option_choices;
 use anachron_experiment::catalogue::{Case, Mismatch, Plan, Verification, idle_parts, verify};
 use anachron_loader as scenarios;
+use anachron_loader::embedded::{EmbeddedSources, grid_subject};
 use anachron_loader::{Source, built_in_sources_matching, check_extension, is_path, scenario_files};
-use anachron_report::notice::{Failure, Level, Location, Notice, Shown};
-use anachron_scenario::Variant;
+use anachron_page::grid::Grid;
+use anachron_report::Style;
+use anachron_report::notice::{Account, Notice, Shown};
+use anachron_scenario::{ScenarioError, Variant};
+use anachron_studies_output::catalogue::{
+    Catalogue, HardCodedResult, Header, Remark, RunFailure, ScenarioFile, ScenarioResult, Unmet,
+    UnmetExpectation, VariantRecord,
+};
 pub use baseline::Baseline;
-use baseline::{Comparison, Difference};
-use claims::ClaimResult;
+use baseline::Update;
 pub use own_runs::OwnRuns;
-use remarks::Remark;
-use render::{HardCodedResult, Header, ScenarioResult};
 
-use super::{Error, Evaluator, Event, Status};
+use super::{Error, Evaluator, Event, Render, Status};
 
 /// The field of a statement in a script that does not hold, where other unmet expectations have one of `expect`.
 const STEPS_FIELD: &str = "steps";
@@ -60,43 +62,21 @@ pub struct CatalogueResults<'s> {
     selection: &'s Selection,
     /// The results so far, grouped by scenario.
     variants: Vec<VariantResult<'s>>,
-    /// The claims that have been tested, grouped by scenario.
-    claims: Vec<ClaimResult<'s>>,
-    /// The hard-coded results in captions that count as errors; see [`Evaluator::check_captions`].
-    hard_coded: Vec<HardCodedResult<'s>>,
-    /// The notices that concern no single variant, claim or difference.
-    notices: Vec<Notice>,
-    /// The result of comparing the catalogue with a baseline, if it has one.
-    comparison: Option<Comparison>,
+    /// The same results as plain data, with those of the claims and the baseline.
+    catalogue: Catalogue<'s>,
     /// The time that the runs of the variants took.
     run_time: Duration,
-    is_complete: bool,
+    /// The new baseline, if it is to be written.
+    update: Option<Update>,
 }
 
-/// An expectation that was not met, and its location in the scenario file.
-#[derive(Clone, Debug)]
-#[non_exhaustive]
-pub struct UnmetExpectation {
-    /// The scenario file.
-    pub file: PathBuf,
-    /// The line, starting at 1.
-    pub line: usize,
-    /// The column, starting at 1.
-    pub column: usize,
-    /// The scenario and variant.
-    pub title: String,
-    /// The expected and actual results, or the evidence against a claim, followed by a replay command if there is one.
-    pub message: String,
-}
-
+/// The runs of one variant, with the source that can repeat them.
 struct VariantResult<'s> {
     source: &'s Source,
     /// The scenario's ID, or its file if another selected scenario has the same ID.
     label: &'s str,
     variant: &'s Variant,
     verification: Verification,
-    /// The failures, warnings and notes. They depend on what the scenario's other variants have exercised.
-    remarks: Vec<Remark>,
     /// The maximum number of seeds, if it has shortened the variant's range.
     seed_limit: Option<u64>,
     /// The mode whose guarantees are checked, if the scenario is a campaign's case.
@@ -131,14 +111,7 @@ impl Selection {
             self.scope.unloaded.push(path.to_owned());
         }
         if self.invalid.iter().all(|other| other.file != path) {
-            let title = path.display().to_string();
-            self.invalid.push(UnmetExpectation {
-                file: path.to_owned(),
-                line,
-                column,
-                title,
-                message: error.to_string(),
-            });
+            self.invalid.push(UnmetExpectation::of_input(path, line, column, error.to_string()));
         }
     }
 
@@ -250,19 +223,21 @@ impl Evaluator<'_> {
 
         let plan = Plan { threads: self.limits.threads, limits: self.limits, most_seeds: max_seeds };
         let start = Instant::now();
-        let variants = self.run_cases(selection, &cases, plan);
+        let (variants, records) = self.run_cases(selection, &cases, plan);
         let is_complete =
             variants.len() == cases.len() && variants.iter().all(|it| !it.verification.interrupted);
-        let mut results = CatalogueResults {
-            selection,
-            variants,
+        let catalogue = Catalogue {
+            scenarios: selection.valid.len(),
+            invalid: &selection.invalid,
+            variants: records,
             claims: Vec::new(),
             hard_coded,
             notices,
             comparison: None,
-            run_time: start.elapsed(),
             is_complete,
         };
+        let mut results =
+            CatalogueResults { selection, variants, catalogue, run_time: start.elapsed(), update: None };
         if is_complete {
             self.verify_claims(&mut results, max_seeds)?;
         }
@@ -275,10 +250,10 @@ impl Evaluator<'_> {
         selection: &'s Selection,
         cases: &[Case<'s>],
         plan: Plan,
-    ) -> Vec<VariantResult<'s>> {
+    ) -> (Vec<VariantResult<'s>>, Vec<VariantRecord<'s>>) {
         let sources: Vec<&Source> = selection.variants().map(|(source, _)| source).collect();
         let mut results: Vec<VariantResult<'s>> = Vec::new();
-        let mut scenario_start = 0;
+        let mut records = Vec::new();
         let on_verified = &mut |index: usize, verification: &Verification| {
             let result =
                 VariantResult::new(selection, sources[index], &cases[index], plan, verification.clone());
@@ -287,9 +262,9 @@ impl Evaluator<'_> {
             }
             results.push(result);
             if sources.get(index + 1).is_none_or(|&next| !std::ptr::eq(next, sources[index])) {
-                self.finish_variants(&mut results[scenario_start..]);
-                self.emit(Event::Result(&ScenarioResult(&results[scenario_start..])));
-                scenario_start = index + 1;
+                let finished = self.finish_variants(&results[records.len()..]);
+                self.emit(Event::Result(&ScenarioResult(&finished)));
+                records.extend(finished);
             }
         };
         self.task("checking scenarios", Some((plan.max_runs(cases), "seed")), || {
@@ -297,22 +272,25 @@ impl Evaluator<'_> {
         });
 
         // An interrupt may leave a scenario unfinished.
-        self.finish_variants(&mut results[scenario_start..]);
-        results
+        records.extend(self.finish_variants(&results[records.len()..]));
+        (results, records)
     }
 
-    /// Determines the remarks about one scenario's variants, and reports each variant.
-    fn finish_variants(&self, results: &mut [VariantResult<'_>]) {
+    /// Determines the remarks about one scenario's variants, and reports and returns the record of each.
+    fn finish_variants<'s>(&self, results: &[VariantResult<'s>]) -> Vec<VariantRecord<'s>> {
         let coverages: Vec<_> = results.iter().map(|result| &result.verification.coverage).collect();
         let idle = idle_parts(&results.iter().map(|result| &result.verification).collect::<Vec<_>>());
         let rare: Vec<_> = coverages.iter().map(|own| rare_faults::notes(own, &coverages)).collect();
-        for ((result, idle), rare) in results.iter_mut().zip(idle).zip(rare) {
-            result.remarks = result.collect_remarks(&idle, rare);
-            for remark in &result.remarks {
+        let mut records = Vec::new();
+        for ((result, idle), rare) in results.iter().zip(idle).zip(rare) {
+            let record = result.to_record(result.collect_remarks(&idle, rare));
+            for remark in &record.remarks {
                 self.announce(&format!("{}/{}: ", result.label, result.variant.name), &remark.notice);
             }
-            self.emit(Event::Result(result));
+            self.emit(Event::Result(&record));
+            records.push(record);
         }
+        records
     }
 
     /// Shows observers a notice of the results, unless the text of a result has it. `subject` goes before its text.
@@ -342,7 +320,7 @@ impl Evaluator<'_> {
         if source.has_placeholders() {
             let places = source.document.lint_captions(&source.scenario);
             let errors = messages.into_iter().zip(places).map(|(message, place)| HardCodedResult {
-                source,
+                source: scenario_file(source),
                 message,
                 place,
             });
@@ -360,15 +338,12 @@ impl Evaluator<'_> {
 impl<'s> CatalogueResults<'s> {
     /// Returns the overall result.
     pub fn status(&self) -> Status {
-        if !self.is_complete {
-            return Status::Interrupted;
-        }
-        status_of(self.account().failure())
+        self.catalogue.status()
     }
 
     /// Returns the number of runs.
     pub fn runs(&self) -> u64 {
-        total_runs(&self.variants)
+        self.catalogue.runs()
     }
 
     /// Returns the time that those runs took.
@@ -379,25 +354,38 @@ impl<'s> CatalogueResults<'s> {
     /// Returns the invalid inputs, the expectations that were not met, the run failures that no expectation declares, the
     /// claims that are refuted, undecided or untested, the hard-coded results, and the differences from a baseline.
     pub fn unmet(&self) -> impl Iterator<Item = UnmetExpectation> {
-        let account = self.account();
-        let unmet = account.annotations().into_iter().filter_map(|(title, notice)| {
-            account.failure_at(notice.level)?;
-            let Location { file, line, column, .. } = notice.location.clone()?;
-            Some(UnmetExpectation { file, line, column, title, message: notice.in_full() })
-        });
-        unmet.collect::<Vec<_>>().into_iter()
+        self.catalogue.unmet().into_iter()
     }
 
-    fn differences(&self) -> &[Difference] {
-        self.comparison.as_ref().map_or(&[], |comparison| &comparison.differences)
+    /// Returns every subject with its failures, warnings and notes.
+    pub fn account(&self) -> Account {
+        self.catalogue.account()
     }
 
-    fn failed_claims(&self) -> impl Iterator<Item = &ClaimResult<'s>> {
-        self.claims.iter().filter(|claim| claim.finding.status != Status::Pass)
+    /// Formats the results as JUnit XML, with a suite per scenario and a test case per variant and per claim. A baseline has a suite too.
+    pub fn junit(&self) -> String {
+        self.catalogue.junit()
     }
 
-    fn claims_of(&self, results: &[VariantResult<'_>]) -> impl Iterator<Item = &ClaimResult<'s>> {
-        self.claims.iter().filter(|claim| std::ptr::eq(claim.source, results[0].source))
+    /// Formats the results as Markdown: a table of the failures and remarks, and a table of everything that was tested.
+    pub fn markdown(&self) -> String {
+        self.account().markdown()
+    }
+
+    /// Returns the lines that follow the headline: the totals of the claims, of the baseline and of the hard-coded results.
+    pub fn totals(&self) -> String {
+        self.catalogue.totals()
+    }
+
+    /// Returns the report for the `account` of the whole command. `own_runs` must come from these results.
+    pub fn grid(&self, account: &Account, own_runs: &OwnRuns) -> Grid {
+        let mut grid = Grid { choices: option_choices().clone(), ..Grid::default() };
+        let mut embedded = EmbeddedSources::default();
+        for VariantResult { source, variant, .. } in &self.variants {
+            let subject = grid_subject(source, variant, false, &mut grid, &mut embedded);
+            grid.subjects.push(subject);
+        }
+        self.catalogue.grid(grid, account, &own_runs.0)
     }
 
     fn by_scenario(&self) -> impl Iterator<Item = &[VariantResult<'s>]> {
@@ -405,8 +393,18 @@ impl<'s> CatalogueResults<'s> {
     }
 }
 
+impl Render for CatalogueResults<'_> {
+    fn text(&self, style: Style) -> String {
+        self.catalogue.text(style)
+    }
+
+    fn json_lines(&self) -> Vec<String> {
+        self.catalogue.json_lines()
+    }
+}
+
 impl<'s> VariantResult<'s> {
-    /// Completes the verification of a case with the check that its clients get responses. It has no remarks yet.
+    /// Completes the verification of a case with the check that its clients get responses.
     fn new(
         selection: &Selection,
         source: &'s Source,
@@ -420,15 +418,9 @@ impl<'s> VariantResult<'s> {
             label: selection.label(source),
             variant: case.variant,
             verification,
-            remarks: Vec::new(),
             seed_limit: seed_limit(plan, case),
             campaign_mode: case.experiment.requirements.map(|requirements| requirements.mode.name),
         }
-    }
-
-    /// Returns the number of seeds that have run, if the variant is random and has no range of its own.
-    fn sample_size(&self) -> Option<u64> {
-        self.verification.own_seed.as_ref().map(|_| self.verification.runs)
     }
 
     /// Returns whether a run has missed an expectation, has failed, or has contradicted what a script states.
@@ -439,30 +431,56 @@ impl<'s> VariantResult<'s> {
             || coverage.step_warnings().any(|step| step.difference.is_some())
     }
 
-    fn status(&self) -> Status {
-        if self.verification.interrupted && self.verification.missed.is_empty() {
-            return Status::Interrupted;
+    /// Returns the result as plain data, with the commands that replay its failures.
+    fn to_record(&self, remarks: Vec<Remark>) -> VariantRecord<'s> {
+        let Self { source, label, variant, ref verification, .. } = *self;
+        let missed = verification.missed.iter().map(|unmet| Unmet {
+            field: unmet.field,
+            expected: unmet.expected.clone(),
+            found: unmet.found.clone(),
+            is_undecided: unmet.is_undecided(),
+            seed: unmet.seed,
+            replay: source.replay_command(variant, unmet.seed, unmet.fingerprint),
+            line: None,
+        });
+        let false_statements = verification.coverage.step_warnings().filter_map(|step| {
+            let (expected, found) = step.difference.clone()?;
+            Some(Unmet {
+                field: STEPS_FIELD,
+                expected,
+                found,
+                is_undecided: false,
+                seed: variant.seed,
+                replay: source.run_command(variant, variant.seed),
+                line: Some(ScenarioError::in_steps(source.text(), step.line, String::new()).line),
+            })
+        });
+        let warnings = verification.warnings.iter().map(|warning| RunFailure {
+            finding: warning.finding.clone(),
+            seed: warning.seed,
+            replay: source.replay_command(variant, warning.seed, warning.fingerprint),
+        });
+        VariantRecord {
+            source: scenario_file(source),
+            label,
+            variant,
+            runs: verification.runs,
+            is_sampled: verification.own_seed.is_some(),
+            missed: missed.collect(),
+            false_statements: false_statements.collect(),
+            warnings: warnings.collect(),
+            unanswered: verification.unanswered.clone(),
+            found_at: verification.found_at,
+            coverage: verification.coverage.clone(),
+            interrupted: verification.interrupted,
+            is_vacuous: verification.is_vacuous(),
+            remarks,
         }
-        status_of(self.failures().map(|(_, failure)| failure).max())
-    }
-
-    /// Returns every reason why the variant did not pass.
-    fn failures(&self) -> impl Iterator<Item = (&Remark, Failure)> {
-        self.remarks.iter().filter_map(|remark| match remark.notice.level {
-            Level::Failure(failure) => Some((remark, failure)),
-            _ => None,
-        })
     }
 }
 
-fn status_of(failure: Option<Failure>) -> Status {
-    match failure {
-        None => Status::Pass,
-        Some(Failure::Empty) => Status::Empty,
-        Some(Failure::Undecided) => Status::Undecided,
-        Some(Failure::Run) => Status::Failure,
-        Some(_) => Status::Violation,
-    }
+fn scenario_file(source: &Source) -> ScenarioFile<'_> {
+    ScenarioFile { scenario: &source.scenario, file: &source.file }
 }
 
 /// Returns the plan's maximum number of seeds, if that shortens the range of a case.
@@ -471,10 +489,6 @@ fn seed_limit(plan: Plan, case: &Case<'_>) -> Option<u64> {
     let unlimited = Plan { most_seeds: None, ..plan };
     let has_range = case.variant.expect.seeds.is_some();
     if has_range && plan.max_runs(cases) < unlimited.max_runs(cases) { plan.most_seeds } else { None }
-}
-
-fn total_runs(results: &[VariantResult<'_>]) -> u64 {
-    results.iter().map(|result| result.verification.runs).sum()
 }
 
 fn describe_mismatch(mismatch: &Mismatch) -> String {

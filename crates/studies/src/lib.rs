@@ -40,15 +40,15 @@ pub use anachron_report::notice::markdown;
 use anachron_report::{Style, text};
 use anachron_strategies::{StrategyEntry, built_in_strategies, modes_in};
 pub use anachron_studies_output::campaign::CampaignResults;
+pub use anachron_studies_output::catalogue::UnmetExpectation;
 pub use anachron_studies_output::explore::Exploration;
-use anachron_studies_output::mark;
 pub use anachron_studies_output::matrix::{Matrix, ScenarioOutcomes};
 pub use anachron_studies_output::mutants::MutantResult;
 pub use anachron_studies_output::{Render, Status};
 pub use anachron_sweep::{StrategyMode, is_custom};
 use anachron_vocabulary::Diagnostic;
 pub use campaign::CampaignOptions;
-pub use catalogue::{Baseline, CatalogueResults, OwnRuns, Selection, UnmetExpectation};
+pub use catalogue::{Baseline, CatalogueResults, OwnRuns, Selection};
 pub use evaluator::{Evaluator, Event};
 pub use mutants::{MutantBudget, mutants_markdown};
 

@@ -20,23 +20,14 @@ use std::path::{Path, PathBuf};
 
 use anachron_files::display_path;
 use anachron_loader::{Error, check_extension};
-use anachron_report::notice::{Failure, Level, Notice, Subject};
-use anachron_report::number::count;
+use anachron_report::notice::Notice;
+use anachron_studies_output::catalogue::{Comparison, UPDATE_HINT};
 use anachron_vocabulary::Diagnostic;
-pub(super) use difference::Difference;
 use lock::UpdateLock;
 use matching::Matching;
-use serde_json::{Value as Json, json};
 
 use super::CatalogueResults;
-use super::account::failure_in_result;
 use crate::{Evaluator, Event, Status};
-
-/// The name of the baseline's group in the account.
-const GROUP: &str = "baseline";
-
-/// A job that has the flag accepts every difference, so the advice must keep it out of there.
-const UPDATE_HINT: &str = "run the command locally with `--update-baseline`, and commit the file";
 
 /// The record of a catalogue that later runs are compared with.
 pub struct Baseline {
@@ -73,22 +64,12 @@ enum Origin {
     File(String),
 }
 
-/// The result of [`Evaluator::compare_with_baseline`].
-pub(super) struct Comparison {
-    /// The path of the baseline, for display.
-    file: String,
-    pub differences: Vec<Difference>,
-    /// The number of the baseline's scenarios that the command has not selected.
-    unselected: usize,
-    /// The number of those whose files could not be loaded.
-    unloaded: usize,
-    is_update: bool,
-    /// Whether the catalogue passes apart from the differences. A failure must not become part of a baseline.
-    can_update: bool,
+/// A baseline that is about to be written.
+pub(super) struct Update {
     /// The text of a baseline that records the results. It keeps the scenarios and variants that were not selected.
     accepted: String,
     /// Keeps other updates waiting until the results are dropped, by which time `accepted` has been written.
-    _lock: Option<UpdateLock>,
+    _lock: UpdateLock,
 }
 
 impl Baseline {
@@ -213,7 +194,7 @@ impl Evaluator<'_> {
         results: &mut CatalogueResults<'_>,
         baseline: &Baseline,
     ) -> Result<(), Error> {
-        if !results.is_complete {
+        if !results.catalogue.is_complete {
             return Ok(());
         }
         let file = display_path(&baseline.path);
@@ -227,7 +208,7 @@ impl Evaluator<'_> {
             lock = UpdateLock::acquire(&baseline.path, self.interrupted)
                 .map_err(|error| Error::Flag(format!("cannot lock the baseline `{file}`: {error}").into()))?;
             if lock.is_none() {
-                results.is_complete = false;
+                results.catalogue.is_complete = false;
                 return Ok(());
             }
             latest = Some(Baseline::read_for_update(&baseline.path)?);
@@ -249,18 +230,11 @@ impl Evaluator<'_> {
         let Matching { current, unselected, unloaded, .. } = matching;
         let accepted = format::write(current.iter().map(|it| &it.entry).chain(unselected.clone()).collect());
         let unselected = unselected.len();
-        results.comparison = Some(Comparison {
-            file,
-            differences,
-            unselected,
-            unloaded,
-            is_update,
-            can_update,
-            accepted,
-            _lock: lock,
-        });
+        results.catalogue.comparison =
+            Some(Comparison { file, differences, unselected, unloaded, is_update, can_update });
+        results.update = lock.map(|lock| Update { accepted, _lock: lock });
         for notice in notices {
-            self.add_notice(&mut results.notices, notice);
+            self.add_notice(&mut results.catalogue.notices, notice);
         }
         Ok(())
     }
@@ -269,56 +243,6 @@ impl Evaluator<'_> {
 impl CatalogueResults<'_> {
     /// Returns the new text of a baseline that was [read for an update](Baseline::read_for_update), if the catalogue has passed.
     pub fn updated_baseline(&self) -> Option<&str> {
-        Some(&self.comparison.as_ref().filter(|it| it.is_update && it.can_update)?.accepted)
-    }
-}
-
-impl Comparison {
-    fn summary(&self) -> String {
-        let differences = match self.differences.len() as u64 {
-            0 => "no differences".to_owned(),
-            number if self.is_update && self.can_update => {
-                format!("{} accepted", count(number, "difference"))
-            }
-            number => count(number, "difference"),
-        };
-        let left_out = [(self.unselected, "not selected"), (self.unloaded, "not compared")];
-        let left_out = left_out.into_iter().filter(|&(number, _)| number > 0);
-        left_out.fold(format!("Baseline {}: {differences}", self.file), |text, (number, reason)| {
-            format!("{text} ({} {reason})", count(number as u64, "scenario"))
-        })
-    }
-
-    /// Returns the advice to update, if an update is needed and would succeed.
-    fn hint(&self) -> Option<String> {
-        let is_needed = !self.differences.is_empty() && !self.is_update;
-        (is_needed && self.can_update).then(|| format!("if this is intended, {UPDATE_HINT}"))
-    }
-
-    pub(super) fn text(&self) -> String {
-        format!("{}{}\n", self.summary(), self.hint().map(|hint| format!("; {hint}")).unwrap_or_default())
-    }
-
-    /// Returns a subject that passes or fails as a whole, followed by one for each difference.
-    pub(super) fn subjects(&self) -> Vec<Subject> {
-        let level = if self.is_update { Level::Note } else { Level::Failure(Failure::Violation) };
-        let mut whole = Subject::new("comparison", &self.summary(), []).within(GROUP, &self.file);
-        if !self.differences.is_empty() {
-            let mut notice = failure_in_result(Failure::Violation, "baseline-differs", &self.summary());
-            notice.level = level;
-            whole.notices.push(notice.with_hint(self.hint().unwrap_or_default()));
-        }
-        let differences = self.differences.iter().map(|difference| difference.subject(level));
-        std::iter::once(whole).chain(differences).collect()
-    }
-
-    pub(super) fn to_json(&self) -> Json {
-        let differences: Vec<Json> = self.differences.iter().map(Difference::to_json).collect();
-        let mut fields =
-            json!({ "file": self.file, "differences": differences, "unselected": self.unselected });
-        if self.is_update {
-            fields["updated"] = self.can_update.into();
-        }
-        fields
+        Some(&self.update.as_ref()?.accepted)
     }
 }

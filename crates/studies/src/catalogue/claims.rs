@@ -9,8 +9,9 @@ use anachron_experiment::explore::{self, ExploreError, Outcome, Progress, Settin
 use anachron_loader::Source;
 use anachron_report::number::count;
 use anachron_scenario::{Change, Claims, Expectation, ExpectedVerdict, Occurs, SeedRange, Variant};
+use anachron_studies_output::catalogue::{ClaimKind, ClaimResult, Finding};
 
-use super::{CatalogueResults, Selection, describe_mismatch};
+use super::{CatalogueResults, Selection, describe_mismatch, scenario_file};
 use crate::{Error, Evaluator, Event, Status};
 
 /// The seeds of each sweep.
@@ -28,22 +29,6 @@ const BUILT_IN_SEEDS: u64 = 2;
 /// The maximum numbers of timeouts and crashes in each search. `None` allows a timeout only if operations need one.
 const SEARCH_BOUNDS: [(Option<u8>, u8); 2] = [(None, 0), (Some(1), 1)];
 
-/// The kind of a claim: that a variant fixes the anomaly, or that a fault causes it.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(super) enum ClaimKind {
-    Fix,
-    Cause,
-}
-
-impl ClaimKind {
-    pub(super) fn name(self) -> &'static str {
-        match self {
-            Self::Fix => "fix",
-            Self::Cause => "cause",
-        }
-    }
-}
-
 /// How far the tests of claims go.
 #[derive(Clone, Copy)]
 struct Depth {
@@ -51,39 +36,6 @@ struct Depth {
     plan: Plan,
     /// The number of states after which a search stops.
     max_states: u64,
-}
-
-/// The result of testing one claim.
-pub(super) struct ClaimResult<'s> {
-    pub source: &'s Source,
-    /// The name under which the scenario is reported.
-    pub label: &'s str,
-    /// The variant that the claim names. For a cause or an unknown name, this is the scenario's first variant.
-    pub variant: &'s Variant,
-    pub kind: ClaimKind,
-    /// The name of the variant, or the label of the fault.
-    pub name: String,
-    pub finding: Finding,
-}
-
-/// Whether a claim holds, and the evidence.
-pub(super) struct Finding {
-    pub status: Status,
-    pub evidence: String,
-    /// The command that reproduces a refutation.
-    pub command: Option<String>,
-    /// Whether the claim is undecided because there was nothing to test it against.
-    pub is_untested: bool,
-}
-
-impl Finding {
-    fn new(status: Status, evidence: impl Into<String>) -> Self {
-        Self { status, evidence: evidence.into(), command: None, is_untested: false }
-    }
-
-    fn untested(reason: &str) -> Self {
-        Self { is_untested: true, ..Self::new(Status::Undecided, format!("untested, because {reason}")) }
-    }
 }
 
 impl Evaluator<'_> {
@@ -130,16 +82,18 @@ impl Evaluator<'_> {
                     ClaimKind::Fix => Finding::new(Status::Violation, "no variant has this name"),
                 };
                 if self.is_interrupted() {
-                    results.is_complete = false;
+                    results.catalogue.is_complete = false;
                     break;
                 }
                 if finding.status != Status::Pass {
                     self.emit(Event::Failed);
                 }
-                let result = ClaimResult { source, label, variant, kind, name, finding };
+                let place =
+                    (finding.status != Status::Pass).then(|| source.locate(variant, &[], String::new()));
+                let result = ClaimResult { source: scenario_file(source), label, place, kind, name, finding };
                 self.emit(Event::Result(&result));
                 self.emit(Event::Advanced);
-                results.claims.push(result);
+                results.catalogue.claims.push(result);
             }
             Ok(())
         })

@@ -14,19 +14,9 @@ use anachron_run::{CoverageWarning, Fingerprint};
 use anachron_run_output::notices::{self, of_coverage};
 use anachron_scenario::ScenarioError;
 use anachron_sim::PANIC_INVARIANT;
+use anachron_studies_output::catalogue::Remark;
 
-use super::account::at_field;
 use super::{STEPS_FIELD, VariantResult, describe_mismatch};
-
-/// A notice about a variant, with what a reader needs to see it happen.
-pub(super) struct Remark {
-    pub notice: Notice,
-    /// The field of `expect` that is not met, if there is one.
-    pub field: Option<&'static str>,
-    /// The seed and fingerprint of the run that shows it, unless it concerns all runs.
-    pub run: Option<(u64, Fingerprint)>,
-    pub replay: String,
-}
 
 impl VariantResult<'_> {
     /// Returns the failures of the variant, followed by its notes.
@@ -73,7 +63,8 @@ impl VariantResult<'_> {
             None => source.run_command(variant, variant.seed),
         };
         if notice.location.is_none() {
-            notice = at_field(notice, source, variant, &["expect", field.unwrap_or("verdict")]);
+            let place = source.locate(variant, &["expect", field.unwrap_or("verdict")], String::new());
+            notice = notice.at(&source.file, place.line, place.column);
         }
         if matches!(notice.level, Level::Failure(_)) {
             notice = notice.with_details(format!("Replay: {replay}")).shown(Shown::InResult);

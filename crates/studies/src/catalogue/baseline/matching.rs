@@ -13,9 +13,9 @@
 use std::path::{Path, PathBuf};
 
 use anachron_loader::Source;
+use anachron_studies_output::catalogue::{Change, Difference};
 
-use super::difference::Change;
-use super::{Baseline, Difference, Entry, Origin, describe, paths};
+use super::{Baseline, Entry, Origin, describe, difference, paths};
 use crate::catalogue::CatalogueResults;
 
 /// The scenarios that have run, and the entries of the baseline that belong to none of them.
@@ -88,7 +88,8 @@ impl<'r> Matching<'r> {
 
     /// Returns the missing scenarios, followed by the differences of those that have run. `file` is the baseline's path.
     pub(super) fn differences(&self, file: &str) -> Vec<Difference> {
-        let missing = self.missing.iter().map(|entry| Difference::new(Change::Missing, entry, None, file));
+        let missing =
+            self.missing.iter().map(|entry| difference::of_entry(Change::Missing, entry, None, file));
         missing.chain(self.current.iter().flat_map(Current::differences)).collect()
     }
 
@@ -133,9 +134,9 @@ impl Current<'_> {
     fn differences(&self) -> Vec<Difference> {
         let file = &self.source.file;
         if self.recorded.is_empty() {
-            return vec![Difference::new(Change::New, &self.entry, None, file)];
+            return vec![difference::of_entry(Change::New, &self.entry, None, file)];
         }
-        self.recorded.iter().flat_map(|recorded| Difference::between(recorded, &self.entry, file)).collect()
+        self.recorded.iter().flat_map(|recorded| difference::between(recorded, &self.entry, file)).collect()
     }
 
     fn is_identical_to(&self, recorded: &Entry) -> bool {

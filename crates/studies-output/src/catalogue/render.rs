@@ -1,36 +1,40 @@
 //! Formats catalogue results as text and as JSON Lines.
 
-use anachron_experiment::assess::Evidence;
-use anachron_loader::{ScenarioError, Source};
+use anachron_findings::Evidence;
 use anachron_report::notice::Notice;
 use anachron_report::number::count;
 use anachron_report::text::{self, paragraph};
 use anachron_report::{Style, jsonl, verdict};
+use anachron_scenario::ScenarioError;
 use serde_json::json;
 
 use super::baseline::Comparison;
 use super::claims::{ClaimResult, Finding};
-use super::remarks::Remark;
-use super::{CatalogueResults, STEPS_FIELD, VariantResult, total_runs};
+use super::{Catalogue, Remark, ScenarioFile, VariantRecord, total_runs};
 use crate::{Render, Status, mark};
 
 const VERSION: &str = env!("CARGO_PKG_VERSION");
 
 /// The numbers of selected scenarios and variants, printed before the results.
-pub(super) struct Header {
+pub struct Header {
+    /// The number of scenarios.
     pub scenarios: usize,
+    /// The number of variants.
     pub variants: usize,
 }
 
 /// A caption that hard-codes a result.
-pub(super) struct HardCodedResult<'a> {
-    pub source: &'a Source,
+pub struct HardCodedResult<'a> {
+    /// The scenario.
+    pub source: ScenarioFile<'a>,
+    /// The error, as it is printed.
     pub message: String,
+    /// The place of the caption in the file.
     pub place: ScenarioError,
 }
 
 /// The results of one scenario's variants.
-pub(super) struct ScenarioResult<'a>(pub &'a [VariantResult<'a>]);
+pub struct ScenarioResult<'a>(pub &'a [VariantRecord<'a>]);
 
 impl Render for Header {
     fn text(&self, style: Style) -> String {
@@ -66,26 +70,26 @@ impl Render for HardCodedResult<'_> {
 impl ScenarioResult<'_> {
     /// Returns a phrase such as ` (100 seeds of raft, abd)` for the random variants that have no range, or nothing.
     fn samples(&self) -> String {
-        let Some(seeds) = self.0.iter().find_map(VariantResult::sample_size) else { return String::new() };
+        let Some(seeds) = self.0.iter().find_map(VariantRecord::sample_size) else { return String::new() };
         let sampled = self.0.iter().filter(|result| result.sample_size().is_some());
         let names: Vec<&str> = sampled.map(|result| &*result.variant.name).collect();
         format!(" ({} of {})", count(seeds, "seed"), names.join(", "))
     }
 
     fn mark(&self, style: Style) -> &'static str {
-        let statuses = || self.0.iter().map(VariantResult::status);
-        let mut warnings = self.0.iter().flat_map(|result| &result.verification.warnings);
+        let statuses = || self.0.iter().map(VariantRecord::status);
+        let mut warnings = self.0.iter().flat_map(|result| &result.warnings);
         match statuses().max() {
             Some(Status::Pass) => mark(true, style),
             Some(Status::Failure)
-                if self.0.iter().all(|result| result.verification.is_met())
+                if self.0.iter().all(|result| result.is_met())
                     && warnings
                         .all(|warning| matches!(warning.finding.evidence, Some(Evidence::Unanswered(_)))) =>
             {
                 style.no_response()
             }
             Some(Status::Failure) => "!",
-            _ if self.0.iter().any(|result| result.verification.interrupted) => "?",
+            _ if self.0.iter().any(|result| result.interrupted) => "?",
             _ if statuses().any(|status| matches!(status, Status::Violation | Status::Empty)) => {
                 mark(false, style)
             }
@@ -96,7 +100,7 @@ impl ScenarioResult<'_> {
 
 impl Render for ScenarioResult<'_> {
     fn text(&self, style: Style) -> String {
-        let unavailable = self.0.iter().filter(|result| !result.verification.unanswered.is_empty());
+        let unavailable = self.0.iter().filter(|result| !result.unanswered.is_empty());
         let mut unavailable = unavailable.map(|result| &*result.variant.name).collect::<Vec<_>>().join(", ");
         if !unavailable.is_empty() {
             unavailable = format!("  {} unavailable in {unavailable}", style.no_response());
@@ -105,12 +109,12 @@ impl Render for ScenarioResult<'_> {
         let summary = format!("{}  {variants}, {runs}{}{unavailable}", self.0[0].label, self.samples());
         let mut out = paragraph(&format!("{} ", text::pad(self.mark(style), 2)), &summary, style);
         for result in self.0 {
-            let VariantResult { variant, verification, .. } = result;
+            let VariantRecord { variant, .. } = result;
             let item = |message: &str| paragraph("     ", &format!("{}: {message}", variant.name), style);
             for (Remark { notice, replay, .. }, _) in result.failures() {
                 out.extend([&item(&in_one_line(notice)), "       Replay: ", replay, "\n"]);
             }
-            if verification.interrupted {
+            if result.interrupted {
                 out += &item("interrupted");
             }
         }
@@ -123,49 +127,43 @@ pub(super) fn in_one_line(Notice { text, hint, .. }: &Notice) -> String {
     if hint.is_empty() { text.clone() } else { format!("{text}; {hint}") }
 }
 
-impl VariantResult<'_> {
+impl VariantRecord<'_> {
     /// Returns the JSON field `result`. A variant whose only problem is a run failure has met its expectations.
     fn result_name(&self) -> &'static str {
-        match (self.status(), self.verification.is_met()) {
+        match (self.status(), self.is_met()) {
             (Status::Pass | Status::Failure, true) => "met",
             (Status::Empty, true) => "not-exercised",
             (Status::Interrupted, _) => "interrupted",
-            _ if self.verification.is_vacuous() => "nothing-observed",
-            _ if self.verification.is_undecided() => "undecided",
+            _ if self.is_vacuous => "nothing-observed",
+            _ if self.is_undecided() => "undecided",
             _ => "missed",
         }
     }
 }
 
-impl Render for VariantResult<'_> {
+impl Render for VariantRecord<'_> {
     fn json_lines(&self) -> Vec<String> {
-        let verification = &self.verification;
-        let unmet = verification.missed.iter().map(|unmet| {
-            json!({
-                "field": unmet.field, "expected": unmet.expected, "found": unmet.found, "undecided": unmet.is_undecided(),
-                "seed": unmet.seed, "replay": self.source.replay_command(self.variant, unmet.seed, unmet.fingerprint),
-            })
+        let missed = self.false_statements.iter().chain(&self.missed).map(|unmet| {
+            let mut fields = json!({
+                "field": unmet.field, "expected": unmet.expected, "found": unmet.found, "undecided": unmet.is_undecided,
+                "seed": unmet.seed, "replay": unmet.replay,
+            });
+            if let Some(line) = unmet.line {
+                fields["line"] = line.into();
+            }
+            fields
         });
-        let differences = verification.coverage.step_warnings().filter_map(|step| {
-            let (expected, found) = step.difference.as_ref()?;
-            let seed = self.variant.seed;
-            Some(json!({
-                "field": STEPS_FIELD, "expected": expected, "found": found, "undecided": false, "seed": seed,
-                "replay": self.source.run_command(self.variant, seed),
-                "line": ScenarioError::in_steps(self.source.text(), step.line, String::new()).line,
-            }))
-        });
-        let warnings = verification.warnings.iter().map(|warning| {
+        let warnings = self.warnings.iter().map(|warning| {
             json!({
                 "trouble": warning.finding.name(), "text": warning.finding.to_string(),
-                "seed": warning.seed, "replay": self.source.replay_command(self.variant, warning.seed, warning.fingerprint),
+                "seed": warning.seed, "replay": warning.replay,
             })
         });
         let fields = json!({
-            "scenario": self.source.scenario.id, "variant": self.variant.name, "result": self.result_name(), "runs": verification.runs,
-            "unanswered": verification.unanswered.clients, "found_at": verification.found_at,
-            "missed": differences.chain(unmet).collect::<Vec<_>>(), "warnings": warnings.collect::<Vec<_>>(), "file": self.source.file,
-            "coverage": verification.coverage.to_json(),
+            "scenario": self.source.scenario.id, "variant": self.variant.name, "result": self.result_name(), "runs": self.runs,
+            "unanswered": self.unanswered.clients, "found_at": self.found_at,
+            "missed": missed.collect::<Vec<_>>(), "warnings": warnings.collect::<Vec<_>>(), "file": self.source.file,
+            "coverage": self.coverage.to_json(),
         });
         vec![jsonl::line("expectation", fields)]
     }
@@ -208,7 +206,7 @@ impl Render for ClaimResult<'_> {
     }
 }
 
-impl CatalogueResults<'_> {
+impl Catalogue<'_> {
     fn count_variants(&self, statuses: &[Status]) -> usize {
         self.variants.iter().filter(|result| statuses.contains(&result.status())).count()
     }
@@ -225,7 +223,7 @@ impl CatalogueResults<'_> {
             self.count_variants(&[Status::Violation, Status::Failure, Status::Empty]),
             &[
                 (self.count_variants(&[Status::Undecided]), "undecided"),
-                (self.selection.invalid.len(), "could not be loaded"),
+                (self.invalid.len(), "could not be loaded"),
                 (self.differences().len(), "not as in the baseline"),
                 (self.failed_claims().count(), "unconfirmed in `claims`"),
                 (self.hard_coded.len(), "hard-coded in a text"),
@@ -238,7 +236,7 @@ impl CatalogueResults<'_> {
         };
         format!(
             "{}, {}: {verdict}",
-            count(self.selection.valid.len() as u64, "scenario"),
+            count(self.scenarios as u64, "scenario"),
             count(self.variants.len() as u64, "variant")
         )
     }
@@ -272,7 +270,7 @@ fn tally(passed: usize, failed: usize, others: &[(usize, &str)]) -> String {
     })
 }
 
-impl Render for CatalogueResults<'_> {
+impl Render for Catalogue<'_> {
     fn text(&self, style: Style) -> String {
         format!("{}\n{}", self.account().headline(style), self.totals())
     }
@@ -284,9 +282,9 @@ impl Render for CatalogueResults<'_> {
         let passed = count_results(&["met"]);
         let failed = count_results(&["missed", "not-exercised", "nothing-observed"]);
         let undecided = count_results(&["undecided"]);
-        let warnings: usize = self.variants.iter().map(|result| result.verification.warnings.len()).sum();
+        let warnings: usize = self.variants.iter().map(|result| result.warnings.len()).sum();
         let mut fields = json!({
-            "stories": self.selection.valid.len(), "variants": self.variants.len(), "met": passed, "missed": failed, "undecided": undecided,
+            "stories": self.scenarios, "variants": self.variants.len(), "met": passed, "missed": failed, "undecided": undecided,
             "warnings": warnings, "runs": self.runs(),
         });
         if !self.claims.is_empty() {
@@ -294,8 +292,8 @@ impl Render for CatalogueResults<'_> {
             fields["failed_claims"] = self.failed_claims().count().into();
             fields["untested_claims"] = self.count_claims(Status::Undecided, true).into();
         }
-        if !self.selection.invalid.is_empty() {
-            let inputs = self.selection.invalid.iter().map(|input| {
+        if !self.invalid.is_empty() {
+            let inputs = self.invalid.iter().map(|input| {
                 json!({ "file": input.title, "line": input.line, "column": input.column, "text": input.message })
             });
             fields["invalid"] = inputs.collect();

@@ -6,21 +6,19 @@
 //! | A scenario | Each variant, each claim such as ``fix `abd` ``, and each `hard-coded result N` |
 //! | `baseline` | `comparison`, and each difference |
 
-use anachron_loader::Source;
 use anachron_report::notice::{Account, Failure, Notice, Shown, Subject};
-use anachron_scenario::{ScenarioError, Variant};
 
 use super::claims::ClaimResult;
-use super::{CatalogueResults, Status, UnmetExpectation, VariantResult};
+use super::{Catalogue, Status, UnmetExpectation, VariantRecord};
 
 const TITLE: &str = "anachron catalogue";
 
-impl CatalogueResults<'_> {
+impl Catalogue<'_> {
     /// Returns every subject with its failures, warnings and notes.
     pub fn account(&self) -> Account {
-        let mut subjects: Vec<Subject> = self.selection.invalid.iter().map(invalid_subject).collect();
+        let mut subjects: Vec<Subject> = self.invalid.iter().map(invalid_subject).collect();
         for results in self.by_scenario() {
-            subjects.extend(results.iter().map(VariantResult::subject));
+            subjects.extend(results.iter().map(VariantRecord::subject));
             subjects.extend(self.claims_of(results).map(ClaimResult::subject));
             subjects.extend(self.caption_subjects(&results[0]));
         }
@@ -34,7 +32,7 @@ impl CatalogueResults<'_> {
                 "interrupted",
                 "the results are incomplete",
             ));
-        } else if self.variants.is_empty() && self.selection.invalid.is_empty() {
+        } else if self.variants.is_empty() && self.invalid.is_empty() {
             account.notices.push(Notice::failure(
                 Failure::Empty,
                 "nothing-selected",
@@ -50,18 +48,13 @@ impl CatalogueResults<'_> {
         self.account().junit(TITLE)
     }
 
-    /// Formats the results as Markdown: a table of the failures and remarks, and a table of everything that was tested.
-    pub fn markdown(&self) -> String {
-        self.account().markdown()
-    }
-
-    fn caption_subjects(&self, result: &VariantResult<'_>) -> impl Iterator<Item = Subject> {
-        let captions = self.hard_coded.iter().filter(|caption| std::ptr::eq(caption.source, result.source));
+    fn caption_subjects(&self, result: &VariantRecord<'_>) -> impl Iterator<Item = Subject> {
+        let captions = self.hard_coded.iter().filter(|caption| caption.source.is(result.source));
         captions.zip(1..).map(|(caption, number)| {
             let notice = failure_in_result(Failure::Violation, "hard-coded-result", &caption.message);
-            let notice = notice.at(&result.source.file, caption.place.line, caption.place.column);
+            let notice = notice.at(result.source.file, caption.place.line, caption.place.column);
             Subject::new(&format!("hard-coded result {number}"), "", [notice])
-                .within(result.label, &result.source.file)
+                .within(result.label, result.source.file)
         })
     }
 }
@@ -72,12 +65,6 @@ pub(super) fn failure_in_result(failure: Failure, code: &str, message: &str) -> 
     Notice::failure(failure, code, text).with_details(details).shown(Shown::InResult)
 }
 
-/// Locates a notice at one of a variant's fields. An empty path refers to the variant itself.
-pub(super) fn at_field(notice: Notice, source: &Source, variant: &Variant, path: &[&str]) -> Notice {
-    let ScenarioError { line, column, .. } = source.locate(variant, path, String::new());
-    notice.at(&source.file, line, column)
-}
-
 fn invalid_subject(UnmetExpectation { title, line, column, message, .. }: &UnmetExpectation) -> Subject {
     let notice = failure_in_result(Failure::Invalid, "invalid-input", message).at(title, *line, *column);
     Subject::new("load", "could not be loaded", [notice]).within(title, title)
@@ -86,7 +73,7 @@ fn invalid_subject(UnmetExpectation { title, line, column, message, .. }: &Unmet
 impl ClaimResult<'_> {
     fn subject(&self) -> Subject {
         let finding = &self.finding;
-        let file = &self.source.file;
+        let file = self.source.file;
         let (failure, code) = match finding.status {
             Status::Pass => {
                 return Subject::new(&self.title(), &finding.evidence, []).within(self.label, file);
@@ -96,18 +83,20 @@ impl ClaimResult<'_> {
             _ => (Failure::Violation, "refuted-claim"),
         };
         let replay = finding.command.as_ref().map(|command| format!("Replay: {command}"));
-        let notice =
+        let mut notice =
             failure_in_result(failure, code, &self.describe()).with_details(replay.unwrap_or_default());
-        Subject::new(&self.title(), "", [at_field(notice, self.source, self.variant, &[])])
-            .within(self.label, file)
+        if let Some(place) = &self.place {
+            notice = notice.at(file, place.line, place.column);
+        }
+        Subject::new(&self.title(), "", [notice]).within(self.label, file)
     }
 }
 
-impl VariantResult<'_> {
+impl VariantRecord<'_> {
     fn subject(&self) -> Subject {
         let seeds = self.sample_size().map(|seeds| format!(" with {seeds} seeds")).unwrap_or_default();
-        let summary = format!("Exercised: {}{seeds}.", self.verification.coverage.summary());
+        let summary = format!("Exercised: {}{seeds}.", self.coverage.summary());
         let notices = self.remarks.iter().map(|remark| remark.notice.clone());
-        Subject::new(&self.variant.name, &summary, notices).within(self.label, &self.source.file)
+        Subject::new(&self.variant.name, &summary, notices).within(self.label, self.source.file)
     }
 }

@@ -1,35 +1,29 @@
 //! Builds the HTML report of a catalogue: its scenarios against their expectations.
 
-use anachron_analysis::views::option_choices;
-use anachron_history_check::check::AnomalyKind;
-use anachron_loader::embedded::{EmbeddedSources, grid_subject};
-use anachron_page::grid::{self, Cell, Finding, Grid, Row, Run, Section, Subject};
+use anachron_checker::explain::AnomalyKind;
+use anachron_page::grid::{self, Cell, Finding, Grid, Row, Run, Section};
 use anachron_report::Style;
 use anachron_report::notice::{self, Account, Level};
 use anachron_report::number::count;
-use anachron_run::Fingerprint;
 use anachron_scenario::ExpectedVerdict;
+use anachron_trace::Fingerprint;
 
 use super::claims::ClaimResult;
-use super::remarks::Remark;
 use super::render::in_one_line;
-use super::{CatalogueResults, OwnRuns, VariantResult, status_of, total_runs};
+use super::{Catalogue, Remark, VariantRecord, status_of, total_runs};
 use crate::Status;
 
-impl CatalogueResults<'_> {
-    /// Returns the report for the `account` of the whole command. `own_runs` must come from these results.
-    pub fn grid(&self, account: &Account, own_runs: &OwnRuns) -> Grid {
+impl Catalogue<'_> {
+    /// Returns the report for the `account` of the whole command.
+    ///
+    /// `scenarios` is an otherwise empty report with the embedded scenarios and a subject per variant. `own_runs` has the
+    /// fingerprint of each variant's own seed.
+    pub fn grid(&self, scenarios: Grid, account: &Account, own_runs: &[Option<Fingerprint>]) -> Grid {
         let totals = self.totals();
         let deck: Vec<&str> =
             totals.lines().chain(["Each cell is a variant with its expected result."]).collect();
         let headline = account.headline(Style::default());
-        let mut grid = Grid {
-            title: "Catalogue".to_owned(),
-            headline,
-            deck: deck.join(". "),
-            choices: option_choices().clone(),
-            ..Grid::default()
-        };
+        let mut grid = Grid { title: "Catalogue".to_owned(), headline, deck: deck.join(". "), ..scenarios };
 
         // The cell of a variant adds its own findings, because those can open a run.
         let is_variant = |subject: &notice::Subject| {
@@ -42,13 +36,14 @@ impl CatalogueResults<'_> {
         {
             grid.findings.extend(subject.notices.iter().map(|notice| finding(subject, notice)));
         }
-        let mut fingerprints = own_runs.0.iter().copied();
+        let mut first = 0;
         for results in self.by_scenario() {
-            let mut embedded = EmbeddedSources::default();
             let mut cells: Vec<Cell> = results
                 .iter()
-                .map(|result| result.cell(fingerprints.next().flatten(), &mut grid, &mut embedded))
+                .zip(first..)
+                .map(|(result, index)| result.cell(index, own_runs.get(index).copied().flatten(), &mut grid))
                 .collect();
+            first += results.len();
             cells.extend(self.claims_of(results).map(ClaimResult::cell));
             grid.rows.push(Row {
                 label: results[0].label.to_owned(),
@@ -57,9 +52,7 @@ impl CatalogueResults<'_> {
             });
         }
         let mut table = vec![vec!["variant".to_owned(), "exercised".to_owned()]];
-        table.extend(
-            self.variants.iter().map(|result| vec![result.name(), result.verification.coverage.summary()]),
-        );
+        table.extend(self.variants.iter().map(|result| vec![result.name(), result.coverage.summary()]));
         grid.sections = vec![
             // The page shows the first section beside the results.
             Section::from_text("Warnings", &account.all_remarks()),
@@ -89,20 +82,15 @@ fn cell_status(status: Status) -> grid::Status {
     }
 }
 
-impl<'s> VariantResult<'s> {
+impl VariantRecord<'_> {
     fn name(&self) -> String {
         format!("{}/{}", self.label, self.variant.name)
     }
 
-    /// Adds the variant's subject and findings to `grid`, and returns its cell. `fingerprint` is that of its own seed.
-    fn cell(
-        &self,
-        fingerprint: Option<Fingerprint>,
-        grid: &mut Grid,
-        embedded: &mut EmbeddedSources<'s>,
-    ) -> Cell {
-        let Self { source, variant, .. } = self;
-        let subject = Subject { label: self.name(), ..grid_subject(source, variant, false, grid, embedded) };
+    /// Names the variant's subject in `grid`, adds its findings, and returns its cell. `fingerprint` is that of its own seed.
+    fn cell(&self, subject: usize, fingerprint: Option<Fingerprint>, grid: &mut Grid) -> Cell {
+        let variant = self.variant;
+        grid.subjects[subject].label = self.name();
         let anomalies = self.expected_anomalies();
         let is_anomaly = !anomalies.is_empty();
         let expected = match variant.expect.verdict {
@@ -113,12 +101,11 @@ impl<'s> VariantResult<'s> {
             ExpectedVerdict::Linearizable => "linearizable".to_owned(),
         };
         let own = Run {
-            subject: grid.subjects.len(),
+            subject,
             seed: variant.seed,
             fingerprint: fingerprint.map(|fingerprint| fingerprint.to_string()),
             result: format!("{expected}, as expected"),
         };
-        grid.subjects.push(subject);
         let status = cell_status(self.status());
         let mut first_problem = None;
         for (Remark { notice, field, run: shown_by, replay }, _) in self.failures() {
@@ -152,7 +139,7 @@ impl<'s> VariantResult<'s> {
             (!expect.violates.is_empty(), "violates an invariant"),
             (expect.converges == Some(false), "diverges"),
             (expect.progresses == Some(false) || expect.stalls == Some(true), "stalls"),
-            (!self.verification.unanswered.is_empty(), "unavailable"),
+            (!self.unanswered.is_empty(), "unavailable"),
         ];
         anomalies.iter().filter(|(is_expected, _)| *is_expected).map(|&(_, text)| text.to_owned()).collect()
     }
