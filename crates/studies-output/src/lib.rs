@@ -64,7 +64,7 @@ pub trait Render {
         String::new()
     }
 
-    /// Formats the result as JSON Lines records, omitting any that an earlier [`Event::Result`] has already
+    /// Formats the result as JSON Lines records, omitting any that an earlier `Event::Result` has already
     /// provided.
     fn json_lines(&self) -> Vec<String> {
         Vec::new()

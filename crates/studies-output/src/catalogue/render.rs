@@ -82,7 +82,7 @@ impl ScenarioResult<'_> {
         match statuses().max() {
             Some(Status::Pass) => mark(true, style),
             Some(Status::Failure)
-                if self.0.iter().all(|result| result.is_met())
+                if self.0.iter().all(VariantRecord::is_met)
                     && warnings
                         .all(|warning| matches!(warning.finding.evidence, Some(Evidence::Unanswered(_)))) =>
             {
@@ -109,7 +109,7 @@ impl Render for ScenarioResult<'_> {
         let summary = format!("{}  {variants}, {runs}{}{unavailable}", self.0[0].label, self.samples());
         let mut out = paragraph(&format!("{} ", text::pad(self.mark(style), 2)), &summary, style);
         for result in self.0 {
-            let VariantRecord { variant, .. } = result;
+            let variant = result.variant;
             let item = |message: &str| paragraph("     ", &format!("{}: {message}", variant.name), style);
             for (Remark { notice, replay, .. }, _) in result.failures() {
                 out.extend([&item(&in_one_line(notice)), "       Replay: ", replay, "\n"]);
