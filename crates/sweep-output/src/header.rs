@@ -49,7 +49,8 @@ const REVISIONS: [Revision; 5] = [
         // The negative result of a subtraction counted as zero.
         affects_custom: |expression| {
             let value = expression.split_once(" where ").map_or(expression, |(value, _)| value);
-            value.replace("-behind", "").contains('-')
+            let is_comparison = value.contains(['<', '>', '=']);
+            !is_comparison && value.replace("-behind", "").contains('-')
         },
     },
 ];

@@ -86,8 +86,9 @@ impl Census {
         let Replayer { experiment, interrupted, .. } = *replayer;
         let counts = |group| self.0.iter().any(|feature| feature.group_and_name().0 == group);
 
-        let has_lost_write = self.0.contains(&Feature::Anomaly(Kind::LostWrite))
-            && experiment.lost_writes(result, interrupted).is_some_and(|lost| !lost.is_empty());
+        let counts_losses = self.0.contains(&Feature::Anomaly(Kind::LostWrite));
+        let lost = if counts_losses { experiment.lost_writes(result, interrupted) } else { None };
+        let has_lost_write = lost.as_ref().is_some_and(|lost| !lost.is_empty());
         let (mut anomalies, mut levels, mut causes) = (Vec::new(), Vec::new(), Vec::new());
         if counts(ANOMALIES) {
             anomalies = census::anomalies(experiment, result, has_lost_write, interrupted);
@@ -104,6 +105,7 @@ impl Census {
 
         for &feature in &self.0 {
             let is_present = match feature {
+                Feature::Anomaly(Kind::LostWrite) if lost.is_none() => continue,
                 Feature::Anomaly(kind) => anomalies.contains(&kind),
                 Feature::Cause(name) => causes.contains(&name),
                 Feature::Violated(level) => match levels.iter().find(|(checked, _)| *checked == level) {

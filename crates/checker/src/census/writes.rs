@@ -19,10 +19,7 @@ use crate::{CheckOptions, Model};
 /// Returns whether an operation updates one object, and has told its client that it did.
 pub fn is_acknowledged_write(record: &Record) -> bool {
     let is_update = written_value(record).is_some()
-        || matches!(
-            record.operation,
-            Operation::Append(_) | Operation::Add(_) | Operation::Enqueue(_) | Operation::Increment(_)
-        );
+        || matches!(record.operation, Operation::Append(_) | Operation::Add(_) | Operation::Enqueue(_));
     is_update && matches!(&record.outcome, Outcome::Ok(reply) if *reply != Reply::Answer(false))
 }
 
@@ -38,10 +35,10 @@ pub struct Writes<'a> {
 }
 
 impl<'a> Writes<'a> {
-    /// Returns whether the operations of a model include [acknowledged writes](is_acknowledged_write).
+    /// Returns whether a model's [acknowledged writes](is_acknowledged_write) can be told apart. A counter's increments cannot.
     pub fn supports(model: Model) -> bool {
-        use Model::{CasRegister, Counter, KeyValue, List, Queue, Register, Set};
-        matches!(model, Register | CasRegister | KeyValue | List | Set | Queue | Counter)
+        use Model::{CasRegister, KeyValue, List, Queue, Register, Set};
+        matches!(model, Register | CasRegister | KeyValue | List | Set | Queue)
     }
 
     /// Indexes the updates of a history.

@@ -100,3 +100,18 @@ fn a_sweep_has_only_the_census_that_it_asks_for_and_that_suits_its_model() {
     assert!(!dir.read("s.jsonl").contains("anomalies."));
     dir.anachron("merge s.jsonl --metric anomalies").run().assert_code(2);
 }
+
+#[test]
+fn a_run_that_cannot_show_a_loss_has_no_value() {
+    let share = |options: &str| {
+        let sweep = "sweep --strategy single-leader-asynchronous --faults leader-crash,partition --seeds 10";
+        let records = anachron(&format!("{sweep} --metric anomalies.lost-write --output jsonl {options}"))
+            .run()
+            .json_objects();
+        let row = records.iter().find(|record| record["kind"] == "sweep").expect("a row");
+        row["measures"]["anomalies.lost-write"]["value"].as_f64()
+    };
+    assert!(share("") > Some(0.0));
+    assert_eq!(share("--set recovery.settle=1ms"), None);
+    assert_eq!(share("--model counter"), None);
+}

@@ -1,6 +1,6 @@
 //! Counts the runs that have a value of a metric, so that no figure leaves out the others silently.
 //!
-//! This applies to custom metrics, and to the built-in ones that have one value per run. The others pool their operations or
+//! This applies to custom metrics, to lost writes, and to the built-in metrics that have one value per run. The others pool their operations or
 //! elections, so a run without any is not missing.
 
 use anachron_findings::metrics::{distribution_name, split_window};
@@ -11,6 +11,9 @@ use crate::Row;
 
 /// The built-in metrics that have one value per run, but not in every run.
 const ONE_PER_RUN: [&str; 2] = ["leaderless", "outage"];
+
+/// The metrics of lost writes, which a run lacks if it cannot show whether it has lost any.
+const LOSSES: [&str; 2] = ["anomalies.lost-write", "lost-writes"];
 
 /// Returns the metric of a statistic, such as `A:outage` for `A:outage.p99`.
 pub(crate) fn metric_of(statistic: &str) -> &str {
@@ -23,12 +26,13 @@ pub(crate) fn runs_with_value(row: Row<'_>, metric: &str) -> Option<u64> {
     let name = metric.rsplit(':').next()?;
     let mut definitions = row.header().custom_metrics.iter().filter_map(|text| text.split_once('='));
     let is_custom = definitions.any(|(custom, _)| custom.trim() == name);
+    let is_loss = LOSSES.contains(&name);
 
-    // Without any value, a built-in metric does not apply to the row, and a window lies after the workload.
+    // Without any value, any other built-in metric does not apply to the row, and a window lies after the workload.
     let is_counted = if runs == 0 {
-        is_custom && split_window(metric).is_none()
+        (is_custom || is_loss) && split_window(metric).is_none()
     } else {
-        is_custom || ONE_PER_RUN.contains(&name)
+        is_custom || is_loss || ONE_PER_RUN.contains(&name)
     };
     is_counted.then_some(runs)
 }
