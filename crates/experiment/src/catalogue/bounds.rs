@@ -11,7 +11,7 @@ use anachron_trace::Fingerprint;
 use anachron_vocabulary::VirtualDuration;
 
 use super::{Case, Mismatch};
-use crate::metrics::bounds::{is_rate_of_runs, to_number};
+use crate::metrics::bounds::{SHARES_OF_FAILURES, is_rate_of_runs, to_number};
 use crate::{Experiment, RunResult};
 
 /// Returns the bounds on all the runs of the expectation's range together.
@@ -24,6 +24,11 @@ pub(super) fn range_bounds(expect: &Expectation) -> Vec<&Bounds> {
         .iter()
         .chain(expect.metrics.iter().filter(|bounds| is_rate_of_runs(bounds)))
         .collect()
+}
+
+/// Returns whether the range has a bound on how many of its runs may fail apart from their verdict.
+pub(super) fn bounds_failures(expect: &Expectation) -> bool {
+    range_bounds(expect).iter().any(|bounds| SHARES_OF_FAILURES.contains(&bounds.metric.as_str()))
 }
 
 /// Returns the expected and the actual value of each metric that is out of bounds in one run.

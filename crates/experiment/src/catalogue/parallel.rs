@@ -9,7 +9,7 @@ use anachron_scenario::{Occurs, SeedRange};
 use anachron_sorted::SortedSet;
 use anachron_strategies::obligations::lists_invariant;
 
-use super::bounds::{RangeTotals, range_bounds};
+use super::bounds::{RangeTotals, bounds_failures, range_bounds};
 use super::expectation::{
     INVARIANTS_FIELD, check_certificate_and_levels, check_result, is_known, reports_invariants_as_failures,
 };
@@ -176,7 +176,8 @@ fn run_unit(
         }
         partial.runs += 1;
         // The seeds that a search passes over are not evidence for its result.
-        if is_default_seed || occurs != Occurs::Within {
+        let checks_failures = is_measured(case) && !bounds_failures(&case.variant.expect);
+        if is_default_seed || occurs != Occurs::Within || checks_failures {
             partial.coverage.merge(&coverage);
             partial.unlisted_invariants.extend(unlisted);
             for name in failures {
@@ -194,8 +195,14 @@ fn run_unit(
             ));
             continue;
         }
-        if is_default_seed || occurs == Occurs::Always {
+        if is_default_seed || occurs == Occurs::Always || checks_failures {
             partial.warn_about_failures(&result, case);
+        }
+        if checks_failures && occurs == Occurs::Within {
+            // A bound allows for other verdicts, but not for other failures.
+            for mismatch in unmet.iter().filter(|mismatch| mismatch.severity() == Severity::Failure) {
+                partial.add_unmet(mismatch.clone());
+            }
         }
         match (occurs, is_default_seed) {
             (Occurs::Always, _) | (Occurs::Within, true) => {

@@ -1,5 +1,6 @@
 //! Validates the bounds that a scenario expects of a metric.
 
+use anachron_findings::metrics::{ANOMALY_RATE, FIRST_ANOMALY};
 use anachron_scenario::{Bounds, Quantity};
 use anachron_vocabulary::Diagnostic;
 
@@ -14,17 +15,25 @@ pub(crate) fn to_number(bound: Quantity) -> f64 {
     }
 }
 
+/// The shares of runs that fail apart from their verdict.
+pub(crate) const SHARES_OF_FAILURES: [&str; 3] = ["broken-invariants", "diverged", "stuck"];
+
 /// Returns whether the bounds are on how often a run fails in some way, and allow for some runs but not all. One run has 0 or 1, so
 /// they can only be meant for a range of seeds.
 pub(crate) fn is_rate_of_runs(Bounds { metric, min, max }: &Bounds) -> bool {
-    const SHARES_OF_RUNS: [&str; 4] = ["broken-invariants", "diverged", "stuck", "violations"];
     let is_fraction = |&bound: &Quantity| to_number(bound) > 0.0 && to_number(bound) < 1.0;
-    SHARES_OF_RUNS.contains(&metric.as_str()) && min.iter().chain(max).any(is_fraction)
+    (metric == "violations" || SHARES_OF_FAILURES.contains(&metric.as_str()))
+        && min.iter().chain(max).any(is_fraction)
 }
 
 /// Returns the reason why the bounds do not suit their metric, if there is one.
 pub(crate) fn problem(Bounds { metric: name, min, max }: &Bounds) -> Option<Diagnostic> {
     let metric = name.rsplit(':').next()?.split('.').next()?;
+    if metric == FIRST_ANOMALY && min.is_some() {
+        let problem =
+            format!("`{name}` cannot have a `min`, because it has no value if the runs have no anomaly");
+        return Some(Diagnostic::new(problem).with_hint(format!("give `{ANOMALY_RATE}` a `max` instead")));
+    }
     let unit = built_in_metrics().iter().find(|doc| doc.name == metric)?.unit;
     for &bound in min.iter().chain(max) {
         let number = to_number(bound);

@@ -92,3 +92,30 @@ fn a_bound_that_cannot_be_tested_does_not_pass() {
     catalogue(&bounded("violations", &json!({"max": 5})), "").assert_code(2);
     catalogue(&bounded("violations", &json!({})), "").assert_code(2);
 }
+
+#[test]
+fn a_bound_on_violations_excuses_no_other_failure() {
+    let recurring = |uptime, lasting| json!({"uptime": uptime, "lasting": lasting});
+    let verify = |bugs: &[&str], metrics: Json| {
+        let scenario = json!({
+            "engine": 4, "duration": "2s", "seed": 0, "recovery": {"settle": "2s"},
+            "strategy": {"name": "raft", "options": {"reads": "read-index", "snapshot_after": 20, "initial_leader": "n1"}, "injected_bugs": bugs},
+            "clients": [{"name": "c", "count": 3, "node": "round-robin", "retry": {"attempts": 16}, "timeout": "100ms",
+                "workload": {"operations": 20, "think_time": {"exponential": {"mean": "45ms"}}}}],
+            "fault_plan": {"kinds": {"partition": recurring("450ms", "400ms")}, "at_leader": {"crash": recurring("500ms", "200ms")}},
+            "expect": {"verdict": "linearizable", "seeds": {"from": 0, "to": 30, "occurs": "within", "metrics": metrics}},
+        });
+        TestDir::new().write("s.json", scenario.to_string()).anachron("catalogue s.json").run()
+    };
+    let (bug, half) = (["raft-apply-on-append"], json!({"max": "50%"}));
+
+    verify(&[], json!({"violations": half})).assert_code(0);
+    verify(&bug, json!({"violations": half})).assert_code(6);
+    verify(&bug, json!({"violations": half, "broken-invariants": half})).assert_code(0);
+}
+
+#[test]
+fn a_time_to_the_first_anomaly_has_no_lower_bound() {
+    let output = catalogue(&bounded("first-anomaly.p50", &json!({"min": "100ms"})), "").assert_code(2);
+    assert!(output.stderr.contains("give `anomaly-rate` a `max`"), "{}", output.stderr);
+}
