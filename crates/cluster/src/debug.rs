@@ -15,9 +15,9 @@ use std::rc::Rc;
 use std::sync::atomic::AtomicBool;
 use std::time::Duration;
 
+use anachron_cluster_output::seconds;
 use anachron_vocabulary::Diagnostic;
 
-use super::output::seconds;
 use super::{Cluster, ClusterRun, Error, RunOptions};
 use crate::hosts::{Options, Outcome};
 

@@ -1,7 +1,8 @@
 //! Finds what the hosts' logs say about a failure: sanitizer reports, stack traces and the last lines.
 
+use anachron_cluster_output::printable;
 use anachron_report::Style;
-use anachron_report::text::{sanitize, truncate};
+use anachron_report::text::truncate;
 use anachron_sorted::SortedMap;
 use anachron_vocabulary::{NodeId, VirtualTime};
 
@@ -89,11 +90,6 @@ pub(super) fn failed_tests(outcome: &Outcome, host: NodeId) -> Vec<String> {
         Some(printable(&name[start..]))
     };
     log_lines(outcome).filter(|(_, node, _)| *node == host).filter_map(|(.., line)| name(line)).collect()
-}
-
-/// Escapes the control characters in a log line, except that tabs, which indent stack traces, become spaces.
-pub(super) fn printable(line: &str) -> String {
-    sanitize(&line.replace('\t', "  "), Style::default())
 }
 
 pub(super) fn section(heading: &str, lines: &[impl AsRef<str>]) -> String {

@@ -13,7 +13,7 @@
 //! | Checking the client's history | `history.rs` |
 //! | Searching and shrinking | `search.rs`, `shrink.rs` |
 //! | Reconstructing a trace | `trace.rs` |
-//! | Text, JSON and HTML | `output.rs`, `html.rs` |
+//! | The input of `anachron-cluster-output`, and the HTML report | `output.rs`, `html.rs` |
 
 mod account;
 mod assertions;
@@ -40,6 +40,7 @@ use std::sync::atomic::AtomicBool;
 use std::time::Duration;
 use std::{fs, io};
 
+pub use anachron_cluster_output::Coverage;
 use anachron_files::display_path;
 use anachron_files::sha256::sha256;
 use anachron_history_check::check::{Guarantee, Limits};
@@ -47,7 +48,6 @@ use anachron_scenario::{Scenario, ScenarioError};
 use anachron_sweep as sweeps;
 use anachron_sweep::{Programs, Repeatability, Sweep};
 use anachron_vocabulary::Diagnostic;
-pub use coverage::Coverage;
 pub use run::ClusterRun;
 pub use search::GuidedRuns;
 pub use shrink::Shrunk;

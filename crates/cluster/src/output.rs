@@ -1,36 +1,29 @@
-//! Renders the run of a cluster as text, JSON Lines, logs and an HTML report.
+//! Describes the failures of a run, and gathers the input of its text, JSON Lines, logs and HTML report.
 
-use std::fmt::Write as _;
 use std::io::{self, Write};
 
 use anachron_checker::HistoryVerdict;
+use anachron_cluster_output::{
+    self as output, Analysis, Details, HistoryResult, InjectedFault, PowerLoss, printable, seconds,
+};
 use anachron_files::display_path;
-use anachron_history_check::check::{Model, Verdict};
+use anachron_history_check::check::Verdict;
 use anachron_history_check::cluster_support;
 use anachron_page::{PropertyVerdict, View};
 use anachron_report::notice::{Account, Notice, Shown, Subject};
-use anachron_report::number::{count, thousands};
-use anachron_report::text::{paragraph, sanitize, truncate};
-use anachron_report::verdict::footer;
-use anachron_report::{CauseLine, NodeName, ReportInput, Style, jsonl};
+use anachron_report::number::count;
+use anachron_report::text::{sanitize, truncate};
+use anachron_report::{CauseLine, NodeName, ReportInput, Style};
 use anachron_run::{Severity, warning_notices};
 use anachron_run_output::notices;
 use anachron_scenario::Scenario;
-use anachron_trace::EventKind;
 use anachron_vocabulary::{NodeId, VirtualTime};
-use serde_json::json;
 
 use super::assertions::FailedAssertion;
-use super::diagnostics::{EXCERPT_COLUMNS, EXCERPT_LINES, SanitizerReport, log_excerpt, printable};
+use super::diagnostics::{EXCERPT_COLUMNS, EXCERPT_LINES, SanitizerReport, log_excerpt};
 use super::run::{Finding, StartedFault};
 use super::{ClusterRun, history};
 use crate::hosts::{Command, Outcome};
-
-/// The maximum number of faults listed in the text output.
-const MAX_LISTED_FAULTS: usize = 12;
-
-/// The maximum number of lost changes listed for each power loss in the text output.
-const MAX_LISTED_CHANGES: usize = 3;
 
 /// Returns notes on the features that programs tried to use and that are not simulated, and on the supervisor's limitations.
 pub(super) fn unsupported_notes(outcome: &Outcome) -> impl Iterator<Item = Notice> {
@@ -61,46 +54,17 @@ pub(super) fn merged_log<'a>(
     scenario: &'a Scenario,
     outcome: &'a Outcome,
 ) -> impl Iterator<Item = String> + 'a {
-    let width = scenario.cluster.nodes.iter().map(String::len).max().unwrap_or(0);
-    let label = |fault: usize| &scenario.faults[fault].label;
-    let start = outcome.start.unwrap_or(VirtualTime::ZERO).0.cast_signed();
-    let events = outcome.events.iter().filter_map(move |event| {
-        let (source, text) = match &event.what {
-            EventKind::Note { node, text } => (scenario.node_name(*node), printable(text)),
-            EventKind::FaultBegins { fault, .. } => ("FAULT", format!("starts: {}", label(*fault))),
-            EventKind::FaultEnds { fault } => ("FAULT", format!("ends: {}", label(*fault))),
-            _ => return None,
-        };
-        Some((event.time, source, text))
-    });
-    let losses = outcome.power_losses.iter().flat_map(|(time, host, changes)| {
-        let host = scenario.node_name(*host);
-        changes.iter().map(move |change| (*time, "FAULT", printable(&format!("{host} loses {change}"))))
-    });
-    let mut lines: Vec<_> = events.chain(losses).collect();
-    anachron_sorted::by_key(&mut lines, |(time, ..)| *time);
-    lines.into_iter().map(move |(time, source, text)| {
-        format!("{:>9}  {source:width$}  {text}", seconds(time.0.cast_signed() - start))
-    })
+    let start = outcome.start.unwrap_or(VirtualTime::ZERO);
+    output::merged_log(scenario, &outcome.events, &power_losses(outcome), start)
 }
 
-/// Formats nanoseconds as seconds, with milliseconds.
-pub(super) fn seconds(nanoseconds: i64) -> String {
-    let millis = nanoseconds.unsigned_abs() / 1_000_000;
-    format!("{}{}.{:03} s", if nanoseconds < 0 { "-" } else { "" }, millis / 1_000, millis % 1_000)
-}
-
-/// Lists the rows of [`ClusterRun::injected_faults`]. Empty if there are none.
-fn faults_text(faults: &[(u64, Option<u64>, String)], style: Style) -> String {
-    let mut out = String::from(if faults.is_empty() { "" } else { "Faults:\n" });
-    for (at, until, label) in faults.iter().take(MAX_LISTED_FAULTS) {
-        let until = until.map(|until| format!("to {:>8}", seconds(until.cast_signed()))).unwrap_or_default();
-        let _ = writeln!(out, "  {:>8} {until:11}  {}", seconds(at.cast_signed()), sanitize(label, style));
-    }
-    if let omitted @ 1.. = faults.len().saturating_sub(MAX_LISTED_FAULTS) {
-        let _ = writeln!(out, "  and {omitted} more");
-    }
-    out
+fn power_losses(outcome: &Outcome) -> Vec<PowerLoss> {
+    let losses = outcome.power_losses.iter().map(|(time, host, changes)| PowerLoss {
+        time: *time,
+        host: *host,
+        changes: changes.iter().map(ToString::to_string).collect(),
+    });
+    losses.collect()
 }
 
 impl ClusterRun {
@@ -180,15 +144,19 @@ impl ClusterRun {
         nodes.into_iter().map(|node| log_excerpt(&self.outcome, node, self.host(node))).collect()
     }
 
-    /// Returns the faults that have started, each with its start, its end and its label.
-    fn injected_faults(&self) -> Vec<(u64, Option<u64>, String)> {
+    /// Returns the faults that have started.
+    fn injected_faults(&self) -> Vec<InjectedFault> {
         let planned_end = |index: usize| self.scenario.faults[index].until.map(|until| until.0);
         let to_row = |StartedFault { index, at, until, label }| {
-            (at.0, until.map(|until| until.0).or(planned_end(index)).map(|until| until.max(at.0)), label)
+            let until = until.map(|until| until.0).or(planned_end(index)).map(|until| until.max(at.0));
+            InjectedFault { at: at.0, until, label }
         };
         let splits = Some(self.outcome.split_sends).filter(|&sends| sends > 0);
-        let splits = splits
-            .map(|sends| (0, None, format!("{} split in two (`split-sends`)", count(sends, "TCP send"))));
+        let splits = splits.map(|sends| InjectedFault {
+            at: 0,
+            until: None,
+            label: format!("{} split in two (`split-sends`)", count(sends, "TCP send")),
+        });
         splits.into_iter().chain(self.started_faults().into_iter().map(to_row)).collect()
     }
 
@@ -203,39 +171,18 @@ impl ClusterRun {
         }
     }
 
-    /// Renders the checker's result. For a pass, omits the linearization, which is too long to be useful.
-    fn verdict_text(&self, style: Style) -> String {
+    fn history_result(&self, style: Style) -> HistoryResult {
         if let Some(reason) = self.inconclusive_reason() {
             let client = NodeId::from_index(self.scenario.cluster.nodes.len() - 1);
-            let excerpt = log_excerpt(&self.outcome, client, self.host(client));
-            return format!("? INCONCLUSIVE: {reason}\n\n{excerpt}\n");
+            let client_log = log_excerpt(&self.outcome, client, self.host(client));
+            return HistoryResult::Inconclusive { reason, client_log };
         }
-        let has_known_failure = !self.known.found.is_empty();
-        if self.needs_no_history() || has_known_failure && self.verdict() == Verdict::Empty {
-            let is_pass = self.status() == Severity::Pass && !has_known_failure;
-            return if is_pass {
-                let has_succeeded = self.cluster.file.workload.is_test && self.outcome.finish.is_some();
-                let reason = if has_succeeded { "the test succeeded" } else { "no assertion failed" };
-                format!("{} PASSED: {reason}\n\n", style.verdict(true))
-            } else {
-                String::new()
-            };
+        if self.needs_no_history() || !self.known.found.is_empty() && self.verdict() == Verdict::Empty {
+            let has_test_succeeded = self.cluster.file.workload.is_test && self.outcome.finish.is_some();
+            return HistoryResult::Unneeded { has_test_succeeded };
         }
-        let text = cluster_support::text_with_cause(&self.report, &self.cause(style), style);
-        if self.verdict() != Verdict::Pass || self.report.model() == Model::Transactions {
-            return text + "\n";
-        }
-        let records = &self.report.history().records;
-        let unknown =
-            records.iter().filter(|record| record.outcome == anachron_vocabulary::Outcome::Unknown).count();
         let is_bank = history::count_transfers(&self.outcome.history).0 > 0;
-        let details = [
-            self.cluster.name(),
-            format!("model {}", if is_bank { "bank" } else { self.report.model_name() }),
-            count(records.len() as u64, "operation"),
-            format!("{} with an unknown outcome", thousands(unknown as u64)),
-        ];
-        format!("{}\n\n{}", text.lines().next().unwrap_or_default(), footer(&details, style))
+        HistoryResult::Checked { cause: self.cause(style), is_bank }
     }
 
     /// Returns the servers that handled a counterexample to linearizability, and the faults that affected them. Empty if the
@@ -254,84 +201,37 @@ impl ClusterRun {
         .cause(style)
     }
 
-    /// Lists the changes to disks that power losses have undone. Empty if there are none.
-    fn losses_text(&self, style: Style) -> String {
-        let losses: Vec<_> =
-            self.outcome.power_losses.iter().filter(|(.., changes)| !changes.is_empty()).collect();
-        let mut out =
-            String::from(if losses.is_empty() { "" } else { "Unsynced data that power losses discarded:\n" });
-        for (time, host, changes) in losses.iter().take(MAX_LISTED_FAULTS) {
-            let mut items: Vec<String> =
-                changes.iter().take(MAX_LISTED_CHANGES).map(ToString::to_string).collect();
-            if let omitted @ 1.. = changes.len().saturating_sub(MAX_LISTED_CHANGES) {
-                items.push(format!("{omitted} more (see `--log`)"));
-            }
-            let text = format!("{} loses {}", self.host(*host), items.join("; "));
-            out += &paragraph(&format!("  {:>8}  ", self.format_time(*time)), &text, style);
+    /// Returns the input that the text and the JSON record share.
+    fn recorded(&self) -> output::Run<'_> {
+        output::Run {
+            name: self.cluster.name(),
+            scenario: &self.scenario,
+            servers: self.cluster.file.server_count(),
+            seed: self.seed,
+            fingerprint: self.fingerprint(),
+            start: self.start,
+            end: self.end(),
+            packets: self.outcome.packets,
+            status: self.status(),
+            report: &self.report,
+            failure: self.finding_headline(),
+            nondeterminism: self.nondeterminism(),
+            known_failures: &self.known.found,
+            faults: self.injected_faults(),
+            power_losses: power_losses(&self.outcome),
+            damages: &self.outcome.damages,
+            coverage: self.coverage(),
         }
-        if let omitted @ 1.. = losses.len().saturating_sub(MAX_LISTED_FAULTS) {
-            let _ = writeln!(out, "  and {omitted} more");
-        }
-        out
-    }
-
-    /// Lists what corruption has done to files. Empty if nothing.
-    fn damages_text(&self, style: Style) -> String {
-        let lines = self.outcome.damages.iter().filter_map(|(time, host, description)| {
-            let text = printable(&format!("on {}, {}", self.host(*host), description.as_ref()?));
-            Some(paragraph(&format!("  {:>8}  ", self.format_time(*time)), &text, style))
-        });
-        lines
-            .reduce(|text, line| text + &line)
-            .map(|lines| format!("Damaged files:\n{lines}"))
-            .unwrap_or_default()
     }
 
     /// Renders the verdict, any failure outside the history, and a summary of the run. Also lists what a passing run has covered,
     /// or the faults and the lost data of any other.
     pub fn text(&self, style: Style) -> String {
+        let run = self.recorded();
         // The error of a broken test has the same logs, unless a violation takes its place.
-        let is_error = self.test_error().is_some() && self.status() != Severity::Violation;
-        let logs = if is_error { String::new() } else { self.finding_logs() + "\n" };
-        let finding = self.finding_headline().map(|headline| {
-            paragraph(if style.ascii { "X " } else { "✗ " }, &format!("FAILED: {headline}"), style)
-                + "\n"
-                + &logs
-        });
-        let mut parts = [finding.unwrap_or_default(), self.verdict_text(style)];
-        if self.status() == Severity::Violation {
-            parts.reverse();
-        }
-        let nondeterminism = self.nondeterminism().map(|text| {
-            let hint =
-                "hint: look for state that a program keeps outside `$DATA`, which a `root` makes private";
-            format!("{} NOT DETERMINISTIC: {text}\n{hint}\n\n", style.verdict(false))
-        });
-        let known = self.known.found.iter().map(|(name, headline)| {
-            paragraph("! ", &printable(&format!("KNOWN FAILURE `{name}`: {headline}")), style) + "\n"
-        });
-        let mut out: String = nondeterminism.into_iter().chain(known).chain(parts).collect();
-        let faults = self.injected_faults();
-        if self.status() != Severity::Pass || !self.known.found.is_empty() {
-            let sections = [faults_text(&faults, style), self.losses_text(style), self.damages_text(style)];
-            for section in sections.iter().filter(|section| !section.is_empty()) {
-                let gap = if out.ends_with("\n\n") { "" } else { "\n" };
-                let _ = writeln!(out, "{gap}{section}");
-            }
-        }
-        let details = [
-            format!("seed {}", self.seed),
-            count(self.cluster.file.server_count() as u64, "server"),
-            count(faults.len() as u64, "fault"),
-            count(self.outcome.packets, "packet"),
-            format!("{} of virtual time", seconds(self.end().0.cast_signed())),
-            format!("fingerprint {:.8}", self.fingerprint().to_string()),
-        ];
-        out += &footer(&details, style);
-        if self.status() == Severity::Pass {
-            out = format!("{out}\n{}\n", self.coverage().text(style));
-        }
-        out
+        let is_error = self.test_error().is_some() && run.status != Severity::Violation;
+        let failure_logs = (!is_error).then(|| self.finding_logs());
+        output::text(&run, &Analysis { failure_logs, history: self.history_result(style) }, style)
     }
 
     /// Returns the checker's notes, followed by notes and warnings on what the simulation does not cover. Each starts with `note:`
@@ -380,33 +280,24 @@ impl ClusterRun {
 
     /// Returns the run as a JSON Lines record of kind `cluster`.
     pub fn json_summary(&self, replay: Option<&str>, is_deterministic: Option<bool>) -> String {
-        let faults = self
-            .injected_faults()
-            .into_iter()
-            .map(|(at, until, label)| json!({ "at": at, "until": until, "label": label }));
-        let fields = json!({
-            "cluster": self.cluster.name(),
-            "seed": self.seed,
-            "status": self.status(),
-            "failure": self.finding_headline().or_else(|| self.nondeterminism()),
-            "fingerprint": self.fingerprint().to_string(),
-            "deterministic": is_deterministic,
-            "virtual_ns": self.end().0,
-            "packets": self.outcome.packets,
-            "faults": faults.collect::<Vec<_>>(),
-            "unsupported": self.outcome.unsupported,
-            "limitations": self.outcome.limitations,
-            "replay": replay,
-            "expect": self.cluster.file.workload.expectation.as_ref().map(|expectation| &expectation.name),
-            "evidence": cluster_support::guarantee_evidence(&self.report),
-            "failed_assertions": self.assertions.failed.iter().map(|failed| &failed.name).collect::<Vec<_>>(),
-            "known_failures": self.known.found.iter().map(|(name, _)| name).collect::<Vec<_>>(),
-            "coverage": self.coverage().to_json(),
-            "warnings": self.account_for_warnings().warnings(),
-            "cause": self.assess().cause().map(anachron_experiment::assess::Finding::label),
-            "outside_writes": self.outcome.outside_writes.iter().map(|path| path.to_string_lossy()).collect::<Vec<_>>(),
-        });
-        jsonl::line("cluster", fields)
+        let details = Details {
+            replay,
+            is_deterministic,
+            expectation: self
+                .cluster
+                .file
+                .workload
+                .expectation
+                .as_ref()
+                .map(|expectation| &*expectation.name),
+            cause: self.assess().cause().map(anachron_experiment::assess::Finding::label),
+            failed_assertions: self.assertions.failed.iter().map(|failed| &*failed.name).collect(),
+            warnings: self.account_for_warnings().warnings(),
+            unsupported: &self.outcome.unsupported,
+            limitations: &self.outcome.limitations,
+            outside_writes: &self.outcome.outside_writes,
+        };
+        output::json_summary(&self.recorded(), &details)
     }
 
     /// Writes the logs of all hosts, merged in the order of virtual time and interleaved with the faults and lost data.
