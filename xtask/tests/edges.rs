@@ -169,9 +169,9 @@ fn simulating_renderers(manifests: &BTreeMap<String, String>) -> Vec<String> {
         manifests.iter().map(|(name, manifest)| (name.clone(), own_dependencies(manifest))).collect();
 
     let mut found = Vec::new();
-    for renderer in ["report", "page", "run-output", "sweep-output"] {
+    for renderer in ["report", "page", "run-output", "sweep-output", "program-output", "cluster-output"] {
         let used = reachable(&edges, renderer);
-        let simulating = ["sim", "experiment"].into_iter().filter(|&name| used.contains(name));
+        let simulating = ["sim", "experiment", "supervisor"].into_iter().filter(|&name| used.contains(name));
         found.extend(simulating.map(|name| format!("{renderer} → {name}")));
     }
     found
@@ -198,12 +198,32 @@ fn detects_renderer_that_reaches_the_simulator() {
         with_dependency("run-output", "anachron-experiment = { workspace = true, optional = true }");
     assert_eq!(
         optional,
-        ["run-output → sim", "run-output → experiment", "sweep-output → sim", "sweep-output → experiment"]
+        [
+            "run-output → sim",
+            "run-output → experiment",
+            "sweep-output → sim",
+            "sweep-output → experiment",
+            "cluster-output → sim",
+            "cluster-output → experiment"
+        ]
     );
     let through_data = with_dependency("findings", "anachron-strategies.workspace = true");
-    assert_eq!(through_data, ["run-output → sim", "sweep-output → sim"]);
+    assert_eq!(
+        through_data,
+        ["run-output → sim", "sweep-output → sim", "program-output → sim", "cluster-output → sim"]
+    );
     let indirect = with_dependency("statistics", "anachron-explore.workspace = true");
-    assert_eq!(indirect, ["report → sim", "page → sim", "run-output → sim", "sweep-output → sim"]);
+    assert_eq!(
+        indirect,
+        [
+            "report → sim",
+            "page → sim",
+            "run-output → sim",
+            "sweep-output → sim",
+            "program-output → sim",
+            "cluster-output → sim"
+        ]
+    );
 }
 
 /// Returns the dependencies that are part of a cycle.

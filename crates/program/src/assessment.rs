@@ -4,11 +4,11 @@ use std::sync::atomic::AtomicBool;
 
 use anachron_experiment::assess::{Assessment, Finding, Kind, Retry, Subject};
 use anachron_history::Record;
+use anachron_program_output::{Verdict, ViolatedModel};
 use anachron_scenario::{NodeChoice, Scenario};
 use anachron_vocabulary::Outcome;
 
 use super::recording::Detail;
-use super::run::{Verdict, ViolatedModel};
 use super::{Error, Test, TestRun};
 use crate::runtime::Test as TestGenerator;
 

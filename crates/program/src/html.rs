@@ -7,6 +7,7 @@ use std::time::Duration;
 use anachron_checker::HistoryVerdict;
 use anachron_monitor::invariant_title;
 use anachron_page::{Coverage, LoggedMessage, Page, PropertyVerdict};
+use anachron_program_output::{Verdict, ViolatedModel, omitted_findings};
 use anachron_report::notice::{Account, Subject};
 use anachron_report::number::count;
 use anachron_report::{Failure, FailureTrace, NodeName, ReportInput, Style};
@@ -22,8 +23,6 @@ use anachron_history_check::check::analysis::Wording;
 use anachron_run::Severity;
 use anachron_sweep::text::capitalize;
 
-use super::report::omitted_findings;
-use super::run::{Verdict, ViolatedModel};
 use super::{TestRun, Workload};
 
 /// The maximum number of incorrect responses that the report describes.

@@ -11,6 +11,7 @@
 //! | Running programs as replicas, and the differences from Maelstrom | `runtime.rs` |
 //! | The settings of a test | `test.rs`, `validation.rs` |
 //! | Running and checking one seed | `run.rs`, `assessment.rs` |
+//! | The input of `anachron-program-output`, and the HTML report | `report.rs`, `liveness.rs`, `html.rs` |
 //! | Many seeds, and shrinking | `search.rs`, `shrink.rs` |
 //! | A program as a strategy of the other commands | `strategy.rs` |
 //! | Grading | `suite.rs` |
@@ -21,10 +22,8 @@ mod arguments;
 mod assessment;
 mod availability;
 mod caveats;
-mod consistency;
 mod html;
 mod invariants;
-mod json;
 mod liveness;
 mod logs;
 mod program;
@@ -38,7 +37,6 @@ mod runtime;
 mod search;
 mod server;
 mod shrink;
-mod statistics;
 mod store;
 mod strategy;
 pub mod suite;
@@ -52,9 +50,9 @@ use std::path::PathBuf;
 
 pub use anachron_experiment::campaign::Generator;
 use anachron_files::display_path;
+pub use anachron_program_output::ConsistencyModel;
 use anachron_vocabulary::Diagnostic;
 pub use anachron_vocabulary::Ratio;
-pub use consistency::ConsistencyModel;
 pub use program::Program;
 pub use progress::Progress;
 pub use run::TestRun;

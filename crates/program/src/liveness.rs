@@ -1,71 +1,39 @@
-//! Shows the request behind a liveness failure, and what the cluster did while the client waited.
+//! Finds the request behind a liveness failure, and what the nodes logged while the client waited.
 
-use std::collections::BTreeSet;
 use std::ops::RangeInclusive;
-use std::time::Duration;
 
-use anachron_history_check::check::Limits;
-use anachron_report::number::count;
-use anachron_report::text::truncate;
-use anachron_report::{Style, TimelineInput, Window, timeline};
+use anachron_program_output::{FailedRequest, NodeLine};
+use anachron_report::ReportInput;
 use anachron_vocabulary::{OperationId, Outcome, VirtualTime};
 
 use super::availability::virtual_time;
 use super::invariants::summarize_state;
-use super::report::indented;
-use super::{Error, TestRun, Workload};
-use crate::runtime::{JournalEntry, operation_stats, summarize_message};
+use super::{TestRun, Workload};
+use crate::runtime::{LogLine, operation_stats};
 
-/// The maximum numbers of lines for messages, for log lines and for the nodes' states.
-const MAX_MESSAGES: usize = 12;
+/// The maximum numbers of log lines and of the nodes' states.
 const MAX_LOG_LINES: usize = 5;
 const MAX_STATES: usize = 7;
-/// The maximum width of a log line.
-const MAX_LINE_WIDTH: usize = 100;
 
 impl TestRun<'_> {
-    /// Renders the evidence for a liveness failure or low availability, after a blank line.
-    pub(super) fn render_failed_request(&self, style: Style) -> Result<String, Error> {
-        // A node that has exited or broken the protocol explains the failure better.
-        let Some(id) = self.failed_request().filter(|_| self.protocol_errors().next().is_none()) else {
-            return Ok(String::new());
-        };
+    /// Gathers the evidence on a [failed request](Self::failed_request).
+    pub(super) fn analyze_request<'r>(
+        &'r self,
+        id: OperationId,
+        input: &ReportInput<'r>,
+    ) -> FailedRequest<'r> {
         let record = self.history().record(id);
         let call = virtual_time(record.call);
         let end = record.end.map_or(VirtualTime::ZERO + self.environment.duration, virtual_time).max(call);
-        let margin = (end.0 - call.0).max(100_000_000) / 2;
-        let [from, to] = [call.0.saturating_sub(margin), end.0.saturating_add(margin)]
-            .map(|time| i64::try_from(time).unwrap_or(i64::MAX));
-        // The timeline needs no verdict.
-        let limits = Limits { time: Some(Duration::ZERO), ..self.test.limits };
-        let timeline = self.with_report(limits, |report| {
-            self.draw(&report.report_input().timeline_input(Window::Between(from, to), style))
-        })?;
-        let section = |title: &str, lines: Vec<String>| {
-            let lines: String = lines.iter().map(|line| indented(line, style)).collect();
-            if lines.is_empty() { lines } else { format!("  {title}:\n{lines}") }
-        };
-        Ok(format!(
-            "\n{timeline}\n{}{}{}{}",
-            section("The request and what followed it", self.following_messages(id, end)),
-            section("Log lines while the client waited", self.log_lines(call..=end, style)),
-            section("Last reported states", self.last_states(end)),
-            self.render_faults(call..=end, style)
-        ))
-    }
-
-    fn draw(&self, input: &TimelineInput<'_>) -> String {
-        if self.test.workload != Workload::UniqueIds {
-            return timeline(input);
+        FailedRequest {
+            id,
+            call,
+            end,
+            input: *input,
+            is_unique_ids: self.test.workload == Workload::UniqueIds,
+            log: self.log_lines(call..=end),
+            states: self.last_states(end),
         }
-
-        // The history records each `generate` as a dequeue.
-        let mut history = input.history.clone();
-        for record in &mut history.records {
-            record.operation =
-                anachron_vocabulary::Operation::Custom { label: "generate".into(), is_read: false };
-        }
-        timeline(&TimelineInput { history: &history, ..*input })
     }
 
     /// Suggests leaving out the kinds of operation that never succeeded, if the rest still make a test.
@@ -87,83 +55,44 @@ impl TestRun<'_> {
         })
     }
 
-    fn failed_request(&self) -> Option<OperationId> {
+    /// Returns the request that shows a liveness failure or low availability.
+    pub(super) fn failed_request(&self) -> Option<OperationId> {
+        // A node that has exited or broken the protocol explains the failure better.
+        if self.protocol_errors().next().is_some() {
+            return None;
+        }
         let witness = self.liveness_failures.iter().find_map(|failure| failure.operations.first().copied());
-        witness.or_else(|| {
-            self.low_availability()?;
-            Some(self.history().iter().find(|(_, record)| !matches!(record.outcome, Outcome::Ok(_)))?.0)
-        })
+        witness.or_else(|| self.first_unsuccessful())
     }
 
-    /// Describes the request, and the messages until `end` from and to the nodes that it reached. Messages with the same
-    /// sender, receiver, type and fate share a line.
-    fn following_messages(&self, id: OperationId, end: VirtualTime) -> Vec<String> {
-        let journal = &self.recording().journal;
-        let Some(start) = journal.iter().position(|message| message.operation == Some(id)) else {
-            return Vec::new();
-        };
-        let (mut effects, mut nodes) = (BTreeSet::from([start]), BTreeSet::from([&journal[start].dest]));
-        // Each group has its first message, its size, and whether the request caused it.
-        let mut groups: Vec<(&JournalEntry, u64, bool)> = vec![(&journal[start], 1, true)];
-        let later = journal.iter().enumerate().skip(start + 1).take_while(|(_, message)| message.sent <= end);
-        for (index, message) in later.filter(|(_, message)| message.operation.is_none_or(|other| other == id))
-        {
-            let is_effect =
-                message.operation.is_some() || message.causes.iter().any(|cause| effects.contains(cause));
-            if is_effect {
-                effects.insert(index);
-                nodes.extend(message.received.map(|_| &message.dest));
-            } else if !nodes.contains(&message.sender) && !nodes.contains(&message.dest) {
-                continue;
-            }
-            let is_alike = |other: &JournalEntry| {
-                (&other.sender, &other.dest, &other.kind, other.loss)
-                    == (&message.sender, &message.dest, &message.kind, message.loss)
-            };
-            match groups.iter_mut().find(|(first, ..)| is_alike(first)) {
-                Some((_, size, _)) => *size += 1,
-                None => groups.push((message, 1, is_effect)),
-            }
-        }
-        anachron_sorted::by_key(&mut groups, |(_, _, is_effect)| !is_effect);
-        let omitted: u64 = groups.drain(groups.len().min(MAX_MESSAGES)..).map(|(_, size, _)| size).sum();
-        anachron_sorted::by_key(&mut groups, |(first, ..)| first.sent);
-        let mut lines: Vec<String> = groups
-            .iter()
-            .map(|&(first, size, _)| match size {
-                1 => summarize_message(first),
-                _ => format!("{}  (and {} more)", summarize_message(first), size - 1),
-            })
-            .collect();
-        if omitted > 0 {
-            lines.push(format!("({}; see the HTML report)", count(omitted, "more message")));
-        } else if effects.len() == 1 {
-            lines.push(format!("({} sent nothing in reaction to the request)", journal[start].dest));
-        }
-        lines
+    /// Returns the first operation that did not succeed, if the availability is too low.
+    pub(super) fn first_unsuccessful(&self) -> Option<OperationId> {
+        self.low_availability()?;
+        Some(self.history().iter().find(|(_, record)| !matches!(record.outcome, Outcome::Ok(_)))?.0)
     }
 
-    fn log_lines(&self, period: RangeInclusive<VirtualTime>, style: Style) -> Vec<String> {
+    fn log_lines(&self, period: RangeInclusive<VirtualTime>) -> Vec<NodeLine<'_>> {
         self.shared_state.with_log(|log| {
             let lines = log.iter().filter(|line| period.contains(&line.time) && line.state().is_none());
-            let describe = |line: &crate::runtime::LogLine| {
-                let text = truncate(&line.text, MAX_LINE_WIDTH, style);
-                format!("{}  {}  {text}", line.time, self.config.nodes[line.node.index()])
+            let quote = |line: &LogLine| NodeLine {
+                time: line.time,
+                node: &self.config.nodes[line.node.index()],
+                text: line.text.clone(),
             };
-            lines.take(MAX_LOG_LINES).map(describe).collect()
+            lines.take(MAX_LOG_LINES).map(quote).collect()
         })
     }
 
-    fn last_states(&self, end: VirtualTime) -> Vec<String> {
+    fn last_states(&self, end: VirtualTime) -> Vec<NodeLine<'_>> {
         self.shared_state.with_log(|log| {
-            let describe = |(index, name): (usize, &String)| {
+            let states = self.config.nodes.iter().enumerate().filter_map(|(index, node)| {
                 let mut lines =
                     log.iter().rev().filter(|line| line.node.index() == index && line.time <= end);
                 lines.find_map(|line| {
-                    Some(format!("{}  {name}  {}", line.time, summarize_state(line.state()?)?))
+                    Some(NodeLine { time: line.time, node, text: summarize_state(line.state()?)? })
                 })
-            };
-            self.config.nodes.iter().enumerate().filter_map(describe).take(MAX_STATES).collect()
+            });
+            states.take(MAX_STATES).collect()
         })
     }
 }

@@ -1,14 +1,12 @@
 //! Surfaces what the nodes wrote to standard error: log lines, tracebacks and sanitizer reports.
 
 use anachron_experiment::watch::InvariantViolation;
-use anachron_report::Style;
+use anachron_program_output::{describe_time, format_time};
 use anachron_report::notice::Notice;
-use anachron_report::text::paragraph;
 use anachron_run::Severity;
 
 use super::TestRun;
 use super::invariants::Evidence;
-use super::report::{describe_time, format_time, indented};
 use crate::runtime::{Diagnostic, DiagnosticKind};
 
 /// The reports that prove a bug, each with its invariant and a description.
@@ -48,12 +46,6 @@ impl TestRun<'_> {
         let what = if report.kind == DiagnosticKind::Uncaught { "an uncaught" } else { "an" };
         let text = format!("At {time}, {node} logged {what} exception");
         Some(Notice::note("exception", text).with_details(report.lines.join("\n")))
-    }
-
-    pub(super) fn render_exception(&self, style: Style) -> String {
-        let Some(note) = self.exception_note() else { return String::new() };
-        let heading = paragraph("! ", &format!("{}:", note.text), style);
-        note.details.lines().fold(heading, |text, line| text + &indented(line, style))
     }
 }
 

@@ -4,10 +4,10 @@ use std::fmt;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Instant;
 
+use anachron_program_output::render_protocol_error;
 use anachron_report::Style;
 use anachron_vocabulary::{VirtualDuration, VirtualTime};
 
-use super::report::render_protocol_error;
 use crate::runtime::loop_warning;
 
 const SECOND: u64 = 1_000_000_000;

@@ -10,6 +10,7 @@ use anachron_experiment::Experiment;
 use anachron_experiment::watch::{InvariantMonitor, InvariantViolation};
 use anachron_history_check::check::{Limits, Style};
 use anachron_loader::Source;
+use anachron_program_output::Divergence;
 use anachron_run::{Fingerprint, Report, Runner};
 use anachron_sim::{Environment, Run};
 use anachron_strategies::Strategy;
@@ -55,14 +56,6 @@ pub(super) struct Simulation {
     pub(super) shared_state: SharedState,
     pub(super) violations: Vec<InvariantViolation>,
     pub(super) recording: Recording,
-}
-
-/// Two runs of one seed that differ.
-pub(super) struct Divergence<'a> {
-    pub(super) second_fingerprint: Fingerprint,
-    /// The first message that differs, in each run. A run has `None` if it sent no further message. The
-    /// field is `None` if the recorded messages agree.
-    pub(super) messages: Option<(Option<&'a JournalEntry>, Option<&'a JournalEntry>)>,
 }
 
 /// Simulates a run. With `stop_if_late`, it stops early if clients start before the nodes are ready.

@@ -6,7 +6,8 @@ use std::sync::{Arc, OnceLock};
 use std::time::Instant;
 
 use anachron_budget::runs::first_violation;
-use anachron_checker::explain::{AnomalyKind, Explanation, explain_within};
+use anachron_checker::explain::{AnomalyKind, explain_within};
+use anachron_checker::levels::State;
 use anachron_checker::{Budget, CheckOptions, HistoryVerdict};
 use anachron_experiment::Experiment;
 use anachron_experiment::assess::{self, Assessment, assess_with_retry, unexpected_failures};
@@ -14,8 +15,9 @@ use anachron_experiment::check::check_history as check_linearizability;
 use anachron_experiment::watch::InvariantViolation;
 use anachron_history::Record;
 use anachron_history_check::check;
-use anachron_history_check::check::History;
 use anachron_history_check::check::analysis::Deadline;
+use anachron_history_check::check::{History, Model};
+use anachron_program_output::{Verdict, ViolatedModel};
 use anachron_report::number::thousands;
 use anachron_run::{Fingerprint, Severity};
 use anachron_scenario::{NodeChoice, Scenario};
@@ -33,30 +35,6 @@ use crate::runtime::{
     Test as TestGenerator, check_history as check_workload, check_liveness, check_write_order,
     final_reads_start, lacks_final_reads, set_stats, variant,
 };
-
-/// The result of the workload's checker.
-pub(super) enum Verdict {
-    Pass,
-    /// The responses that the workload's dedicated checker rejected, or a dirty write in a transactional workload.
-    Incorrect(Vec<Finding>),
-    /// A violation of a transactional consistency model or, with `None`, of linearizability.
-    ConsistencyViolation(Option<ViolatedModel>),
-    /// The checker ran out of time or memory.
-    Undecided,
-    /// The history is incomplete, or a required model cannot be decided for it, for the given reason.
-    Inconclusive(String),
-    /// A protocol error ended the run early, so its history was not checked.
-    Aborted,
-    /// No operation succeeded.
-    Empty,
-    /// No final read succeeded, so lost updates cannot be detected.
-    NoFinalRead,
-}
-
-pub(super) struct ViolatedModel {
-    pub(super) model: ConsistencyModel,
-    pub(super) explanation: Option<Box<Explanation>>,
-}
 
 /// One seed of a [`Test`], with its verdict.
 #[must_use = "call `status` to act on the result"]
@@ -313,7 +291,7 @@ impl<'a> TestRun<'a> {
         let deadline = Deadline::start(self.test.limits, self.interrupt);
         let mut verdict = Verdict::Pass;
         for &model in &self.test.models {
-            match model.decide(self.history(), options, &deadline)? {
+            match check_model(model, self.history(), options, &deadline)? {
                 Verdict::Pass => {}
                 violation @ Verdict::ConsistencyViolation(_) => return Some(violation),
                 undecided => verdict = undecided,
@@ -395,10 +373,6 @@ impl<'a> TestRun<'a> {
         self.set_stats.get_or_init(|| set_stats(self.test.workload, self.history())).as_ref()
     }
 
-    pub(super) fn findings(&self) -> &[Finding] {
-        if let Verdict::Incorrect(findings) = &self.verdict { findings } else { &[] }
-    }
-
     pub(super) fn success_count(&self) -> usize {
         self.successes().count()
     }
@@ -406,4 +380,29 @@ impl<'a> TestRun<'a> {
 
 fn count_scripted_operations(scenario: &Scenario) -> usize {
     scenario.clients.iter().map(|client| script(client).len()).sum()
+}
+
+/// Checks a history of transactions. Returns `None` if isolation levels are not defined for it.
+fn check_model(
+    model: ConsistencyModel,
+    history: &History,
+    options: &CheckOptions,
+    deadline: &Deadline<'_>,
+) -> Option<Verdict> {
+    if options.model != Model::Transactions {
+        return None;
+    }
+    let result =
+        deadline.with_remaining(|budget| model.guarantee().check(history, options, None, budget)).ok()?;
+    match result.state {
+        State::Holds => Some(Verdict::Pass),
+        State::Violated => {
+            let violated = ViolatedModel { model, explanation: result.explanation.map(Box::new) };
+            Some(Verdict::ConsistencyViolation(Some(violated)))
+        }
+        State::Undecided if result.limit.is_some() => Some(Verdict::Undecided),
+        // The model has no check of its own, and the history violates the stronger level that would imply it.
+        State::Undecided => Some(Verdict::Inconclusive(result.evidence.join(" "))),
+        State::NotDefined => None,
+    }
 }

@@ -70,9 +70,10 @@ mod test;
 mod topology;
 mod workload;
 
+pub(crate) use anachron_program_output::{JournalEntry, MessageCounts};
 pub(crate) use anachron_supervisor::{StartError, check_support};
 pub(crate) use awaited::awaited_messages;
-pub(crate) use causality::{causal_messages, summarize_message};
+pub(crate) use causality::causal_messages;
 pub(crate) use check::{
     Finding, LIVENESS, Liveness, OperationStats, SetStats, check_history, check_liveness, check_write_order,
     lacks_final_reads, operation_stats, set_stats,
@@ -80,7 +81,7 @@ pub(crate) use check::{
 pub(crate) use environment::NodeEnvironment;
 pub(crate) use export::write_history;
 pub(crate) use integers::{Substitutes, integer_keys};
-pub(crate) use journal::{JournalEntry, MessageCounts, first_difference, with_service_messages};
+pub(crate) use journal::{first_difference, with_service_messages};
 pub(crate) use live::Recording;
 pub(crate) use node::{IDLE_INVARIANT, NO_VIRTUAL_TIME_HINT, Program, START_INVARIANT};
 pub(crate) use scenario::{final_reads_start, from_file_form, to_file_form};

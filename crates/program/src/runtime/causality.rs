@@ -8,18 +8,14 @@
 use std::collections::BTreeSet;
 
 use anachron_vocabulary::{OperationId, Value};
-use serde_json::Value as Json;
 
-use crate::runtime::propagation::{Hop, PROTOCOL_FIELDS, carriers};
+use crate::runtime::propagation::carriers;
 use crate::runtime::service::Services;
 use crate::runtime::{JournalEntry, awaited_messages};
 
 /// The number of messages at which the search for an operation's causes stops, working back from its responses.
 /// The direct effects of its request have a separate limit of the same size.
 const MAX_MESSAGES_PER_OPERATION: usize = 40;
-/// The maximum number of characters of a message's fields in its description.
-const MAX_FIELD_CHARS: usize = 72;
-
 /// Returns the indices of the messages that lead to the results of `operations`, in the order sent.
 ///
 /// These are each operation's requests and responses, and the messages that caused its responses or that those waited for. If the
@@ -67,19 +63,4 @@ pub(crate) fn causal_messages(
         .collect();
     selected.extend(responses);
     selected.into_iter().collect()
-}
-
-/// Describes a message with its delivery status and its fields: `120 ms  n1 → n4  gossip, dropped: link cut  {"message":7}`.
-pub(crate) fn summarize_message(entry: &JournalEntry) -> String {
-    let description = Hop::from(entry).describe();
-    let Ok(Json::Object(mut fields)) = serde_json::from_str(&entry.body) else { return description };
-    fields.retain(|name, _| !PROTOCOL_FIELDS.contains(&name.as_str()));
-    if fields.is_empty() {
-        return description;
-    }
-    let fields = Json::from(fields).to_string();
-    match fields.char_indices().nth(MAX_FIELD_CHARS) {
-        Some((end, _)) => format!("{description}  {}…", &fields[..end]),
-        None => format!("{description}  {fields}"),
-    }
 }

@@ -77,6 +77,7 @@ mod write_order;
 use std::collections::BTreeMap;
 
 use anachron_history::{History, Record, Timestamp};
+pub(crate) use anachron_program_output::Finding;
 use anachron_sorted::SortedSet;
 use anachron_vocabulary::{ClientId, Operation, OperationId, Outcome, Reply, Value, VirtualTime};
 pub(crate) use liveness::{LIVENESS, Liveness, OperationStats, check_liveness, operation_stats};
@@ -87,19 +88,6 @@ pub(crate) use write_order::check_write_order;
 
 use crate::runtime::Workload;
 use crate::runtime::consumer::is_complete;
-
-/// A violation of a workload's guarantee.
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub(crate) struct Finding {
-    /// The name of the violated property, such as `Durability`.
-    pub rule: &'static str,
-    /// A description of the violation.
-    pub text: String,
-    /// The operations that demonstrate it.
-    pub operations: Vec<OperationId>,
-    /// The value that the violation concerns, if any. It is used to find the messages that carried that value.
-    pub about: Option<Value>,
-}
 
 /// Every acknowledged value is present at the end.
 const DURABILITY: &str = "Durability";
@@ -318,6 +306,7 @@ impl Checker<'_> {
 
 #[cfg(test)]
 mod tests {
+    pub(crate) use anachron_program_output::Finding;
     use anachron_vocabulary::Key;
 
     use super::*;

@@ -2,57 +2,18 @@
 
 use std::borrow::Cow;
 use std::collections::BTreeMap;
-use std::fmt;
 use std::sync::Arc;
 
-use anachron_history::History;
 use anachron_node::{RequestId, Summary};
+use anachron_program_output::{JournalEntry, MessageCounts, NetStats};
 use anachron_sorted::SortedMap;
-use anachron_trace::{Endpoint, Event, EventKind, Loss, MessageId};
+use anachron_trace::{Endpoint, Event, EventKind, MessageId};
 use anachron_vocabulary::{NodeId, OperationId, VirtualTime};
 
 use crate::runtime::SharedState;
 use crate::runtime::json::Raw;
 use crate::runtime::message::Envelope;
 use crate::runtime::service::Services;
-
-/// A message that was sent during a run.
-#[derive(Clone, PartialEq, Eq, Debug)]
-#[non_exhaustive]
-pub(crate) struct JournalEntry {
-    /// The `src` field, such as `n1`, `c2` or `lin-kv`. The client `c0` sends `init` and `topology`.
-    pub src: Arc<str>,
-    /// The `dest` field.
-    pub dest: Arc<str>,
-    /// The actual sender, which differs from `src` if a node forwards a client's request.
-    pub sender: Arc<str>,
-    /// The `type` field of the body.
-    pub kind: Arc<str>,
-    /// The body, as compact JSON.
-    pub body: Arc<str>,
-    /// The time at which it was sent.
-    pub sent: VirtualTime,
-    /// The time at which it was received, if it was.
-    pub received: Option<VirtualTime>,
-    /// The reason that it was lost, if it was.
-    pub loss: Option<Loss>,
-    /// The indices of the messages that the sender had just read. Empty if a timer caused this message, or if
-    /// it starts an operation.
-    pub causes: Vec<usize>,
-    /// The operation, for a message from or to a client.
-    pub operation: Option<OperationId>,
-    /// The ID in the trace, for a message between nodes.
-    pub trace_id: Option<MessageId>,
-    /// The simulation steps in which it was sent and received.
-    pub(crate) steps: (u64, u64),
-}
-
-/// Prints `n1 → n2  {"type":"gossip"}`.
-impl fmt::Display for JournalEntry {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{} → {}  {}", self.sender, self.dest, self.body)
-    }
-}
 
 /// Returns the first pair of messages that differ between two runs, or `None` if the runs sent the same messages
 /// at the same times. If one run has no more messages, its side of the pair is `None`.
@@ -105,36 +66,6 @@ pub(crate) fn with_service_messages(
     }
     anachron_sorted::by_key(&mut ranked, |(rank, event)| (event.time, event.step, *rank));
     (ranked.into_iter().map(|(_, event)| event).collect(), services)
-}
-
-/// The numbers of messages in a run, grouped as in Maelstrom's results.
-#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
-#[non_exhaustive]
-pub(crate) struct NetStats {
-    /// All messages.
-    pub all: MessageCounts,
-    /// The messages whose `src` or `dest` is a client, including `init` and `topology`.
-    pub clients: MessageCounts,
-    /// The messages among nodes and services.
-    pub servers: MessageCounts,
-}
-
-/// The numbers of messages in one group of [`NetStats`].
-#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
-#[non_exhaustive]
-pub(crate) struct MessageCounts {
-    /// The messages sent, which Maelstrom reports as both `:send-count` and `:msg-count`.
-    pub sent: u64,
-    /// The messages received.
-    pub received: u64,
-}
-
-impl MessageCounts {
-    /// Returns the number of messages sent per operation, or `None` if there are no operations.
-    pub(crate) fn per_operation(&self, history: &History) -> Option<f64> {
-        #[allow(clippy::cast_precision_loss)] // far fewer than 2^52 messages
-        (!history.records.is_empty()).then(|| self.sent as f64 / history.records.len() as f64)
-    }
 }
 
 /// Identifies a message that has been sent, so that its reception can be recorded.

@@ -11,16 +11,13 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use anachron_program_output::PROTOCOL_FIELDS;
 use anachron_sorted::{SortedMap, SortedSet};
-use anachron_trace::Loss;
 use anachron_vocabulary::{Value, VirtualTime};
 use serde_json::Value as Json;
 
 use crate::runtime::JournalEntry;
 use crate::runtime::message::to_json;
-
-/// The fields of a body that belong to the protocol.
-pub(crate) const PROTOCOL_FIELDS: [&str; 3] = ["type", "msg_id", "in_reply_to"];
 
 /// The number of messages, from the start of a run, that [`generated_fields`] examines.
 const CLASSIFIED_MESSAGES: usize = 2_000;
@@ -33,40 +30,16 @@ pub(crate) struct Hop<'a> {
     body: &'a str,
     sent: VirtualTime,
     received: Option<VirtualTime>,
-    loss: Option<Loss>,
 }
 
 impl<'a> From<&'a JournalEntry> for Hop<'a> {
     fn from(entry: &'a JournalEntry) -> Self {
-        let JournalEntry { sender, dest, kind, body, sent, received, loss, .. } = entry;
-        Self { from: sender, to: dest, kind, body, sent: *sent, received: *received, loss: *loss }
-    }
-}
-
-/// Formats a time to the microsecond. `Display` rounds to milliseconds from 10 s on, which would hide the order
-/// of messages.
-fn format_time(time: VirtualTime) -> String {
-    let micros = time.0 / 1_000;
-    if micros < 10_000_000 {
-        time.to_string()
-    } else {
-        format!("{}.{:03} ms", micros / 1_000, micros % 1_000)
+        let JournalEntry { sender, dest, kind, body, sent, received, .. } = entry;
+        Self { from: sender, to: dest, kind, body, sent: *sent, received: *received }
     }
 }
 
 impl Hop<'_> {
-    /// Returns a description such as `120 ms  n1 → n4  broadcast, dropped: link cut`.
-    pub(crate) fn describe(&self) -> String {
-        let delivery = match (self.received, self.loss) {
-            (Some(at), _) if at == self.sent => String::new(),
-            (Some(at), _) => format!(", delivered at {}", format_time(at)),
-            (None, Some(Loss::Dropped)) => ", dropped at random".to_owned(),
-            (None, Some(reason)) => format!(", dropped: {reason}"),
-            (None, None) => ", still in flight when the run ended".to_owned(),
-        };
-        format!("{}  {} → {}  {}{delivery}", format_time(self.sent), self.from, self.to, self.kind)
-    }
-
     /// Returns each number and string in the body as JSON text, with the path of its field.
     fn scalars(&self) -> Vec<(String, String)> {
         fn collect(json: &Json, path: &str, scalars: &mut Vec<(String, String)>) {
@@ -181,7 +154,6 @@ mod tests {
             body,
             sent: VirtualTime(step * 10),
             received: is_delivered.then_some(VirtualTime(step * 10 + 1)),
-            loss: (!is_delivered).then_some(Loss::Cut),
         };
         (0..).zip(messages).map(hop).collect()
     }

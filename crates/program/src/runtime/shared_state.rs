@@ -8,6 +8,7 @@ use std::ffi::OsString;
 use std::path::PathBuf;
 use std::sync::{Arc, Mutex, MutexGuard};
 
+use anachron_program_output::{JournalEntry, NetStats};
 use anachron_sim::Distribution;
 use anachron_sorted::{SortedMap, SortedSet};
 use anachron_supervisor::PolicyViolation;
@@ -20,7 +21,7 @@ use crate::runtime::disks::Disks;
 use crate::runtime::disruption::Disruptions;
 use crate::runtime::environment::NodeEnvironment;
 use crate::runtime::integers::{Substitutes, unused_keys};
-use crate::runtime::journal::{Journal, JournalEntry, NetStats};
+use crate::runtime::journal::Journal;
 use crate::runtime::live::Recording;
 use crate::runtime::lockstep::Interrupt;
 use crate::runtime::log_limit::LogLimit;

@@ -22,11 +22,11 @@
 
 use std::collections::BTreeMap;
 
+use anachron_program_output::Verdict;
 use anachron_run::Severity;
 use anachron_vocabulary::{Operation, Outcome, Reply, Value};
 
 use super::edn::{Edn, map};
-use crate::run::Verdict;
 use crate::runtime::{MessageCounts, OperationStats, SetStats, operation_stats};
 use crate::{TestRun, Workload};
 

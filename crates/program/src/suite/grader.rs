@@ -17,6 +17,7 @@ use std::time::Duration;
 use anachron_files::display_path;
 use anachron_history_check::check::Limits;
 use anachron_history_check::check::analysis::Wording;
+use anachron_program_output::Verdict;
 use anachron_report::number::format_elapsed;
 use anachron_report::text::{paragraph, sanitize};
 use anachron_report::{Style, verdict};
@@ -26,7 +27,6 @@ use anachron_vocabulary::Diagnostic;
 
 use super::grades::{Failure, Grade, Grades};
 use super::{Case, Suite, SuiteError};
-use crate::run::Verdict;
 use crate::runtime::{IDLE_INVARIANT, NO_VIRTUAL_TIME_HINT};
 use crate::{Error, Program, TestRun};
 

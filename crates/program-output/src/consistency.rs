@@ -17,12 +17,7 @@
 
 use std::fmt;
 
-use anachron_checker::CheckOptions;
-use anachron_checker::levels::State;
-use anachron_history_check::check::analysis::Deadline;
-use anachron_history_check::check::{Guarantee, History, IsolationLevel, Model};
-
-use super::run::{Verdict, ViolatedModel};
+use anachron_history_check::check::{Guarantee, IsolationLevel, Model};
 
 /// A consistency model for transactions: an [`IsolationLevel`] or a session guarantee.
 ///
@@ -46,7 +41,8 @@ impl ConsistencyModel {
     /// Returns Elle's name for the model, or the canonical name if Elle has none.
     ///
     /// Elle's `session-serializable` and `causal` are different models from Anachron's.
-    pub(super) fn elle_name(self) -> &'static str {
+    #[doc(hidden)]
+    pub fn elle_name(self) -> &'static str {
         match self.name() {
             "session-serializable" => "strong-session-serializable",
             "session-snapshot-isolation" => "strong-session-snapshot-isolation",
@@ -58,33 +54,16 @@ impl ConsistencyModel {
         }
     }
 
-    /// Returns whether the model is an isolation level, as opposed to a session guarantee.
-    pub(super) fn is_isolation_level(self) -> bool {
-        self.0.isolation_level().is_some()
+    /// Returns the guarantee that decides the model.
+    #[doc(hidden)]
+    pub fn guarantee(self) -> Guarantee {
+        self.0
     }
 
-    /// Checks a history of transactions. Returns `None` if isolation levels are not defined for it.
-    pub(super) fn decide(
-        self,
-        history: &History,
-        options: &CheckOptions,
-        deadline: &Deadline<'_>,
-    ) -> Option<Verdict> {
-        if options.model != Model::Transactions {
-            return None;
-        }
-        let result = deadline.with_remaining(|budget| self.0.check(history, options, None, budget)).ok()?;
-        match result.state {
-            State::Holds => Some(Verdict::Pass),
-            State::Violated => {
-                let violated = ViolatedModel { model: self, explanation: result.explanation.map(Box::new) };
-                Some(Verdict::ConsistencyViolation(Some(violated)))
-            }
-            State::Undecided if result.limit.is_some() => Some(Verdict::Undecided),
-            // The model has no check of its own, and the history violates the stronger level that would imply it.
-            State::Undecided => Some(Verdict::Inconclusive(result.evidence.join(" "))),
-            State::NotDefined => None,
-        }
+    /// Returns whether the model is an isolation level, as opposed to a session guarantee.
+    #[doc(hidden)]
+    pub fn is_isolation_level(self) -> bool {
+        self.0.isolation_level().is_some()
     }
 }
 
