@@ -4,9 +4,11 @@ use std::collections::BTreeSet;
 use std::process::Command;
 
 /// The packages that only node programs, clusters and the site need.
-const OPTIONAL_PACKAGES: [&str; 8] = [
+const OPTIONAL_PACKAGES: [&str; 10] = [
     "anachron-cluster",
+    "anachron-cluster-output",
     "anachron-program",
+    "anachron-program-output",
     "anachron-site",
     "anachron-supervisor",
     "httparse",

@@ -306,7 +306,6 @@ impl Checker<'_> {
 
 #[cfg(test)]
 mod tests {
-    pub(crate) use anachron_program_output::Finding;
     use anachron_vocabulary::Key;
 
     use super::*;
