@@ -169,9 +169,11 @@ fn simulating_renderers(manifests: &BTreeMap<String, String>) -> Vec<String> {
         manifests.iter().map(|(name, manifest)| (name.clone(), own_dependencies(manifest))).collect();
 
     let mut found = Vec::new();
-    for renderer in ["report", "page", "run-output", "sweep-output", "studies-output"] {
+    for renderer in
+        ["report", "page", "run-output", "sweep-output", "studies-output", "program-output", "cluster-output"]
+    {
         let used = reachable(&edges, renderer);
-        let simulating = ["sim", "experiment"].into_iter().filter(|&name| used.contains(name));
+        let simulating = ["sim", "experiment", "supervisor"].into_iter().filter(|&name| used.contains(name));
         found.extend(simulating.map(|name| format!("{renderer} → {name}")));
     }
     found
@@ -204,15 +206,34 @@ fn detects_renderer_that_reaches_the_simulator() {
             "sweep-output → sim",
             "sweep-output → experiment",
             "studies-output → sim",
-            "studies-output → experiment"
+            "studies-output → experiment",
+            "cluster-output → sim",
+            "cluster-output → experiment"
         ]
     );
     let through_data = with_dependency("findings", "anachron-strategies.workspace = true");
-    assert_eq!(through_data, ["run-output → sim", "sweep-output → sim", "studies-output → sim"]);
+    assert_eq!(
+        through_data,
+        [
+            "run-output → sim",
+            "sweep-output → sim",
+            "studies-output → sim",
+            "program-output → sim",
+            "cluster-output → sim"
+        ]
+    );
     let indirect = with_dependency("statistics", "anachron-explore.workspace = true");
     assert_eq!(
         indirect,
-        ["report → sim", "page → sim", "run-output → sim", "sweep-output → sim", "studies-output → sim"]
+        [
+            "report → sim",
+            "page → sim",
+            "run-output → sim",
+            "sweep-output → sim",
+            "studies-output → sim",
+            "program-output → sim",
+            "cluster-output → sim"
+        ]
     );
 }
 
