@@ -199,7 +199,7 @@ impl ClusterRun {
         // A known failure does not excuse a history that cannot be checked.
         let is_excused = !run.assertions.failed.is_empty() || !run.sanitizer_reports.is_empty();
         match unreadable.filter(|_| has_failed_assertion && !is_excused) {
-            Some(error) => Err(Error::Invalid(error.into())),
+            Some(error) => Err(Error::Invalid(error)),
             None => run.boot_error().filter(|_| !options.keeps_failed_boot).map_or(Ok(run), Err),
         }
     }

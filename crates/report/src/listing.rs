@@ -54,7 +54,7 @@ impl ReportInput<'_> {
             object: self.counted_object(),
         };
         let violation = Violation {
-            title: self.explanation.map(|explanation| explanation.title()),
+            title: self.explanation.map(anachron_checker::explain::Explanation::title),
             summary: &quote_leading_name(&self.worded_summary(), history),
             sentences,
             core: operations.len() - listing.unlisted,

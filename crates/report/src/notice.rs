@@ -21,7 +21,8 @@
 //!
 //! # Add a warning or a note
 //!
-//! Add a [`Notice`] where the account is built, in the `account.rs` of `history-check`, `run`, `sweep` or `studies`. Every
+//! Add a [`Notice`] where the account is built, in the `account.rs` of `history-check`, `run`, `sweep-output` or `studies-output`.
+//! Every
 //! output then shows it. A remark about the command line goes to `Output::notify` in `cli`. Choose a warning only if `--strict`
 //! must reject the result, because a new warning changes exit codes. Never print a remark directly; `xtask/tests/remarks.rs`
 //! rejects that. Add a command that provokes the notice to `crates/cli/tests/it/journeys/outputs.rs`.

@@ -89,15 +89,15 @@ struct Register<'a> {
 
 impl<'a> Register<'a> {
     fn new(subject: &'a Subject<'a>) -> Self {
-        let writes = subject.non_failed().filter_map(|id| Some((written_value(subject.record(id))?, id)));
-        let writers: SortedMap<&Value, Vec<OperationId>> = SortedMap::grouped(writes);
+        let values = subject.non_failed().filter_map(|id| Some((written_value(subject.record(id))?, id)));
+        let writers: SortedMap<&Value, Vec<OperationId>> = SortedMap::grouped(values);
 
         let mut observations = Vec::new();
         for id in subject.non_failed() {
             let Some(value) = subject.observed_value(id) else { continue };
             let record = subject.record(id);
-            let writes = writers.get(value).into_iter().flatten().map(|&writer| subject.record(writer));
-            let started = writes.filter(|write| !record.precedes(write));
+            let sources = writers.get(value).into_iter().flatten().map(|&writer| subject.record(writer));
+            let started = sources.filter(|write| !record.precedes(write));
             let sources = started
                 .map(|write| (write.call.0, return_time(write)))
                 .chain((value == subject.initial()).then_some((START, START)));

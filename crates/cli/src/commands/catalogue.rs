@@ -95,7 +95,7 @@ impl<'a> Reports<'a> {
     /// Writes the files, and returns the exit code of the command's account.
     fn write(self, results: &CatalogueResults<'_>, output: &mut Output) -> Result<Exit, CliError> {
         if let Some(target) = self.html {
-            let grid = results.grid(&output.account(), &OwnRuns::simulate(&results));
+            let grid = results.grid(&output.account(), &OwnRuns::simulate(results));
             output.continue_after(target.write(|file| grid.write(file)))?;
         }
         if let Some(((path, target), text)) = self.baseline.zip(results.updated_baseline()) {

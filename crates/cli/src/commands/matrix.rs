@@ -32,6 +32,8 @@ pub(crate) fn matrix(args: &MatrixArgs, output: &mut Output) -> Result<Exit, Cli
         return Err(study::interrupted_error());
     }
     if let Some(directory) = &args.report {
+        #[allow(clippy::redundant_closure_for_method_calls)]
+        // the method's path would fix the evaluator's lifetime
         let outcomes = study::run(limits, output, |evaluator| evaluator.scenario_outcomes())?
             .ok_or_else(study::interrupted_error)?;
         let files = [("catalogue.md", matrix.markdown(&outcomes)), ("strategy-matrix.svg", matrix.svg())];

@@ -120,7 +120,7 @@ fn missing_appends(result: &RunResult) -> Vec<OperationId> {
 fn small_runs_agree_with_the_oracles() {
     let local_reads = json!({"reads": "any"});
     // The last field says whether the strategy keeps every acknowledged write.
-    let experiments = [
+    let experiments = vec![
         (small_experiment("lamport", &json!({}), "register", false), false),
         (small_experiment("multi-leader", &json!({"conflicts": "wall-clock"}), "register", false), false),
         (small_experiment("leaderless", &json!({"r": 1, "w": 1}), "register", false), false),

@@ -98,12 +98,15 @@ pub struct Checklist {
     steps: Option<StepChecklist>,
 }
 
+/// The reason why a setting cannot act, and its remedy.
+type Defect = (String, String);
+
 /// What a [`Checklist`] needs to know of a variant's strategy.
 pub struct StrategyFacts<'a> {
     /// Whether the locks are held by workers, as opposed to the clients themselves.
     pub has_workers: bool,
     /// Returns the problem and its remedy if a setting cannot act. It takes the name, and whether that is of an injected bug.
-    pub defect_of: &'a dyn Fn(&str, bool) -> Option<(String, String)>,
+    pub defect_of: &'a dyn Fn(&str, bool) -> Option<Defect>,
 }
 
 /// What a [`Checklist`] needs to know of a finished run.

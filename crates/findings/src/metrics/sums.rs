@@ -118,9 +118,9 @@ impl Sum {
     fn ratio(&self) -> (&Ratio, Estimator) {
         match self {
             Self::Share(sum) => (sum, Estimator::Proportion),
-            Self::Ratio(sum) => (sum, Estimator::Ratio),
             Self::Times(sum) | Self::Counts(sum) => (&sum.mean, Estimator::Ratio),
-            Self::TimeToEvent(Survival { exposure: sum, .. })
+            Self::Ratio(sum)
+            | Self::TimeToEvent(Survival { exposure: sum, .. })
             | Self::HourlyRate(sum)
             | Self::Negative(sum) => (sum, Estimator::Ratio),
         }

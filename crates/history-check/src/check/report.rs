@@ -260,9 +260,8 @@ impl Report {
 
     /// Returns caveats: how the input was interpreted, what the verdict depends on, and which phases ran out of time.
     pub fn notes(&self) -> &[String] {
-        self.note_texts.get_or_init(|| {
-            self.notes.iter().chain(&self.dependence.notices).map(|notice| join_hints(notice)).collect()
-        })
+        self.note_texts
+            .get_or_init(|| self.notes.iter().chain(&self.dependence.notices).map(join_hints).collect())
     }
 
     /// Returns the paths of the file's fields that the verdict does not cover, including those declared as ignored.

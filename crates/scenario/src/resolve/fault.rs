@@ -35,6 +35,17 @@ pub(crate) fn resolve(
     faults.into_iter().map(|(_, fault)| fault).collect()
 }
 
+/// Returns the error for an entry that has no fault type, or several `kinds`.
+fn not_one_fault_type(kinds: &[&str]) -> Diagnostic {
+    if kinds.is_empty() {
+        return Diagnostic::new("missing fault type")
+            .with_hint(format!("add one of {}", join_or(kind_names())));
+    }
+    let names = crate::suggest::join(kinds.iter().copied(), "and");
+    Diagnostic::new(format!("expected one fault type, found {names}"))
+        .with_hint("write a separate fault for each")
+}
+
 fn resolve_fault<'c>(
     cx: &mut Context<'c>,
     path: &Path,
@@ -76,14 +87,8 @@ fn resolve_fault<'c>(
         return None;
     }
     if actions.len() != 1 {
-        let message = if actions.is_empty() {
-            Diagnostic::new("missing fault type").with_hint(format!("add one of {}", join_or(kind_names())))
-        } else {
-            let names = crate::suggest::join(actions.iter().map(|(kind, ..)| *kind), "and");
-            Diagnostic::new(format!("expected one fault type, found {names}"))
-                .with_hint("write a separate fault for each")
-        };
-        cx.schema_error(path, message);
+        let kinds: Vec<&str> = actions.iter().map(|(kind, ..)| *kind).collect();
+        cx.schema_error(path, not_one_fault_type(&kinds));
         return None;
     }
     let (kind, fault, end_field, value) = actions.pop()?;
@@ -96,24 +101,16 @@ fn resolve_fault<'c>(
         }
         None => (path.field("until"), time_field(cx, path, node, "until")),
     };
+    let open_ended = |start: &str| {
+        Diagnostic::new(format!("a fault that starts {start} cannot have a fixed end time"))
+            .with_hint("use `lasting` instead")
+    };
     match (until, &start) {
-        (Some(_), _) if writes.is_some() => {
-            cx.error(
-                &end_path,
-                Diagnostic::new("a fault that starts on a condition cannot have a fixed end time")
-                    .with_hint("use `lasting` instead"),
-            );
-        }
+        (Some(_), _) if writes.is_some() => cx.error(&end_path, open_ended("on a condition")),
         (Some(until), Distribution::Constant(at)) => {
             cx.check_end_time(&end_path, VirtualTime(at.0), until, duration);
         }
-        (Some(_), _) => {
-            cx.error(
-                &end_path,
-                Diagnostic::new("a fault that starts at a random time cannot have a fixed end time")
-                    .with_hint("use `lasting` instead"),
-            );
-        }
+        (Some(_), _) => cx.error(&end_path, open_ended("at a random time")),
         (None, _) => {}
     }
     if node.field("until").is_some() {

@@ -40,6 +40,7 @@ impl SweepFile {
     }
 
     /// Selects `format` for a device or a pipe whose `path` has no extension, such as `/dev/null`.
+    #[must_use]
     pub fn with_format_for_device(self, path: &Path, format: Format) -> Self {
         if path.extension().is_none() && !self.main.is_regular() { Self { format, ..self } } else { self }
     }

@@ -52,7 +52,7 @@ pub(super) fn resolve(
     let check = |text: &String| {
         let message = Diagnostic::new("an empty text would match every failure")
             .with_hint("copy some words from the failure's output");
-        if text.trim().is_empty() { Err(message.to_owned()) } else { Ok(text.clone()) }
+        if text.trim().is_empty() { Err(message.clone()) } else { Ok(text.clone()) }
     };
     let resolve = |(name, raw): (&String, &RawKnown)| {
         let log = errors.convert(raw.log.as_ref(), check);

@@ -221,7 +221,7 @@ fn build(anomaly: &Anomaly, lines: Vec<String>, numbered: Vec<OperationId>) -> E
     let summary = text::sanitize(&anomaly.text, Style::default());
     let summary = summary.strip_prefix("a ").map_or_else(|| summary.clone(), |rest| format!("A {rest}"));
     let sentences = lines.into_iter().map(|text| Sentence { facts: Vec::new(), text }).collect();
-    let explanation = Explanation::new(anomaly.kind, summary, sentences, numbered).with_title(&anomaly.title);
+    let explanation = Explanation::new(anomaly.kind, summary, sentences, numbered).with_title(anomaly.title);
     Explained { explanation, caveat: anomaly.caveat }
 }
 
