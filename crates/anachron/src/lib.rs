@@ -106,12 +106,11 @@ pub mod strategy;
 pub mod studies;
 #[cfg(feature = "simulation")]
 pub mod sweeps;
-pub use anachron_files::text_file;
-#[cfg(feature = "simulation")]
-#[doc(hidden)] // only for `anachron-cli`
-pub use anachron_vocabulary::Diagnostic;
 pub mod types;
 
+#[cfg(feature = "simulation")]
+#[doc(hidden)] // only for `anachron-cli`
+pub use anachron_files::text_file;
 #[doc(inline)]
 pub use anachron_history_check::{check, record, stream};
 #[cfg(feature = "html")]
@@ -119,6 +118,7 @@ pub use anachron_history_check::{check, record, stream};
 pub use anachron_page::timeline_svg;
 #[cfg(feature = "simulation")]
 pub use anachron_run::simulation::*;
+pub use anachron_vocabulary::Diagnostic;
 
 #[doc(hidden)] // only for `anachron-cli`
 pub use anachron_history_check::memory;
