@@ -250,8 +250,13 @@ def test_only_a_sloppy_quorum_serves_the_minority(sweep, root, timeout, lasting)
 def test_every_metric_has_a_known_value():
     known = {part for _, values in TRUTHS.values() for name in values for part in (name, name.split(".")[0])}
     listed = {record["name"] for record in call("list", "--metrics")[1]["measure"]}
-    # See `test_bytes_match_the_time_on_a_narrow_link`.
-    assert listed - known == {"bytes"}
+    # See `test_bytes_match_the_time_on_a_narrow_link`, and the next test.
+    assert listed - known == {"bytes", "lost-writes"}
+
+
+@pytest.mark.parametrize(("script", "share"), [("lecture-7-failover", 0.5), ("lecture-3-leadership", 0)])
+def test_a_failover_loses_one_of_two_writes_and_a_lagging_replica_none(script, share):
+    assert call("run", script, "--metric", "lost-writes")[1]["measures"][0]["lost-writes"] == share
 
 
 @pytest.mark.parametrize("workload", [{"rate": 60}, {"operations": 1000, "think_time": "20ms"}])

@@ -122,7 +122,13 @@ def test_metrics_agree_with_their_oracles(tmp_path):
         if found.get("stale-reads"):
             stale_models.add(scenario["model"])
     listed = {record["name"] for record in call("list", "--metrics")[1]["measure"]}
-    assert listed - {*positive, "lost-writes"} <= {"latency", "queued", "broken-invariants", "diverged", "stuck"}
+    assert listed - {*positive, "lost-writes"} <= {
+        "latency",
+        "queued",
+        "broken-invariants",
+        "diverged",
+        "stuck",
+    }
     assert stale_models == set(scenario_generator.MODELS) - {"queue", "mutex"}
 
 

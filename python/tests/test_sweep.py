@@ -27,7 +27,7 @@ def test_summary_has_rates_and_metrics() -> None:
         metric="stale-reads",
     )
     summary = sweep.summary
-    assert summary["cluster.network.latency"].tolist() == ["1ms", "2ms"]
+    assert summary["cluster.network.latency"].tolist() == [pd.Timedelta("1ms"), pd.Timedelta("2ms")]
     assert summary["seeds"].tolist() == [20, 20]
     assert summary["rate_high"].dtype == summary["stale-reads"].dtype == "float64"
     assert "<svg" in sweep.plot().svg

@@ -71,13 +71,25 @@ fn recordings(page: &str) -> Vec<Recording<'_>> {
 fn has_values_of(current: &Json, recorded: &Json) -> bool {
     match (current, recorded) {
         (Json::Object(current), Json::Object(recorded)) => recorded.iter().all(|(name, recorded)| {
-            current.get(name).is_some_and(|current| has_values_of(current, recorded))
+            current
+                .get(name)
+                .is_some_and(|current| has_values_of(current, recorded) || is_wider(name, current, recorded))
         }),
         (Json::Array(current), Json::Array(recorded)) => {
             current.len() == recorded.len()
                 && current.iter().zip(recorded).all(|(current, recorded)| has_values_of(current, recorded))
         }
         _ => current == recorded,
+    }
+}
+
+/// Returns whether a field is an end of a confidence interval that has moved outwards. Intervals are not stored, and some of the
+/// release's were too narrow.
+fn is_wider(name: &str, current: &Json, recorded: &Json) -> bool {
+    match (name, current.as_f64().zip(recorded.as_f64())) {
+        ("low" | "rate_low", Some((current, recorded))) => current < recorded,
+        ("high" | "rate_high", Some((current, recorded))) => current > recorded,
+        _ => false,
     }
 }
 
