@@ -38,7 +38,7 @@ fn with_prefix<'a>(entries: &'a BTreeMap<String, u64>, prefix: &str) -> BTreeMap
 
 impl Coverage {
     /// Returns the coverage of one run, given its [counts](crate::counts).
-    #[doc(hidden)]
+    #[doc(hidden)] // internal, but `anachron` re-exports the type
     pub fn of_run(counts: BTreeMap<String, u64>) -> Self {
         Self { runs: 1, counts, first_seeds: BTreeMap::new() }
     }
@@ -53,7 +53,7 @@ impl Coverage {
     }
 
     /// Stores the counts in a run's record.
-    #[doc(hidden)]
+    #[doc(hidden)] // internal, but `anachron` re-exports the type
     pub fn add_to(self, entry: &mut RunRecord) {
         entry.milestones = self
             .counts

@@ -41,7 +41,7 @@ impl ConsistencyModel {
     /// Returns Elle's name for the model, or the canonical name if Elle has none.
     ///
     /// Elle's `session-serializable` and `causal` are different models from Anachron's.
-    #[doc(hidden)]
+    #[doc(hidden)] // internal, but `anachron` re-exports the type
     pub fn elle_name(self) -> &'static str {
         match self.name() {
             "session-serializable" => "strong-session-serializable",
@@ -55,13 +55,13 @@ impl ConsistencyModel {
     }
 
     /// Returns the guarantee that decides the model.
-    #[doc(hidden)]
+    #[doc(hidden)] // internal, but `anachron` re-exports the type
     pub fn guarantee(self) -> Guarantee {
         self.0
     }
 
     /// Returns whether the model is an isolation level, as opposed to a session guarantee.
-    #[doc(hidden)]
+    #[doc(hidden)] // internal, but `anachron` re-exports the type
     pub fn is_isolation_level(self) -> bool {
         self.0.isolation_level().is_some()
     }

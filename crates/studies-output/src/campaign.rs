@@ -83,7 +83,7 @@ pub struct FirstFailure {
 
 impl CampaignResults {
     /// Creates the results. `modes` are in the order of the rows of `totals`.
-    #[doc(hidden)]
+    #[doc(hidden)] // only for `anachron-studies`
     pub fn new(
         modes: Vec<ModeResult>,
         totals: Option<Results>,

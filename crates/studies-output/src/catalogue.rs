@@ -139,7 +139,7 @@ pub struct UnmetExpectation {
 
 impl UnmetExpectation {
     /// Describes an input that cannot be run.
-    #[doc(hidden)]
+    #[doc(hidden)] // only for `anachron-studies`
     pub fn of_input(path: &Path, line: usize, column: usize, message: String) -> Self {
         Self { file: path.to_owned(), line, column, title: path.display().to_string(), message }
     }

@@ -98,7 +98,7 @@ pub enum Outcome {
 
 impl<'s> Exploration<'s> {
     /// Creates the result of searching a variant.
-    #[doc(hidden)]
+    #[doc(hidden)] // only for `anachron-studies`
     pub fn new(
         scenario: &'s Scenario,
         variant: &'s Variant,

@@ -17,21 +17,21 @@ const COLUMNS: usize = 12;
 
 /// The result of `Evaluator::matrix`: a row per mode, and a column per guarantee.
 pub struct Matrix {
-    #[doc(hidden)]
+    #[doc(hidden)] // only for `anachron-studies`
     pub columns: [Column; COLUMNS],
-    #[doc(hidden)]
+    #[doc(hidden)] // only for `anachron-studies`
     pub rows: Vec<Row>,
-    #[doc(hidden)]
+    #[doc(hidden)] // only for `anachron-studies`
     pub seeds: u64,
-    #[doc(hidden)]
+    #[doc(hidden)] // only for `anachron-studies`
     pub executable: String,
     /// Whether the text lists the evidence for each cell.
-    #[doc(hidden)]
+    #[doc(hidden)] // only for `anachron-studies`
     pub is_detailed: bool,
-    #[doc(hidden)]
+    #[doc(hidden)] // only for `anachron-studies`
     pub is_complete: bool,
     /// A note for each mode that was skipped.
-    #[doc(hidden)]
+    #[doc(hidden)] // only for `anachron-studies`
     pub skipped: Vec<Notice>,
 }
 

@@ -97,7 +97,7 @@ pub struct CaseSize {
 
 impl MutantResult {
     /// Creates the result of a search.
-    #[doc(hidden)]
+    #[doc(hidden)] // only for `anachron-studies`
     pub fn new(search: Search, smallest: Option<Scenario>) -> Self {
         Self { smallest, search }
     }

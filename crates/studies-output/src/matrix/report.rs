@@ -13,12 +13,12 @@ use super::{Matrix, Row, symbol};
 /// The result of `Evaluator::scenario_outcomes`: each variant of the built-in scenarios, run with its default seed.
 pub struct ScenarioOutcomes {
     /// The number of scenarios.
-    #[doc(hidden)]
+    #[doc(hidden)] // only for `anachron-studies`
     pub scenarios: usize,
     /// The number of those that have the operations of their reference history.
-    #[doc(hidden)]
+    #[doc(hidden)] // only for `anachron-studies`
     pub same_operations: usize,
-    #[doc(hidden)]
+    #[doc(hidden)] // only for `anachron-studies`
     pub variants: Vec<VariantOutcome>,
 }
 
