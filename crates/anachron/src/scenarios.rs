@@ -22,6 +22,6 @@ pub use anachron_loader::{
     INJECTED_BUGS, MissingGenerator, Number, PUBLISHED, SCHEMA, ScenarioError, Source, Suggestion, built_in,
     built_in_ids, built_in_sources, catalogue_ids, changeable_fields, check_extension, closest, counts,
     delay_files, did_you_mean, ensure_memory, is_list_overridden, is_path, name_after_file, overridden_flags,
-    parse_duration, quote, quote_path, related, replaced_options, scenario_files, side_effects_of_flag,
-    source_of_flag_lists, varies_program_argument,
+    parse_duration, quote, quote_path, related, replaced_options, scenario_files, source_of_flag_lists,
+    varies_program_argument,
 };

@@ -40,7 +40,7 @@ pub use anachron_sweep_output::field_meanings;
 
 /// Selects metrics, computes them for a single run, and formats their values.
 pub mod metrics {
-    pub use anachron_experiment::metrics::{CustomMetric, built_in_metrics};
+    pub use anachron_experiment::metrics::{CustomMetric, built_in_metrics, measures_only_cost};
     pub use anachron_sweep::measure::{select, sums_of_run};
     pub use anachron_sweep_output::metrics::{
         Estimate, Statistic, Unit, describe_max_wait, format, negative_value_failures, to_json,

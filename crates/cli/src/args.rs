@@ -107,6 +107,7 @@ pub(crate) fn parse(arguments: impl IntoIterator<Item = OsString>) -> Result<Cli
     let mut cli = Cli::from_arg_matches(&matches)?;
     cli.command.iter_mut().for_each(program::collect_arguments);
     cli.command.iter().try_for_each(Command::refuse_lists)?;
+    cli.command.iter_mut().for_each(Command::complete_flags);
     #[cfg(feature = "programs")]
     if let Some(Command::Test(args)) = &mut cli.command {
         args.expand_node_count()?;

@@ -63,7 +63,7 @@ pub use plan::{
     FaultPlan, Interval, MAX_FAULTS, RandomEntry, RandomSchedule, RecurringFault, Scope, Shortfall, Topology,
 };
 pub use schedule::{ScheduledFault, UnsyncedTail};
-pub use settings::{AmbushLimits, ENGINE, LATEST_ENGINE, SimulationSettings, WarmUp};
+pub use settings::{AmbushLimits, ENGINE, LATEST_ENGINE, SimulationSettings, TIMEOUTS_PER_UPDATE, WarmUp};
 pub use table::{Assumption, DiskAccess, FAULTS, FaultEffect, FaultType, TargetType, Tolerated};
 pub use version_rules::{CausalContext, DeliveryOrder, Precision, Repair, Supersession, VersionRules};
 

@@ -35,6 +35,10 @@ pub const ENGINE: u32 = 3;
 /// The newest engine version. Like a Rust edition, it selects only the defaults of [`SimulationSettings`].
 pub const LATEST_ENGINE: u32 = 4;
 
+/// The number of timeouts for which a client waits under [`abandon_updates`](SimulationSettings::abandon_updates). That outlasts
+/// the resends between nodes even under heavy loss, so the slowest updates are still measured.
+pub const TIMEOUTS_PER_UPDATE: u32 = 10;
+
 /// The [`settings`](crate::Environment::settings) of an environment. The default is the behaviour of engine 3.
 #[derive(Clone, PartialEq, Debug, Default)]
 #[non_exhaustive]
@@ -61,6 +65,11 @@ pub struct SimulationSettings {
     pub program_disk: bool,
     /// Whether the cluster starts with a leader, and clients with the default routing and retries adapt to the strategy.
     pub benchmark: bool,
+    /// Whether a client that persists until a deadline, but must not repeat an update, gives that up after
+    /// [`TIMEOUTS_PER_UPDATE`] timeouts. Under `benchmark` alone, it waits for any response until the deadline.
+    pub abandon_updates: bool,
+    /// Whether links stop losing messages at random when the workload ends.
+    pub end_loss: bool,
     /// The node at which a client that follows redirects starts its reads. It then routes reads and updates separately.
     pub first_read_node: Option<NodeId>,
     /// The initial values of registers whose replicas start from null. Each is exchanged with null in requests and responses.

@@ -13,6 +13,7 @@ mod checked_run;
 mod convergence;
 mod driver;
 pub(crate) mod failures;
+mod loss;
 mod members;
 mod observer;
 mod promised;

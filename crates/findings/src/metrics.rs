@@ -3,19 +3,19 @@
 //! `crates/experiment/src/metrics/table.rs` defines each metric, and explains how to add one.
 
 mod caveats;
-pub mod distortions;
 mod names;
+pub mod omissions;
 mod sums;
 
 use std::collections::BTreeMap;
 
 pub use caveats::CONTEXT;
-pub use distortions::Distortion;
 use names::matches_prefix;
 pub use names::{
     ANOMALY_RATE, FIRST_ANOMALY, LATENCY, OVERALL, collected_statistics, distribution_name, exact_name,
     is_related, split_prefix, split_window, window_length,
 };
+pub use omissions::Omission;
 pub use sums::{Pairs, Statistic, Sums, Unit, selected_statistics};
 
 /// The value of one metric in one run.

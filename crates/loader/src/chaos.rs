@@ -11,7 +11,7 @@ use anachron_sorted::SortedMap;
 use anachron_vocabulary::Diagnostic;
 use serde_json::Value as Json;
 
-use super::{Error, Flags, Source, without_operator_of_flags};
+use super::{Error, Flags, Source, without_defaults_of_flags, without_operator_of_flags};
 
 /// A generator that a command or a file names, but that this build does not have. Its seeds are refused, because any other
 /// generator would give them other runs.
@@ -105,6 +105,23 @@ impl Named {
         named
     }
 
+    pub(super) fn of_changes(changes: &[Change]) -> Self {
+        let mut named = Self::default();
+        for change in changes {
+            named.add_change(change);
+        }
+        named
+    }
+
+    /// Returns whether a field, or a part of it, is named for any client or variant. Its path has no selector, as in `clients.retry`.
+    pub(super) fn includes(&self, field: &str) -> bool {
+        self.paths.iter().any(|path| match path.splitn(3, '.').collect::<Vec<_>>()[..] {
+            ["variants", _, rest] => is_within(rest, field),
+            ["clients", _, rest] => is_within(&format!("clients.{rest}"), field),
+            _ => is_within(path, field),
+        })
+    }
+
     pub(super) fn forget_document(&mut self) {
         self.in_document = Arc::default();
     }
@@ -142,27 +159,26 @@ impl Named {
     }
 }
 
+pub(super) fn is_within(path: &str, field: &str) -> bool {
+    path.strip_prefix(field).is_some_and(|rest| rest.is_empty() || rest.starts_with('.'))
+}
+
 /// Returns the generator of a variant's runs under `--chaos`.
 ///
 /// # Errors
 /// Fails if the variant is invalid, or if its scenario cannot have drawn faults.
 pub fn chaos_runner(source: &Source, variant: &Variant) -> Result<Runner<'static>, Error> {
     source.refuse_steps("`--chaos`", "it draws its own clients and faults")?;
-    if source.experiment(variant)?.simulation_settings().benchmark {
-        return Err(Error::Flag(
-            Diagnostic::new("`--chaos` draws its own workload, so it cannot run a benchmark")
-                .with_hint("to measure, use `sweep` without `--chaos`; to find bugs, remove `--benchmark`"),
-        ));
-    }
+    source.experiment(variant)?;
     let entry = source
         .strategies
         .iter()
         .find(|entry| entry.name == variant.strategy.name)
         .ok_or_else(|| Error::Flag(format!("unknown strategy `{}`", variant.strategy.name).into()))?;
-    // The seed draws the operator's commands.
-    let bare = without_operator_of_flags(source);
-    let variant =
-        if source.added_promotions.is_empty() { variant } else { bare.variant(Some(&variant.name))? };
+    // The seed draws the clients, the delays and the operator's commands.
+    let bare = without_defaults_of_flags(source)?;
+    let bare = without_operator_of_flags(&bare);
+    let variant = if source.is_from_flags() { bare.variant(Some(&variant.name))? } else { variant };
     Runner::around(entry, &bare.scenario, variant, named_paths(source, variant)).map_err(|error| {
         Error::Flag(
             error.diagnostic().within(format_args!("`--chaos` cannot run `{}` on this cluster", entry.name)),
@@ -199,9 +215,7 @@ pub fn held_fixed(source: &Source) -> Option<String> {
     let scenario = &source.scenario;
     let is_random = scenario.clients.iter().any(|client| matches!(client.workload, Workload::Generated(_)));
     let against = with_stated_checks(None, scenario, &scenario.variants[0]).checked_against();
-    // A benchmark holds its workload fixed on purpose, and `--chaos` would refuse it.
-    if !is_random || against != anachron_scenario::Against::Expect || scenario.simulation_settings().benchmark
-    {
+    if !is_random || against != anachron_scenario::Against::Expect {
         return None;
     }
     let named = named_paths(source, &scenario.variants[0]);

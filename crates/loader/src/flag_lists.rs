@@ -1,7 +1,7 @@
 //! Builds a scenario for each combination of the flags that have several values, as in `--nodes 3,5 --loss 0,5%`.
 //!
 //! Other fields follow from a flag, such as the quorums from `--nodes`. A row of a list is therefore built from the start,
-//! whereas `--vary` changes one field of the finished scenario.
+//! whereas `--vary` with a path changes one field of the finished scenario.
 
 use std::sync::Arc;
 
@@ -10,7 +10,6 @@ use anachron_vocabulary::Diagnostic;
 use serde_json::Value as Json;
 
 use super::conflicts::erases;
-use super::overrides::{in_file_syntax, varied_change};
 use super::{Change, Error, FlagList, Flags, Source};
 
 /// The maximum number of combinations, each of which holds a whole scenario.
@@ -68,50 +67,4 @@ pub fn source_of_flag_lists<E: From<Error>>(
 pub fn is_list_overridden(source: &Source, list: &FlagList, changes: &[Change]) -> bool {
     let path = Flags::path_of(&list.flag, &[]);
     path.is_some_and(|path| erases(source, &[&path], changes, None))
-}
-
-/// Returns the flag whose field `--vary NAME=VALUE` changes, and the paths at which the scenario of that flag differs from the
-/// varied one. Returns `None` if there is no difference. `flags` are those with which this scenario was built.
-pub fn side_effects_of_flag(
-    source: &Source,
-    flags: &Flags,
-    name: &str,
-    value: &Json,
-) -> Option<(&'static str, Vec<String>)> {
-    let change = varied_change(source, name, value).ok()?;
-    let (flag, ..) = Flags::default().fields().into_iter().find(|(_, path, _)| *path == change.path)?;
-
-    let mut own = if source.is_from_flags() { flags.clone() } else { Flags::default() };
-    set_value(&mut own, flag, value).ok()?;
-    let (flagged, base) = if source.is_from_flags() {
-        (own.to_source(source.strategies).ok()?, flags.to_source(source.strategies).ok()?)
-    } else {
-        (source.with_flags(&own, &[]).ok()?, source.clone())
-    };
-
-    // The varied scenario need not be valid.
-    let mut varied = base.document.fields().clone();
-    in_file_syntax(&base, &change).ok()?.apply_to_canonical(&mut varied).ok()?;
-    let mut paths = Vec::new();
-    collect_differences("", flagged.document.fields(), &varied, &mut paths);
-    (!paths.is_empty()).then_some((flag, paths))
-}
-
-/// Adds the paths at which two values differ. A list of several items, such as the kinds of fault, counts as one field.
-fn collect_differences(path: &str, own: &Json, other: &Json, paths: &mut Vec<String>) {
-    let child = |name: &str| if path.is_empty() { name.to_owned() } else { format!("{path}.{name}") };
-    match (own, other) {
-        _ if own == other => {}
-        (Json::Object(fields), Json::Object(_)) => {
-            for (name, field) in fields {
-                collect_differences(&child(name), field, &other[name], paths);
-            }
-        }
-        (Json::Array(items), Json::Array(others)) if items.iter().all(|item| item["name"].is_string()) => {
-            for (item, other) in items.iter().zip(others) {
-                collect_differences(&child(item["name"].as_str().unwrap_or_default()), item, other, paths);
-            }
-        }
-        _ => paths.push(path.to_owned()),
-    }
 }

@@ -1,10 +1,11 @@
 //! Builds or modifies a scenario from the few settings that command-line flags express.
 
-mod benchmark;
+mod defaults;
 mod fault_sizes;
 mod faults;
 mod strategies;
 mod timeouts;
+mod workload;
 
 use std::fmt;
 
@@ -16,6 +17,8 @@ use anachron_strategies::description::Purpose;
 use anachron_strategies::mode::{Cluster, Crashes};
 use anachron_strategies::names::mode_size;
 use anachron_vocabulary::Diagnostic;
+pub(super) use defaults::give_way;
+pub use defaults::without_defaults_of_flags;
 pub(super) use faults::requests as fault_requests;
 use serde_json::{Value as Json, json};
 use strategies::Choice;
@@ -31,8 +34,9 @@ const DEFAULT_CLIENTS: u32 = 3;
 const DEFAULT_OPERATIONS: u64 = 50;
 const DEFAULT_FAULTS: [&str; 2] = ["partition", "crash"];
 
-/// The time that a workload allows for each operation on a fast network, in microseconds. Half of it is think time.
-const PACE: u64 = 90_000;
+/// The default latency between nodes, as weighted delays. With a constant one, a write would reach every replica before its client
+/// could read again, which hides the anomalies of weak strategies. A quorum masks the slow messages.
+const DEFAULT_LATENCY: [(u32, &str); 2] = [(99, "2ms"), (1, "20ms")];
 
 /// The length of a lease that a client holds, in microseconds.
 const LEASE: u64 = 500_000;
@@ -79,13 +83,28 @@ pub struct Flags {
     pub clock_drift: Option<String>,
     /// The kinds of random fault, or `none`. Each may have sizes, as in `partition:100ms`.
     pub faults: Vec<String>,
-    /// Whether the workload is one for measuring, instead of one for finding bugs.
+    /// Whether the clients of a file get the standard workload, which a scenario without a file always has.
     pub benchmark: bool,
     /// The copies of the delay files, if these flags come from a sweep file.
     pub saved_delays: Option<Delays>,
 }
 
 impl Flags {
+    /// The flags that set one field, and can have a value for each row of a sweep.
+    pub const LISTED: [&'static str; 11] = [
+        "nodes",
+        "clients",
+        "operations",
+        "keys",
+        "model",
+        "duration",
+        "latency",
+        "jitter",
+        "loss",
+        "clock-skew",
+        "clock-drift",
+    ];
+
     /// Builds a scenario with a random workload for the latest engine. Its replay commands consist of these flags.
     ///
     /// # Errors
@@ -101,17 +120,18 @@ impl Flags {
                 Diagnostic::new(format!("{names} need different clusters")).with_hint("run them separately"),
             ));
         }
-        let mut remaining = Self { strategies: Vec::new(), nodes: None, ..self.clone() };
+        let mut remaining = Self { strategies: Vec::new(), nodes: None, benchmark: true, ..self.clone() };
         if self.faults.is_empty() {
             remaining.faults = DEFAULT_FAULTS.map(str::to_owned).into();
         }
         let minimal = json!({
             "id": "random-workload",
-            "title": format!("Random workload (random faults: {})", faults::names(&remaining.faults)?.join(", ")),
+            "title": remaining.title()?,
             "engine": LATEST_ENGINE,
             "model": if choices.iter().all(|choice| choice.entry.is_transactional()) { "transactions" } else { first.mode.object.model() },
             "duration": "1s",
             "cluster": {},
+            "simulation": {"end_loss": true},
             "clients": [{"name": "c", "count": DEFAULT_CLIENTS, "workload": {"operations": 1}}],
             "variants": [{"strategy": first.entry.name}],
         });
@@ -131,29 +151,57 @@ impl Flags {
             source = source.with_changes(&[change("fault_plan.max_crashed", minority)], &[])?;
         }
         source = source.with_changes(&timeouts::changes(table, &source.scenario, time_scale), &[])?;
-        self.to_string().trim_start().clone_into(&mut source.name);
+        Self { benchmark: false, ..self.clone() }.to_string().trim_start().clone_into(&mut source.name);
         source.options.clear();
         source.named = Named::only_flags(self);
         add_operator_of_flags(&mut source)?;
         Ok(source)
     }
 
-    /// Returns the nodes, the variants and the clients' routing.
+    /// Returns a title that names the faults.
+    fn title(&self) -> Result<String, Error> {
+        let mut names = faults::names(&self.faults)?;
+        let lasting = [
+            ("message loss", &self.loss),
+            ("clock skew", &self.clock_skew),
+            ("clock drift", &self.clock_drift),
+        ];
+        for (name, value) in lasting {
+            let Some(value) = value else { continue };
+            names.retain(|name| name != faults::NONE);
+            names.push(format!("{name} {value}"));
+        }
+        Ok(format!("Random workload (random faults: {})", names.join(", ")))
+    }
+
+    /// Returns whether some changes refer to the random faults.
+    pub fn are_faults_changed(changes: &[Change]) -> bool {
+        Named::of_changes(changes).includes("fault_plan")
+    }
+
+    /// Returns the nodes, the links, the variants and the clients' routing.
     fn cluster(&self, choices: &[Choice]) -> Vec<Change> {
         let size = self.nodes.unwrap_or(DEFAULT_NODES);
         let cluster = choices[0].mode.cluster;
-        let (nodes, routing) = match cluster {
-            // Visiting every node exposes lagging replicas and deposed leaders alike.
-            Cluster::Alike => (json!(size), json!("round-robin")),
-            Cluster::Locks => (json!(cluster.names(size)), json!({"sticky": cluster.entry_nodes(size)})),
+        let names = cluster.names(size);
+        let variant = |choice: &Choice| {
+            let mut strategy = choice.strategy(size, &names);
+            pipeline(choice.entry, &mut strategy["options"]);
+            json!({"name": choice.name, "strategy": strategy})
         };
-        let variant = |choice: &Choice| json!({"name": choice.name, "strategy": choice.strategy(size, &cluster.names(size))});
-        let mut changes = vec![
-            change("cluster.nodes", nodes),
-            change("variants", choices.iter().map(variant).collect::<Json>()),
-            change("clients.c.node", routing),
-            change("clients.c.retry.attempts", 10 + 2 * u32::from(size)),
-        ];
+        let mut changes = vec![change("variants", choices.iter().map(variant).collect::<Json>())];
+        match cluster {
+            Cluster::Alike => changes.push(change("cluster.nodes", size)),
+            Cluster::Locks => {
+                changes.push(change("cluster.nodes", names));
+                changes.push(change("clients.c.node", json!({"sticky": cluster.entry_nodes(size)})));
+            }
+        }
+        if self.latency.is_none() && self.jitter.is_none() {
+            let parts =
+                DEFAULT_LATENCY.map(|(weight, latency)| json!({"weight": weight, "latency": latency}));
+            changes.push(change("cluster.network.latency", json!({"mixture": parts})));
+        }
         if self.model_name() == Some("mutex") {
             // A client that gives up may hold the lock without knowing it.
             changes.push(change("clients.c.retry.after_timeout", "same-request"));
@@ -169,18 +217,16 @@ impl Flags {
         changes
     }
 
-    /// Returns a workload that fills the run, and timeouts that suit the latency. `work_scale` stretches the wait for a lock.
+    /// Returns the length of the run, the pauses of a lock's clients, and timeouts that suit the latency. `work_scale` stretches the wait for a lock.
     fn timing(&self, cluster: Cluster, work_scale: u64) -> Vec<Change> {
         // An update also waits while other workers hold the lock.
         let lock_wait = if cluster == Cluster::Locks { 40_000 * work_scale } else { 0 };
         let latency = self.longest_latency() + lock_wait;
-        let pace = if self.benchmark { benchmark::pace(cluster) } else { PACE.max(6 * latency) };
+        let pace = workload::pace(cluster);
         let duration = micros(self.duration.as_deref());
         let operations = self.operations.map(u64::from).or(duration.map(|duration| duration / pace));
         let operations = operations.unwrap_or(DEFAULT_OPERATIONS).max(1);
-        // A short run would have no room for faults, but a benchmark must keep its pace.
-        let paces = if self.benchmark { operations } else { operations.max(10) };
-        let duration = duration.unwrap_or(paces.saturating_mul(pace));
+        let duration = duration.unwrap_or(operations.saturating_mul(pace));
         let think_time = if self.holds_leases(cluster) {
             // A client holds its lock while it thinks, and only a fault should make it outlast its lease.
             json!({"uniform": {"low": "0ms", "high": duration_text((duration / operations).min(LEASE / 2))}})
@@ -189,7 +235,6 @@ impl Flags {
         };
         vec![
             change("duration", duration_text(duration)),
-            change("clients.c.workload.operations", operations),
             change("clients.c.workload.think_time", think_time),
             change("clients.c.timeout", duration_text((15 * latency).max(100_000))),
             change("recovery.settle", duration_text((100 * latency).max(2_000_000))),
@@ -312,11 +357,11 @@ pub(super) fn with_scaled_flags(
 ) -> Result<Source, Error> {
     let mut base = source.clone();
     let duration = micros(flags.duration.as_deref()).unwrap_or(source.scenario.duration.0 / 1_000);
-    let mut all = if flags.benchmark { benchmark::changes(source, flags, duration)? } else { Vec::new() };
+    let mut all = if flags.benchmark { workload::changes(source, flags, duration)? } else { Vec::new() };
     for (flag, path, value) in flags.fields() {
         let Some(value) = value else { continue };
         all.push(match flag {
-            // The number has become a rate.
+            // The standard workload includes the number.
             "operations" if flags.benchmark => continue,
             "clock-drift" => change(path, drift_ppm(&value)?),
             // Between regions, a plain duration would be a constant.
@@ -373,6 +418,13 @@ pub(super) fn with_scaled_flags(
     new.named.add_flags(flags);
     new.record_changes(changes);
     Ok(new)
+}
+
+/// Turns pipelining on among a strategy's options, if it has that. Otherwise a write would also wait for the previous one.
+pub fn pipeline(entry: &StrategyEntry, options: &mut Json) {
+    if let Some(option) = entry.declared().option_for(Purpose::Pipelining) {
+        options[option] = true.into();
+    }
 }
 
 fn change(path: &str, value: impl Into<Json>) -> Change {

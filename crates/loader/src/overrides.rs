@@ -70,7 +70,7 @@ pub(super) fn changed_document(source: &Source, changes: &[Change]) -> Result<(D
 }
 
 /// Converts the values that only an override may have: files of delays, percentages and rates of drift.
-pub(super) fn in_file_syntax(source: &Source, change: &Change) -> Result<Change, Error> {
+fn in_file_syntax(source: &Source, change: &Change) -> Result<Change, Error> {
     let Change { path, value } = change;
     if let Some(inlined) = inline_delays(source, change)? {
         return Ok(inlined);

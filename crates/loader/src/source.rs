@@ -19,11 +19,11 @@ use anachron_trace::Fingerprint;
 use anachron_vocabulary::Diagnostic;
 use serde_json::{Map, Value as Json};
 
-use super::chaos::{Named, chaos_runner, undrawable};
+use super::chaos::{Named, chaos_runner, is_within, named_paths, undrawable};
 use super::delays::DelayFiles;
 use super::error::locate_error;
 use super::flag_lists::FlagLists;
-use super::flags::with_scaled_flags;
+use super::flags::{give_way, with_scaled_flags};
 use super::operator::{add_operator_of_flags, before_changes};
 use super::overrides::changed_document;
 use super::{
@@ -275,6 +275,7 @@ impl Source {
     /// Fails if a change does not apply, or if the scenario is invalid after the last one. [`experiment`](Self::experiment) validates the bugs.
     pub fn with_changes(&self, changes: &[Change], bugs: &[String]) -> Result<Self, Error> {
         let mut new = before_changes(self, changes);
+        give_way(&mut new, changes);
         new.apply(changes)?;
         new.record_changes(changes);
         if changes.iter().any(|change| change.path.starts_with("steps")) {
@@ -416,6 +417,12 @@ impl Source {
     /// Returns whether flags alone have built the scenario.
     pub fn is_from_flags(&self) -> bool {
         self.named.ignores_document
+    }
+
+    /// Returns whether `--chaos` would choose the kinds of fault, because the user has named none.
+    pub fn leaves_faults_open(&self) -> bool {
+        let named = named_paths(self, &self.scenario.variants[0]);
+        !named.iter().any(|path| ["faults", "fault_plan"].iter().any(|field| is_within(path, field)))
     }
 
     /// Returns the paths of the fields that the user has set.

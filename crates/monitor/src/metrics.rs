@@ -36,8 +36,6 @@ pub struct TraceMetrics {
     pub has_unfinished_election: bool,
     /// The number of nodes that have been a leader.
     pub leaders: usize,
-    /// The time at which the cluster first had an available leader.
-    pub first_leader_at: Option<VirtualTime>,
     /// The traffic until the last response, by sender. The last nodes are missing if they sent nothing.
     pub sent: Vec<Sent>,
     /// The number of messages within [`IDLE_PERIOD`] after the workload.
@@ -236,7 +234,6 @@ impl MetricsCollector {
     pub fn finish(self, workload_end: VirtualTime) -> TraceMetrics {
         let Self { mut metrics, mut reigns, traffic, options, faults, attempts, has_led, .. } = self;
         metrics.leaders = has_led.into_iter().filter(|&has_led| has_led).count();
-        metrics.first_leader_at = reigns.first().map(|(start, _)| *start);
         metrics.idle_messages = traffic.idle;
         metrics.faults = faults;
         metrics.attempts = attempts.attempts;

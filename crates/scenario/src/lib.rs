@@ -79,6 +79,7 @@ pub use model::Model;
 pub use number::{Number, without_percent};
 pub use quantity::{Fraction, parse_duration};
 pub use regions::{PublishedTable, Regions};
+pub use resolve::load::default_streams;
 pub use scenario::{InPractice, Presets, Recovery, Scenario};
 pub use serialize::WriteError;
 pub use serialize::layout::format_file;

@@ -42,6 +42,8 @@ pub struct SimulationOverrides {
     pub service_time: Option<bool>,
     pub program_disk: Option<bool>,
     pub benchmark: Option<bool>,
+    pub abandon_updates: Option<bool>,
+    pub end_loss: Option<bool>,
 }
 
 impl Scenario {
@@ -65,6 +67,8 @@ impl Scenario {
         settings.service_time = file.service_time.unwrap_or(settings.service_time);
         settings.program_disk = file.program_disk.unwrap_or(settings.program_disk);
         settings.benchmark = file.benchmark.unwrap_or(settings.benchmark);
+        settings.abandon_updates = file.abandon_updates.unwrap_or(settings.abandon_updates);
+        settings.end_loss = file.end_loss.unwrap_or(settings.end_loss);
         settings.script = self.script();
         settings
     }

@@ -7,6 +7,7 @@
 //! Histories use virtual nanoseconds, like timelines and explanations. The checker treats equal timestamps as concurrent, so a
 //! client waits at least 1 ns between operations, and its own operations never overlap.
 
+use anachron_environment::TIMEOUTS_PER_UPDATE;
 use anachron_node::{Answer, Random, Refusal, RequestId};
 use anachron_vocabulary::{
     ClientId, Key, NodeId, Operation, OperationId, Outcome, VirtualDuration, VirtualTime,
@@ -221,6 +222,12 @@ impl<'w> Client<'w> {
     ) -> Action {
         let deadline = self.plan.retry.deadline.map_or(VirtualTime::MAX, |limit| now + limit);
         let first_node = self.source.scripted_node();
+        // A retry goes to the following node, as in the run that such a script repeats.
+        if let Some(node) = first_node
+            && self.settings.abandon_updates
+        {
+            self.selector.continue_after(node);
+        }
         if let Some(spare) = self.spare_selector.as_deref_mut()
             && operation.is_read() != self.is_reading
         {
@@ -393,7 +400,17 @@ impl<'w> Client<'w> {
         current.target = Some(node);
         self.phase = Phase::Waiting;
         let request = RequestId { client: self.session, serial: self.serial };
-        Action::Send { node, request, timeout: (now + self.plan.timeout).min(deadline) }
+        Action::Send { node, request, timeout: (now + self.patience()).min(deadline) }
+    }
+
+    /// Returns how long the client waits for a response to the current request.
+    fn patience(&self) -> VirtualDuration {
+        let ClientPlan { timeout, retry, .. } = self.plan;
+        let is_only_attempt = self.settings.abandon_updates
+            && retry.after_timeout == AfterTimeout::GiveUp
+            && retry.deadline.is_some()
+            && self.current.as_ref().is_some_and(|current| !current.operation.is_read());
+        if is_only_attempt { timeout.saturating_mul(TIMEOUTS_PER_UPDATE.into()) } else { *timeout }
     }
 
     /// Handles a timeout, or a response with an unknown outcome.
@@ -541,6 +558,15 @@ impl NodeSelector {
         let current = nodes.iter().position(|&other| other == node)?;
         let policy = Policy::Sticky { nodes: nodes.clone(), current, follow_redirects: true };
         Some(Self { policy, failures: Failures::default() })
+    }
+
+    /// Makes a selector that takes the nodes in turn continue as if it had just chosen `node`.
+    fn continue_after(&mut self, node: NodeId) {
+        if let Policy::RoundRobin { nodes, next } = &mut self.policy
+            && let Some(position) = nodes.iter().position(|&other| other == node)
+        {
+            *next = position + 1;
+        }
     }
 
     fn choose(&mut self) -> NodeId {

@@ -330,6 +330,14 @@ impl Network {
         }
     }
 
+    /// Removes the configured loss from every link. The next call of [`apply_faults`](Self::apply_faults) completes that.
+    pub(crate) fn end_loss(&mut self) {
+        for condition in &mut self.conditions[..self.base_count] {
+            condition.link.drop = Ratio::ZERO;
+            condition.update_flags();
+        }
+    }
+
     /// Resets every link to its configuration, then applies the active `faults`.
     pub(crate) fn apply_faults<'a>(&mut self, faults: impl Iterator<Item = &'a ScheduledFault>) {
         if self.conditions.len() > self.base_count {

@@ -8,7 +8,9 @@
 //! | has a leader | start at the leader, and read where the mode's costs are declared |
 //! | serves requests at any node | take the nodes in turn, as behind a load balancer |
 //! | deduplicates requests | repeat a request after each timeout, until its deadline |
-//! | does not | wait for the response until that deadline |
+//! | does not | repeat only reads, and give up on an update after ten timeouts |
+//!
+//! Without `simulation.abandon_updates`, the last kind waits for any response until its deadline.
 
 use anachron_scenario::{Scenario, Variant};
 use anachron_sim::{AfterTimeout, ClientPlan, NodeChoice, SimulationSettings, WarmUp};
@@ -58,16 +60,19 @@ pub fn adapt(
             if client.choice == default_choice && mode.cluster == Cluster::Alike {
                 client.choice = choice.clone();
             }
-            outlast_timeouts(client, mode.retries);
+            outlast_timeouts(client, mode.retries, settings);
         }
     }
 }
 
 /// Makes a client that would give up after a timeout persist until its deadline.
-fn outlast_timeouts(client: &mut ClientPlan, retries: Retries) {
+fn outlast_timeouts(client: &mut ClientPlan, retries: Retries, settings: &mut SimulationSettings) {
     match (client.retry.after_timeout, client.retry.deadline, retries) {
         (AfterTimeout::GiveUp, Some(_), Retries::SameRequest) => {
             client.retry.after_timeout = AfterTimeout::SameRequest;
+        }
+        (AfterTimeout::GiveUp, Some(_), Retries::GiveUp) if settings.abandon_updates => {
+            settings.retry_reads = true;
         }
         (AfterTimeout::GiveUp, Some(deadline), Retries::GiveUp) => client.timeout = deadline,
         _ => {}

@@ -27,7 +27,7 @@ pub(super) fn option_for(purpose: Purpose) -> Option<&'static str> {
         Purpose::Siblings => "siblings",
         Purpose::ReadRepair => "read_repair",
         Purpose::QuorumCheck => "check_quorum",
-        Purpose::SuspicionTimeout => return None,
+        Purpose::SuspicionTimeout | Purpose::Pipelining => return None,
     })
 }
 

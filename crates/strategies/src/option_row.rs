@@ -120,6 +120,8 @@ pub enum Purpose {
     ReadRepair,
     /// Whether a leader steps down when it loses its majority. A note on a rejected request may mention that.
     QuorumCheck,
+    /// Whether a leader sends new entries before the earlier ones are acknowledged. Flags turn it on.
+    Pipelining,
 }
 
 impl OptionRow {

@@ -4,7 +4,7 @@ use anachron_report::notice::{Account, Failure, Level, Notice};
 use anachron_report::number::count;
 use anachron_report::plot::{Chart, Panel, Plot, svg};
 
-use super::plot::{display_estimate, distortion_note};
+use super::plot::{display_estimate, omission_note};
 use super::{Results, Row};
 
 /// The titles of [`Comparison::METRICS`] in the plot.
@@ -57,7 +57,7 @@ impl Comparison {
 
     /// Returns the name of a row's mode, with a mark if it has a warning.
     pub(super) fn marked_name(row: Row<'_>) -> String {
-        row.variant().to_owned() + if row.coverage().warnings().is_empty() { "" } else { "*" }
+        row.variant().to_owned() + if row.doubts().is_empty() { "" } else { "*" }
     }
 
     /// Returns the account of this comparison's sweep. Violations are among its results, so only a panic or the step
@@ -104,7 +104,7 @@ impl Comparison {
         } else {
             format!(" However, {}.", Self::MARK_LEGEND)
         };
-        let caveat = distortion_note(results).into_iter().fold(caveat, |caveat, note| caveat + " " + &note);
+        let caveat = omission_note(results).into_iter().fold(caveat, |caveat, note| caveat + " " + &note);
         svg(&Plot {
             title: format!("The cost of linearizability: {}", results.scenario()),
             notes: vec![format!(

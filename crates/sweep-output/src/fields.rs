@@ -157,7 +157,7 @@ pub(super) fn of_row<'a>() -> Vec<Field<Row<'a>>> {
                  `stale-read=51 flip-flop=2`. JSON has `runs`, `first_seed`, and the share of the decided \
                  runs in `value`, `low` and `high`.",
             ),
-        field("coverage", |row| Some(row.coverage().to_json())).only_with_coverage(),
+        field("coverage", |row| Some(row.coverage_json())).only_with_coverage(),
         field("notices", |row| Some(row.notices_json())).csv(Column::Appended).cell(length),
     ]
 }

@@ -138,6 +138,9 @@ pub struct Header {
     pub statistics: Vec<String>,
     #[serde(rename = "arms")]
     pub cases: Vec<Case>,
+    /// The kinds of fault in each case, if the file records them.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub faults: Vec<Vec<String>>,
     /// The flags that have several values. Each is also a parameter of every case.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub flag_lists: Vec<FlagList>,

@@ -7,7 +7,6 @@
 //!
 //! The first kind is part of the result's text. The second follows it, and only matters if no bug was found.
 
-use anachron_findings::metrics::Distortion;
 use anachron_findings::{CoverageWarning, Severity};
 use anachron_report::notice::{Level, Notice, Shown};
 use anachron_report::number::{count, thousands};
@@ -60,7 +59,8 @@ impl Row<'_> {
         let header = self.header();
         let sums = &self.tally().metrics;
         let mut notes = Vec::new();
-        notes.extend(self.distortions().into_iter().map(|it| in_result(it.code, it.text).with_hint(it.hint)));
+        let omissions = sums.omissions(&header.metrics).into_iter();
+        notes.extend(omissions.map(|omission| in_result(omission.omitted.code(), omission.text)));
         notes.extend(
             sums.named_caveats(&header.metrics).into_iter().map(|(code, text)| in_result(code, text)),
         );
@@ -92,14 +92,6 @@ impl Row<'_> {
             notes.push(in_result("revised-metrics", text));
         }
         notes
-    }
-
-    /// Returns the ways in which the workload has affected the selected metrics.
-    pub(super) fn distortions(self) -> Vec<Distortion> {
-        // A flag adjusts the workload to its value. With `--vary`, the user has chosen how the rows differ.
-        let has_flag_lists = !self.header().flag_lists.is_empty();
-        let first = self.results.rows().find(|row| has_flag_lists && row.variant() == self.variant());
-        self.tally().metrics.distortions(&self.header().metrics, first.map(|row| &row.tally().metrics))
     }
 
     pub(super) fn describe_empty_runs(self) -> String {

@@ -279,6 +279,7 @@ impl Plotter<'_> {
         // A sweep that stops early, or runs for a fixed time, covers fewer seeds than its range.
         let seeds = self.results.rows().map(|row| row.summary().seeds).min().unwrap_or(0);
         let mut sentences = vec![format!("{} per variant.", count(seeds, "seed"))];
+        sentences.extend(self.results.common_faults().map(|faults| format!("Faults: {faults}.")));
         if self.header.is_partial || self.results.is_out_of_time && !self.results.is_complete() {
             sentences.push("The sweep is unfinished.".to_owned());
         }
@@ -309,7 +310,7 @@ impl Plotter<'_> {
             ));
         }
         notes.extend(missing_values_note(self.results));
-        notes.extend(distortion_note(self.results));
+        notes.extend(omission_note(self.results));
         notes.extend(idle_fault_note(self.results));
         let threshold = self.results.shared_max_wait();
         notes.extend(threshold.map(|wait| format!("A wait of {wait} or more counts as unavailable.")));
@@ -369,18 +370,16 @@ fn missing_values_note(results: &Results) -> Option<String> {
 
 /// Returns a sentence if some rows show no effect of a fault only because it did not act.
 fn idle_fault_note(results: &Results) -> Option<String> {
-    let has_idle_fault =
-        |row: &Row<'_>| row.coverage().warnings().iter().any(CoverageWarning::is_about_idle_fault);
+    let has_idle_fault = |row: &Row<'_>| row.doubts().iter().any(CoverageWarning::is_about_idle_fault);
     let rows: Vec<Row<'_>> = results.rows().filter(has_idle_fault).collect();
     (!rows.is_empty()).then(|| format!("A fault had no effect in {}.", text::name_rows(results, &rows)))
 }
 
-/// Returns a sentence on how the workload has affected the plotted metrics, if it has.
-pub(super) fn distortion_note(results: &Results) -> Option<String> {
-    let distortions: Vec<_> = results.rows().flat_map(Row::distortions).collect();
-    let effects = distinct(distortions.iter().map(|distortion| distortion.brief)).join("; ");
-    let remedy = if distortions.first()?.hint.is_empty() { "" } else { " Measure with --benchmark." };
-    Some(format!("Caution: {effects}.{remedy}"))
+/// Returns a sentence on the operations that the plotted metrics leave out, if that is a real share.
+pub(super) fn omission_note(results: &Results) -> Option<String> {
+    let omissions = results.rows().flat_map(|row| row.tally().metrics.omissions(&results.header.metrics));
+    let effects = distinct(omissions.map(|omission| omission.omitted.brief()));
+    (!effects.is_empty()).then(|| format!("Caution: {}.", effects.join("; ")))
 }
 
 /// Groups the rows that agree in some dimensions, in order of their first rows.

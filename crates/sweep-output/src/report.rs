@@ -31,7 +31,8 @@ impl Results {
                 1 => "Select a cell to open its run".to_owned(),
                 width => format!("Each cell summarizes {}, and opens the worst", count(width, "run")),
             };
-            grid.deck = format!("{} per row, from seed {first}. {cell}.", count(seeds, "seed"));
+            let faults = self.faults().map(|faults| format!(" Faults: {faults}.")).unwrap_or_default();
+            grid.deck = format!("{} per row, from seed {first}.{faults} {cell}.", count(seeds, "seed"));
         }
         grid
     }

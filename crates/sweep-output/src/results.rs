@@ -150,6 +150,27 @@ impl Results {
         self.rows().map(Row::severity).fold(least, Ord::max)
     }
 
+    /// Returns the kinds of fault in the runs, such as `partition, crash` or `none`. A slash separates those of different rows.
+    /// Returns `None` if they are not recorded.
+    pub fn faults(&self) -> Option<String> {
+        let mut rows: Vec<String> = Vec::new();
+        for kinds in &self.header.faults {
+            let kinds = if kinds.is_empty() { "none".to_owned() } else { kinds.join(", ") };
+            if !rows.contains(&kinds) {
+                rows.push(kinds);
+            }
+        }
+        // The header may come from an untrusted file.
+        (!rows.is_empty())
+            .then(|| anachron_report::text::sanitize(&rows.join(" / "), anachron_report::Style::default()))
+    }
+
+    /// Like [`faults`](Self::faults), but returns `None` if the rows have different kinds.
+    pub(super) fn common_faults(&self) -> Option<String> {
+        let are_common = self.header.faults.windows(2).all(|pair| pair[0] == pair[1]);
+        if are_common { self.faults() } else { None }
+    }
+
     /// Returns whether every run has an account of what it exercised, and no row has a [warning](Coverage::warnings).
     pub fn is_fully_exercised(&self) -> bool {
         self.rows().all(|row| row.coverage_warnings().is_empty())

@@ -102,6 +102,7 @@ impl Results {
     pub fn keeping_rows(&self, kept: &[usize], baseline: &[String]) -> Result<Self, Error> {
         let mut results = self.clone();
         results.header.cases = pick(&self.header.cases, kept);
+        results.header.faults = pick(&self.header.faults, kept);
         results.progress.tallies = pick(&self.progress.tallies, kept);
         if let Some(replay) = &mut results.header.replay {
             replay.keep_rows(kept);

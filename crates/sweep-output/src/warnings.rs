@@ -3,7 +3,7 @@
 //! Each has a name by which `allow_idle` accepts it. Three doubts could change the result, and are therefore failures: a false
 //! statement in a script, a run that was cut short, and an unfinished sweep. The last two cannot be accepted.
 
-use anachron_findings::{CUT_SHORT, Findings, Problem, Severity, UNANSWERED, judge};
+use anachron_findings::{CUT_SHORT, CoverageWarning, Findings, Problem, Severity, UNANSWERED, judge};
 use anachron_history::describe_unanswered;
 use anachron_report::notice::{Failure, Level, Notice};
 use anachron_report::number::{count, thousands};
@@ -18,10 +18,28 @@ impl Row<'_> {
         self.coverage_warnings().into_iter().chain(self.empty_runs_warning()).collect()
     }
 
+    /// Returns the doubts about the row's coverage. If the same clock skew acts on another variant, then this one's immunity is a
+    /// result of the sweep, and not a flaw.
+    pub(super) fn doubts(self) -> Vec<CoverageWarning> {
+        let mut doubts = self.coverage().warnings();
+        doubts.retain(|doubt| {
+            let mut peers = self.results.rows().filter(|row| row.parameters() == self.parameters());
+            !(doubt.is_immunity && peers.any(|row| row.coverage().has_exercised(&doubt.name)))
+        });
+        doubts
+    }
+
+    /// Returns the `coverage` object of the row's summary.
+    pub(super) fn coverage_json(self) -> serde_json::Value {
+        let mut coverage = self.coverage().to_json();
+        coverage["warnings"] = serde_json::json!(self.doubts());
+        coverage
+    }
+
     /// Returns the warnings about what the runs have exercised.
     pub(super) fn coverage_warnings(self) -> Vec<Notice> {
         let (coverage, policy) = (self.coverage(), self.header().policy());
-        let mut found = coverage.warnings();
+        let mut found = self.doubts();
         // A run has failed or passed when it ended, so `merge` cannot accept a failure afterwards.
         found.retain(|warning| {
             warning.name == CUT_SHORT

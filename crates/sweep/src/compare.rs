@@ -39,7 +39,14 @@ impl Sweep {
         let mut comparison = Comparison::default();
         let mut experiments = Vec::new();
         let mut all_overrides = Vec::new();
-        for (strategy, mode) in select_modes(source.strategies, modes)? {
+        let mut selected = select_modes(source.strategies, modes)?;
+        // Flags make every mode of Raft pipeline.
+        selected.retain(|(_, mode)| {
+            !source.is_from_flags()
+                || mode.name != PIPELINED_RAFT.name
+                || modes.iter().any(|name| name == mode.name)
+        });
+        for (strategy, mode) in selected {
             let (changes, overrides) = adapt::adapt(source, strategy, mode);
             match build_experiment(source, &changes) {
                 Ok(experiment) => {

@@ -25,6 +25,7 @@ mod describe;
 mod drawn;
 mod error;
 mod examples;
+mod fault_names;
 mod fixed;
 mod identity;
 pub mod in_tests;

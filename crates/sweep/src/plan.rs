@@ -34,8 +34,8 @@ use super::rerun::replay_of;
 use super::rows::Cases;
 use super::saved::{Loaded, Programs};
 use super::{
-    Criterion, Error, FileHashes, Limits, Mismatch, Options, Results, Storage, Sweep, identity, measure,
-    migrate,
+    Criterion, Error, FileHashes, Limits, Mismatch, Options, Results, Storage, Sweep, fault_names, identity,
+    measure, migrate,
 };
 use crate::context::{Context, StrategyMode};
 
@@ -167,6 +167,8 @@ impl Sweep {
             }
             header.metrics.extend(counted);
         }
+        let is_chaos = header.chaos.is_some();
+        header.faults = rows.iter().map(|row| fault_names::of_row(&row.source, is_chaos)).collect();
         let is_about_node =
             |name: &String| rows.iter().any(|row| is_about_requests_to_node(&row.experiment, name));
         header.metric_version = header.current_metric_version(header.statistics.iter().any(is_about_node));

@@ -4,6 +4,7 @@ use std::num::ParseIntError;
 use std::str::FromStr;
 
 use anachron::scenarios::{Change, FlagList, Flags};
+use anachron::sweeps::metrics::measures_only_cost;
 use clap::Args;
 
 use super::VariedParameter;
@@ -62,7 +63,7 @@ pub(crate) struct FlagArgs {
     /// Number of clients [default: 3]
     #[arg(long, aliases = ["concurrency", "num-clients"], value_name = "N", value_parser = parse_numbers::<u32>, help_heading = HEADING)]
     clients: Option<Values>,
-    /// Operations per client [default: 50, or enough to fill --duration]
+    /// Mean number of operations per client [default: 50, or enough to fill --duration]
     #[arg(long, aliases = ["ops", "requests"], value_name = "N", value_parser = parse_numbers::<u32>, help_heading = HEADING)]
     operations: Option<Values>,
     /// Number of keys [default: 1]
@@ -74,7 +75,7 @@ pub(crate) struct FlagArgs {
     /// Length of the workload in virtual time, e.g. 10s
     #[arg(long, alias = "time-limit", value_name = "TIME", value_parser = parse_values, help_heading = HEADING)]
     duration: Option<Values>,
-    /// One-way latency between nodes [default: 2ms]
+    /// One-way latency between nodes [default: 2ms, but 20ms for 1% of the messages]
     #[arg(long, aliases = ["delay", "network-delay"], value_name = "TIME", value_parser = parse_values, help_heading = HEADING)]
     latency: Option<Values>,
     /// Largest random delay that is added to the latency, e.g. 10ms
@@ -91,6 +92,8 @@ pub(crate) struct FlagArgs {
     clock_drift: Option<Values>,
     /// Random faults, e.g. pause,leader-crash, or `none` [default: partition,crash]
     ///
+    /// The default is `none` if every `--metric` measures speed or traffic.
+    ///
     /// `anachron list faults` shows the names, and `all` selects those that the strategies tolerate. The prefix `leader-` aims a
     /// fault at the leader, and `client-` at a client. In `sweep` and `campaign`, a slash separates rows, as in
     /// `--faults none/partition/crash,drops`.
@@ -99,12 +102,15 @@ pub(crate) struct FlagArgs {
     /// in `partition:100ms`. Further sizes have names, as in `slow-link:200ms:lasting=1s`.
     #[arg(long, aliases = ["fault", "nemesis"], value_name = "KINDS", value_parser = parse_faults, help_heading = HEADING)]
     faults: Vec<Values>,
-    /// Use a workload for measuring, instead of one for finding bugs
+    /// Give the clients of a scenario file the workload that flags build
     ///
     /// The cluster starts with a leader, and clients go to the node that serves them. Each sends ten operations per second on
-    /// average until the end, whatever the latency, and abandons one only after 50 timeouts. The faults do not change.
+    /// average until the end, whatever the latency, and retries them. The faults do not change.
     #[arg(long, help_heading = HEADING)]
     benchmark: bool,
+    /// The flags whose values `--vary` lists.
+    #[arg(skip)]
+    varied: Vec<FlagList>,
 }
 
 impl FlagArgs {
@@ -162,7 +168,29 @@ impl FlagArgs {
             flag: name.to_owned(),
             values: values.iter().map(|value| Change::new(name, value).value).collect(),
         });
-        lists.collect()
+        lists.chain(self.varied.iter().cloned()).collect()
+    }
+
+    /// Turns each varied parameter that has the name of a flag into a list of that flag, unless the flag is given too.
+    fn take_lists(&mut self, vary: &mut Vec<VariedParameter>) {
+        let mut taken: Vec<&str> = self.fields().map(|(name, _)| name).collect();
+        vary.retain(|VariedParameter { path, changes }| {
+            let flag = Flags::LISTED.into_iter().find(|flag| flag == path && !taken.contains(flag));
+            let values: Vec<_> = changes.iter().map(|change| change.value.clone()).collect();
+            // An array is a value of the field, such as the names of the nodes.
+            let is_flag_value = !values.is_empty() && !values.iter().any(serde_json::Value::is_array);
+            let (Some(flag), true) = (flag, is_flag_value) else { return true };
+            taken.push(flag);
+            self.varied.push(FlagList { flag: flag.to_owned(), values });
+            false
+        });
+    }
+
+    /// Turns the default faults off if the `metrics` measure only speed or traffic, unless `changes` refer to those faults.
+    fn fit_faults(&mut self, metrics: &[String], changes: &[Change]) {
+        if self.faults.is_empty() && measures_only_cost(metrics) && !Flags::are_faults_changed(changes) {
+            self.faults.push(Values(vec!["none".to_owned()]));
+        }
     }
 }
 
@@ -174,6 +202,29 @@ impl From<&FlagList> for VariedParameter {
 }
 
 impl super::Command {
+    /// Applies the options that affect how flags build a scenario.
+    pub(super) fn complete_flags(&mut self) {
+        match self {
+            Self::Run(args) if args.scenario.is_none() && args.define.is_empty() && !args.chaos.is_set() => {
+                args.flags.fit_faults(&args.metrics, &args.overrides.set);
+            }
+            // Without a strategy or a program, a resumed file has the scenario.
+            Self::Sweep(args)
+                if args.scenario.is_none()
+                    && (!args.flags.strategy.is_empty() || args.program.bin.is_some()) =>
+            {
+                args.flags.take_lists(&mut args.vary);
+                if args.define.is_empty() && !args.chaos.is_set() {
+                    let varied = args.vary.iter().flat_map(VariedParameter::settings);
+                    let changes: Vec<Change> = args.overrides.set.iter().cloned().chain(varied).collect();
+                    args.flags.fit_faults(&args.metrics, &changes);
+                }
+            }
+            Self::Campaign(args) if !args.flags.strategy.is_empty() => args.flags.take_lists(&mut args.vary),
+            _ => {}
+        }
+    }
+
     /// Fails if a flag has several values, although the command makes only one experiment.
     pub(super) fn refuse_lists(&self) -> Result<(), clap::Error> {
         let flags = match self {

@@ -5,9 +5,9 @@ use clap::{Arg, Command};
 /// The options that `-h` shows for each command, in order. A command that is not listed shows all its own options.
 const COMMON_OPTIONS: [(&str, &str); 15] = [
     ("run", "variant seed strategy nodes faults chaos set verbose report strict"),
-    ("sweep", "strategy seeds chaos nodes faults benchmark metric plot out"),
+    ("sweep", "strategy seeds chaos nodes faults metric plot out"),
     ("campaign", "chaos seeds time inject-bug cases bin report junit out resume strict"),
-    ("compare", "strategy benchmark nodes latency loss faults set seeds plot"),
+    ("compare", "strategy nodes latency loss faults set seeds plot"),
     ("merge", "out variant metric plot label report junit strict"),
     ("shrink", "variant seed strategy chaos set inject-bug out max-runs"),
     ("explore", "variant set inject-bug timeouts crashes out budget"),

@@ -58,8 +58,7 @@ pub(crate) struct SweepArgs {
     /// Vary a scenario field, e.g. cluster.network.latency=1ms,5ms
     ///
     /// Each value is run with the same seeds. If this option is repeated, every combination of values is run. The name of
-    /// a flag stands for its field, as in `loss=1%,5%`, but the fields that depend on it stay as they are; a list in the flag
-    /// itself adjusts them. The name of an argument of the `--bin` program stands for its value.
+    /// a flag stands for a list in that flag, as in `loss=1%,5%`, whereas a path changes only its field. The name of an argument of the `--bin` program stands for its value.
     ///
     /// A scenario can also define named lists of presets in its `settings` field. `--vary NAME` runs every preset in the list
     /// called NAME.

@@ -71,9 +71,10 @@ pub(crate) fn merge(args: &MergeArgs, output: &mut Output) -> Result<Exit, CliEr
 
     let seeds = count(results.rows().map(|row| row.summary().seeds).max().unwrap_or(0), "seed");
     let files = count(args.files.len() as u64, "file");
+    let faults = results.faults().map(|faults| format!(" (faults: {faults})")).unwrap_or_default();
     output.text(&paragraph(
         "",
-        &format!("{}: merged {seeds} from {files}", results.scenario()),
+        &format!("{}: merged {seeds} from {files}{faults}", results.scenario()),
         output.style,
     ))?;
     let missing_generator = args.report.as_ref().and_then(|_| missing_generator(&results, source.as_ref()));

@@ -62,8 +62,8 @@ pub(super) fn print_for_run(
         output.notify(Notice::note("omitted-service-time", text).with_hint(hint));
     }
     output.notify_all(metrics::negative_value_failures(&sums));
-    let distortions = sums.distortions(selected, None).into_iter();
-    output.notify_all(distortions.map(|it| Notice::note(it.code, it.text).with_hint(it.hint)));
+    let omissions = sums.omissions(selected).into_iter();
+    output.notify_all(omissions.map(|omission| Notice::note(omission.omitted.code(), omission.text)));
     output.notify_all(sums.named_caveats(selected).into_iter().map(|(code, text)| Notice::note(code, text)));
     output.notify_all(sums.max_wait().map(|wait| Notice::note("max-wait", metrics::describe_max_wait(wait))));
     if selected.is_empty() {

@@ -147,6 +147,7 @@ fn print_heading(sweep: &Sweep, output: &mut Output) -> Result<(), CliError> {
     if results.rows().any(|row| !row.parameters().is_empty()) {
         parts.push(count(results.rows().len() as u64 / variants, "configuration"));
     }
+    parts.extend(results.faults().map(|faults| format!("faults: {faults}")));
     parts.push(match seeds.end - seeds.start {
         0 => "no seeds".to_owned(),
         1 => format!("seed {}", seeds.start),

@@ -26,7 +26,7 @@ use anachron_vocabulary::{Outcome, Reply, Value, VirtualDuration, VirtualTime};
 use super::failures::{silent_since, unexpected_failures};
 use super::observer::ActivityObserver;
 use super::states::CoverageObserver;
-use super::{Assessment, Backlog, Evidence, Finding, Observed, convergence};
+use super::{Assessment, Backlog, Evidence, Finding, Observed, convergence, loss};
 use crate::check::{Limits, check_history};
 use crate::checklist::run_facts;
 use crate::run::REPLY_INVARIANT;
@@ -236,6 +236,7 @@ impl Experiment {
             let probed = self.strategy.simulate(&environment, &mut NoopObserver, interrupted);
             run.asked.progressed_in_trouble = Some(silent_since(&probed, self.world.duration).is_none());
         }
+        loss::probe_without_loss(self, seed, &mut run, interrupted);
 
         // Check the history. A reply of the wrong type is a violation, and must not keep the rest from being checked.
         let check = |history: &History| check_history(history, &self.options, limits, interrupted);

@@ -1,14 +1,14 @@
 //! The figures that a run collects to qualify the selected metrics, and errors for the metrics that cannot be measured.
 
-use anachron_findings::metrics::distortions::figure_name;
+use anachron_findings::metrics::omissions::figure_name;
 use anachron_findings::metrics::{CONTEXT, split_prefix, split_window, window_length};
 use anachron_sim::Fault;
 use anachron_vocabulary::{Diagnostic, VirtualDuration};
 
 use super::first_anomaly;
 use super::scope::MAX_WINDOWS;
-use super::table::{Compute, has_idle_period, proportion};
-use super::{MetricValue, built_in_metrics, clients, distortions, is_related, waits};
+use super::table::{Compute, proportion};
+use super::{MetricValue, built_in_metrics, clients, idle, is_related, omissions, waits};
 use crate::Experiment;
 use anachron_findings::metrics::{ANOMALY_RATE, FIRST_ANOMALY};
 
@@ -50,7 +50,7 @@ pub(super) fn context_for<'a>(
     wanted: &'a [String],
     follows_requests: bool,
 ) -> Vec<Context<'a>> {
-    let mut all = distortions::context_for(wanted);
+    let mut all = omissions::context_for(wanted);
     let mut add =
         |prefix, name, compute: Compute| all.push(Context { prefix, name, operation: None, compute });
     for name in wanted {
@@ -76,7 +76,7 @@ pub(super) fn context_for<'a>(
         } else if is_related(FIRST_ANOMALY, metric) || metric == ANOMALY_RATE {
             add("", "late-anomalies", first_anomaly::is_late);
         } else if metric == "idle-messages" && !wants_all(wanted) {
-            add("", "never-idle", |set| proportion((!has_idle_period(set)).into(), 1));
+            add("", "never-idle", |set| proportion(idle::messages(set.run).is_none().into(), 1));
         }
     }
     if follows_requests {

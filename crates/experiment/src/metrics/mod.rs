@@ -20,9 +20,10 @@ mod caveats;
 mod clients;
 mod continuation;
 mod custom;
-mod distortions;
 mod first_anomaly;
+mod idle;
 pub(crate) mod observed;
+mod omissions;
 mod scope;
 mod selection;
 mod sides;
@@ -102,6 +103,14 @@ pub fn statistic_names(experiment: &Experiment, wanted: &[String]) -> Vec<String
         }
     }
     names
+}
+
+/// Returns whether there are metrics, and all of them measure speed or traffic, which faults would distort.
+pub fn measures_only_cost(wanted: &[String]) -> bool {
+    let is_cost = |name: &String| {
+        built_in_metrics().iter().any(|doc| doc.is_cost && is_related(doc.name, split_prefix(name).1))
+    };
+    !wanted.is_empty() && wanted.iter().all(is_cost)
 }
 
 /// Returns whether a statistic is about the operations of one node, such as `n2:completed`.

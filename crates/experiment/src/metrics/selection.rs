@@ -11,8 +11,7 @@ use super::observed::{Observed, Requests};
 use super::scope::{Group, Scope};
 use super::table::Compute;
 use super::{
-    MetricDoc, MetricValue, Metrics, caveats, continuation, custom, distortions, is_related, threshold,
-    unshadowed_metrics,
+    MetricDoc, MetricValue, Metrics, caveats, continuation, custom, is_related, threshold, unshadowed_metrics,
 };
 use crate::{Experiment, RunResult};
 
@@ -23,8 +22,6 @@ pub struct Selection {
     /// The indices of the custom metrics over events.
     over_events: Vec<usize>,
     needs_outcomes: bool,
-    /// The figures that are the same in every run.
-    constants: Metrics,
     /// The default `max_wait` of all the rows that are compared, in nanoseconds.
     shared_max_wait: Option<u64>,
     /// The same for groups, whose sparser requests must not raise the threshold of all clients together.
@@ -93,7 +90,6 @@ impl Selection {
     /// Selects the metrics that `wanted` names, and those that their caveats and plots need.
     pub fn with_context(experiment: &Experiment, wanted: &[String]) -> Self {
         let mut selection = Self::default().with(experiment, wanted);
-        selection.constants = distortions::constants(experiment, false, wanted);
         for context in caveats::context_for(experiment, wanted, selection.needs_outcomes) {
             if let Some(scope) = Scope::find(experiment, context.prefix) {
                 let definition = Definition::Context(context.compute, context.operation.map(str::to_owned));
@@ -105,11 +101,7 @@ impl Selection {
 
     /// Like [`with_context`](Self::with_context), for rows that are compared and so must share their thresholds.
     pub fn for_rows(rows: &[&Experiment], wanted: &[String], interrupted: &AtomicBool) -> Vec<Self> {
-        let has_other_paces = distortions::have_other_paces(rows);
-        let mut selections: Vec<Self> = rows.iter().map(|row| Self::with_context(row, wanted)).collect();
-        for (selection, row) in selections.iter_mut().zip(rows) {
-            selection.constants = distortions::constants(row, has_other_paces, wanted);
-        }
+        let selections: Vec<Self> = rows.iter().map(|row| Self::with_context(row, wanted)).collect();
         let with_default = selections.iter().zip(rows).filter(|(_, row)| row.measurement.max_wait.is_none());
         let [shared_max_wait, shared_group_max_wait] = [false, true].map(|is_group| {
             with_default
@@ -156,7 +148,7 @@ impl Selection {
     /// Computes the metrics of a run, and simulates it again if they need more than the result holds.
     /// They may be wrong if `interrupted` has been set.
     pub fn compute(&self, experiment: &Experiment, result: &RunResult, interrupted: &AtomicBool) -> Metrics {
-        let mut metrics = self.constants.clone();
+        let mut metrics = Metrics::default();
         if self.groups.is_empty() && self.over_events.is_empty() {
             return metrics;
         }

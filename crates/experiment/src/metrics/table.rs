@@ -14,7 +14,7 @@
 //! gets a mean and percentiles. Its name on a plot's axis is in `crates/sweep-output/src/plot/names.rs`.
 //!
 //! A row can use the history, the verdict and the `TraceMetrics`. Wrap it in `with_message_sizes` if it needs the number or
-//! size of messages, and in `only_if_named` if `Experiment::metrics` should leave it out. `with_outcomes` follows the requests
+//! size of messages, in `cost` if it measures speed, and in `only_if_named` if `Experiment::metrics` should leave it out. `with_outcomes` follows the requests
 //! that are in flight at the end. Add a naive version to `python/tests/metric_oracle.py`, and a known value to
 //! `python/tests/test_metric_truths.py`. If you change a definition, add to `REVISIONS` in `crates/sweep-output/src/header.rs`, so
 //! that old and new figures are not merged.
@@ -32,7 +32,7 @@ use super::scope::{Group, Scope};
 use super::sides::completed_on;
 use super::versions::{siblings, version_bytes};
 use super::waits::{available, longest_outage};
-use super::{MetricValue, Unit};
+use super::{MetricValue, Unit, idle};
 
 /// The definition of a built-in metric.
 #[derive(Clone, Copy, Debug)]
@@ -54,6 +54,8 @@ pub struct MetricDoc {
     pub(crate) must_be_named: bool,
     /// Whether the metric needs the outcomes of the requests that the end of the run cuts off.
     pub(super) needs_outcomes: bool,
+    /// Whether the metric measures speed or traffic.
+    pub(super) is_cost: bool,
     pub(super) compute: Compute,
 }
 
@@ -83,6 +85,7 @@ const fn run_metric(name: &'static str, description: &'static str, compute: Comp
         unit: Unit::Share,
         must_be_named: false,
         needs_outcomes: false,
+        is_cost: false,
         compute,
     }
 }
@@ -99,6 +102,10 @@ const fn with_outcomes(doc: MetricDoc) -> MetricDoc {
     MetricDoc { needs_outcomes: true, ..doc }
 }
 
+const fn cost(doc: MetricDoc) -> MetricDoc {
+    MetricDoc { is_cost: true, ..doc }
+}
+
 /// Marks a metric as a distribution of durations.
 const fn distribution(doc: MetricDoc) -> MetricDoc {
     MetricDoc { has_values: true, unit: Unit::Time, ..doc }
@@ -111,7 +118,7 @@ const fn count_distribution(doc: MetricDoc) -> MetricDoc {
 
 /// Marks a metric as requiring message counts and sizes, which are collected only on demand.
 const fn with_message_sizes(doc: MetricDoc) -> MetricDoc {
-    MetricDoc { needs_message_sizes: true, unit: Unit::Count, ..doc }
+    MetricDoc { needs_message_sizes: true, unit: Unit::Count, ..cost(doc) }
 }
 
 /// Returns the built-in metrics, in the order in which they are listed.
@@ -156,11 +163,11 @@ const TABLE: &[MetricDoc] = &[
         "time from the loss of a leader until there is one again, if that happens",
         |set| times(&set.run.result.trace_metrics.elections),
     )),
-    with_outcomes(distribution(client_metric(
+    cost(with_outcomes(distribution(client_metric(
         LATENCY,
         "time from arrival to return, by operation and outcome, such as latency.read.ok",
         |_| None,
-    ))),
+    )))),
     distribution(run_metric(
         "leaderless",
         "time per run without a running leader that has two-way links with a running majority, counted after the first leader takes over",
@@ -231,14 +238,14 @@ const TABLE: &[MetricDoc] = &[
         "messages sent between nodes per second, in the second after the last response",
         idle_messages,
     ))),
-    with_outcomes(client_metric(
+    cost(with_outcomes(client_metric(
         "queued",
         "fraction of open-loop arrivals that had to wait for a stream of their client",
         queued,
-    )),
+    ))),
     MetricDoc {
         unit: Unit::Count,
-        ..client_metric("throughput", "operations that returned a result, per second", throughput)
+        ..cost(client_metric("throughput", "operations that returned a result, per second", throughput))
     },
     only_if_named(run_metric(
         "unfinished-elections",
@@ -328,14 +335,5 @@ fn lost_writes(set: &OperationSet<'_>) -> Option<MetricValue> {
 
 fn idle_messages(set: &OperationSet<'_>) -> Option<MetricValue> {
     operations_with_traffic(set)?;
-    if !has_idle_period(set) {
-        return None;
-    }
-    per_second(set.run.result.trace_metrics.idle_messages, IDLE_PERIOD.0)
-}
-
-/// Returns whether all of the [`IDLE_PERIOD`] was simulated. A part of it may fall between two heartbeats.
-pub(super) fn has_idle_period(set: &OperationSet<'_>) -> bool {
-    !set.run.result.run.step_limit_reached
-        && set.run.requests.period.end + IDLE_PERIOD.0 <= set.run.experiment.world.duration.0
+    per_second(idle::messages(set.run)?, IDLE_PERIOD.0)
 }

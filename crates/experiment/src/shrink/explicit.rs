@@ -8,8 +8,8 @@ use std::sync::atomic::AtomicBool;
 
 use anachron_scenario::{Scenario, ScheduledFault, ScriptedOperation, Variant};
 use anachron_sim::plan::FaultPlan;
-use anachron_sim::{Fault, Run, Workload};
-use anachron_vocabulary::{Clause, Interactive, Operation, VirtualTime};
+use anachron_sim::{ClientPlan, Environment, Fault, NodeChoice, Run, Workload};
+use anachron_vocabulary::{Clause, Interactive, NodeId, Operation, VirtualTime};
 
 use super::edit;
 use crate::events::default_label;
@@ -45,19 +45,42 @@ pub(crate) fn from_run(
     explicit.fault_plan = FaultPlan::default();
     let faults = run.settled_faults.clone().unwrap_or_else(|| experiment.environment(seed).faults);
     explicit.faults = effective_faults(faults, scenario);
+    let first_nodes = first_nodes(&experiment.world, run);
     for (index, client) in explicit.clients.iter_mut().enumerate() {
         if let Workload::Generated(_) = client.workload {
-            let records = run.history.records.iter().filter(|record| record.client.index() == index);
-            let script = records.map(|record| ScriptedOperation {
+            let records = run.history.records.iter().zip(&first_nodes);
+            let records = records.filter(|(record, _)| record.client.index() == index);
+            let script = records.map(|(record, &node)| ScriptedOperation {
                 at: VirtualTime(u64::try_from(record.call.0).unwrap_or(0)),
                 key: record.key,
                 operation: to_request(&record.operation),
-                node: None,
+                node,
             });
             client.workload = Workload::Script(script.collect());
         }
     }
     edit::without_idle_clients(&explicit)
+}
+
+/// Returns the node to which each operation of a run was first sent, if a scripted client would choose another. That is so for
+/// the streams of a client that take the nodes in turn together.
+fn first_nodes(environment: &Environment, run: &Run) -> Vec<Option<NodeId>> {
+    let mut first_nodes = vec![None; run.history.records.len()];
+    if !environment.settings.benchmark {
+        return first_nodes;
+    }
+    for streams in ClientPlan::group_by_process(&environment.clients) {
+        let client = &environment.clients[streams[0].index()];
+        let (NodeChoice::RoundRobin(nodes), Some(_)) = (&client.choice, client.workload.rate()) else {
+            continue;
+        };
+        let operations = run.history.records.iter().zip(&mut first_nodes);
+        let own = operations.filter(|(record, _)| streams.contains(&record.client));
+        for ((_, first_node), &node) in own.zip(nodes.iter().cycle()) {
+            *first_node = Some(node);
+        }
+    }
+    first_nodes
 }
 
 /// Returns the request that repeats a recorded operation. A transaction becomes a plan with the same steps,

@@ -447,7 +447,9 @@ pub(super) fn remove_nodes(search: &mut Search<'_>, other_seeds: u64) {
 type Reset = fn(&mut Scenario);
 
 /// Edits that restore defaults, which a scenario file can omit.
-const RESETS: [Reset; 8] = [
+const RESETS: [Reset; 10] = [
+    |scenario| scenario.simulation.end_loss = None,
+    |scenario| (scenario.simulation.benchmark, scenario.simulation.abandon_updates) = (None, None),
     |scenario| {
         let nodes = std::mem::take(&mut scenario.cluster.nodes);
         scenario.cluster = Cluster { nodes: nodes.clone(), ..Cluster::with_nodes(nodes.len()) };

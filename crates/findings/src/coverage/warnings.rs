@@ -42,11 +42,14 @@ pub struct CoverageWarning {
     /// The problem that may change the result. Without one, the result is true, but a part of the scenario has not contributed to it.
     #[serde(skip)]
     pub problem: Option<Problem>,
+    /// Whether a fault has changed a wall clock, which the strategy never read.
+    #[serde(skip)]
+    pub is_immunity: bool,
 }
 
 impl CoverageWarning {
     pub(super) fn new(name: &str, text: String, hint: String) -> Self {
-        Self { name: name.to_owned(), text, hint, idle: None, problem: None }
+        Self { name: name.to_owned(), text, hint, idle: None, problem: None, is_immunity: false }
     }
 
     /// Returns whether a fault or command had no effect in the run.
@@ -223,7 +226,12 @@ impl Coverage {
             text = format!("{text}; the nodes sent `{}`", types.join("`, `"));
         }
         let idle = (reason != reason_name(Idle::UNSIMULATED_DISK)).then_some(subject.kind);
-        Some(CoverageWarning { idle, ..CoverageWarning::new(&subject.name, text, hint.to_owned()) })
+        let is_immunity = reason == reason_name(Idle::WallClockUnread);
+        Some(CoverageWarning {
+            idle,
+            is_immunity,
+            ..CoverageWarning::new(&subject.name, text, hint.to_owned())
+        })
     }
 
     /// Returns the types of message that nodes sent while a fault was waiting for another type.

@@ -16,12 +16,16 @@ const DEFAULT_GROUP_STREAMS: u32 = 1000;
 /// The highest expected number of arrivals per client. The actual number then stays below the limit on its operations.
 const MAX_ARRIVALS: f64 = 990_000.0;
 
+/// Returns the default number of streams of each client in a group of `count` that has a rate.
+pub fn default_streams(count: u32) -> u32 {
+    (DEFAULT_GROUP_STREAMS / count.max(1)).clamp(1, DEFAULT_STREAMS)
+}
+
 /// Lets the operations of each client that has a rate overlap.
 pub(super) fn add_default_streams(clients: &mut [raw::Client]) {
     for client in clients {
         if client.workload.as_ref().is_some_and(|workload| workload.rate.is_some()) {
-            let share = DEFAULT_GROUP_STREAMS / client.count.unwrap_or(1).max(1);
-            client.streams.get_or_insert(share.clamp(1, DEFAULT_STREAMS));
+            client.streams.get_or_insert(default_streams(client.count.unwrap_or(1)));
         }
     }
 }

@@ -34,6 +34,11 @@ impl<'w> Simulation<'w> {
         }
         self.now = VirtualTime::ZERO + self.env.duration;
         self.schedule_over = true;
+        if self.settings.end_loss {
+            self.network.end_loss();
+            let faults = self.faults.iter().zip(&self.active_faults);
+            self.network.apply_faults(faults.filter_map(|(fault, &is_active)| is_active.then_some(fault)));
+        }
         let end = Timestamp(i64::try_from(self.now.0).unwrap_or(i64::MAX));
         let is_stalled = ResponseStats::from_records(&self.history_records, end).none_since.is_some();
         let final_reads = self.plan_final_reads(plans);

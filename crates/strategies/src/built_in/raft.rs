@@ -105,7 +105,8 @@ const OPTIONS: &[OptionRow] = &[
          implementations do; if disabled, a lost message stalls a follower for a heartbeat interval",
     )
     .default("false")
-    .drawn_since(1, FLAG),
+    .drawn_since(1, FLAG)
+    .purpose(Purpose::Pipelining),
 ];
 
 static DESCRIPTION: Description = Description::new(ENTRY, OPTIONS, promises)

@@ -1,7 +1,7 @@
 //! Puts a mode in the place of a scenario's variants, and changes nothing else unless the mode cannot work otherwise.
 
 use anachron_experiment::campaign;
-use anachron_loader::{PROGRAM_STRATEGY, Source, missing_promotion, without_operator_of_flags};
+use anachron_loader::{PROGRAM_STRATEGY, Source, missing_promotion, pipeline, without_operator_of_flags};
 use anachron_scenario::{AfterTimeout, Change, NodeChoice, Variant, parse_duration};
 use anachron_strategies::description::{Purpose, Routing};
 use anachron_strategies::mode::Retries;
@@ -22,6 +22,9 @@ pub(super) fn adapt(source: &Source, strategy: &StrategyEntry, mode: &Mode) -> A
     let source = &*without_operator_of_flags(source);
     let scenario = &source.scenario;
     let mut variant = mode_variant(source, strategy, mode);
+    if source.is_from_flags() {
+        pipeline(strategy, &mut variant["strategy"]["options"]);
+    }
     let closest = closest_variant(&scenario.variants, strategy, &variant["strategy"]["options"]);
     let base = closest.unwrap_or(&scenario.variants[0]);
     let file = source.document.fields();

@@ -5,10 +5,9 @@ use std::ffi::OsStr;
 use std::path::Path;
 
 use anachron::scenarios::{
-    Change, FlagList, Flags, Number, Source, is_list_overridden, side_effects_of_flag, source_of_flag_lists,
+    Change, FlagList, Flags, Number, Source, is_list_overridden, source_of_flag_lists,
     varies_program_argument,
 };
-use anachron_report::notice::Notice;
 
 use crate::args::{ChaosArg, ProgramArgs, SweepArgs, VariedParameter};
 use crate::exit::CliError;
@@ -18,9 +17,6 @@ use crate::source;
 
 /// The field of a scenario that accepts warnings.
 const ALLOW_IDLE: &str = "allow_idle";
-
-/// The number of a varied field's values that are compared with those of its flag.
-const MAX_COMPARED_VALUES: usize = 10;
 
 /// The arguments that say what a sweep or a campaign runs.
 pub(crate) struct Subject<'a> {
@@ -120,7 +116,6 @@ impl Subject<'_> {
         let Loaded { mut source, flags, .. } = request.load(output)?;
         rename(&mut source);
         self.ensure_lists_apply(&source)?;
-        output.notify_all(vary.iter().filter_map(|varied| describe_difference(&source, all_flags, varied)));
 
         // If the result is valid only together with a varied field, also apply its first value, which every row overrides.
         let source = source.with_flags(&flags, set).or_else(|error| {
@@ -149,31 +144,6 @@ pub(crate) fn accepted_by(Change { path, value }: &Change) -> Vec<String> {
         Some(rest) => rest.strip_prefix('.').map(str::to_owned).into_iter().collect(),
         None => Vec::new(),
     }
-}
-
-/// Says how the rows of `--vary` differ from the runs of the flag that has the same name, if they do.
-fn describe_difference(source: &Source, flags: &Flags, varied: &VariedParameter) -> Option<Notice> {
-    let VariedParameter { path, changes } = varied;
-    let mut compared = changes.iter().take(MAX_COMPARED_VALUES);
-    let (name, change, paths) = compared.find_map(|change| {
-        let (name, paths) = side_effects_of_flag(source, flags, path, &change.value)?;
-        Some((name, change, paths))
-    })?;
-
-    let text =
-        |change: &Change| change.value.as_str().map_or_else(|| change.value.to_string(), str::to_owned);
-    let list: Vec<String> = changes.iter().map(text).collect();
-    // The flag may give the field itself another value, such as the names of nodes that have roles.
-    let is_own = |other: &String| other == path || other.ends_with(&format!(".{path}"));
-    let difference = if paths.iter().all(is_own) { "chooses its own" } else { "also adjusts" };
-    let flag = source::option(name, &text(change));
-    let text = format!(
-        "`--vary {path}` changes only that field, whereas {flag} {difference} `{}`",
-        paths.join("`, `")
-    );
-    let hint =
-        format!("for exactly the runs of the flag, use {} instead", source::option(name, &list.join(",")));
-    Some(Notice::note("varied-field", text).with_hint(hint))
 }
 
 /// Fails for the name of a built-in script that is also a strategy. All its seeds have one run, which would pass for a search.

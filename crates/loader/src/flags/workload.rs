@@ -1,22 +1,22 @@
-//! Turns a random workload into one for measuring, as `--benchmark` does.
+//! The standard workload, which every scenario of flags has, and which `--benchmark` gives to a file.
 //!
-//! A workload that finds bugs has clients that visit every node, give up early, and wait for each response before they think
-//! again. A slower system then also gets less load, and its slowest operations are never counted. This module replaces those
-//! fields, so that `--strategy raft --benchmark` has these clients:
+//! Operations arrive at a fixed mean rate, so a slower system gets no less load. Clients persist, so its slowest operations are
+//! counted. `--strategy raft` has these clients:
 //!
 //! ```text
-//! {"name": "c", "count": 3, "node": "leader", "timeout": "100ms", "workload": {"rate": 10},
+//! {"name": "c", "count": 3, "streams": 10, "timeout": "100ms", "workload": {"rate": 10},
 //!  "retry": {"attempts": 1000, "deadline": "5000ms"}}
 //! ```
 //!
 //! The setting `simulation.benchmark` does the rest, which depends on each variant's strategy.
 
-use anachron_scenario::Change;
+use anachron_environment::TIMEOUTS_PER_UPDATE;
+use anachron_scenario::{Change, default_streams};
 use anachron_strategies::mode::Cluster;
 use anachron_vocabulary::Diagnostic;
 use serde_json::{Value as Json, json};
 
-use super::{Flags, change, duration_text, is_lock_model, micros, possible_modes};
+use super::{DEFAULT_CLIENTS, Flags, change, duration_text, is_lock_model, micros, possible_modes};
 use crate::{Error, Source};
 
 /// The number of timeouts after which an operation is abandoned.
@@ -40,8 +40,8 @@ pub(super) fn pace(cluster: Cluster) -> u64 {
     }
 }
 
-/// Returns the changes that make a scenario of `duration` microseconds a benchmark. They include `--operations`, and precede
-/// those of the other flags.
+/// Returns the changes that give the standard workload to a scenario of `duration` microseconds. They include `--operations`, and
+/// precede those of the other flags.
 pub(super) fn changes(source: &Source, flags: &Flags, duration: u64) -> Result<Vec<Change>, Error> {
     let file = source.document.fields();
     let groups = file["clients"].as_array().into_iter().flatten().enumerate();
@@ -53,18 +53,31 @@ pub(super) fn changes(source: &Source, flags: &Flags, duration: u64) -> Result<V
         ));
     }
 
-    let mut changes = vec![change("simulation.benchmark", true)];
+    let mut changes = vec![change("simulation.benchmark", true), change("simulation.abandon_updates", true)];
     if file["duration"].is_null() {
         // Operations arrive until the stated duration.
         changes.push(change("duration", duration_text(duration)));
     }
     for (index, group) in groups {
         let timeout = micros(group["timeout"].as_str()).unwrap_or(DEFAULT_TIMEOUT);
-        let mut fields = vec![
-            ("workload", paced(&group["workload"], source, flags, duration)),
-            ("retry.deadline", json!(duration_text(timeout.saturating_mul(TIMEOUTS_PER_DEADLINE)))),
-            ("retry.attempts", json!(ATTEMPTS)),
-        ];
+        let mut workload = group["workload"].as_object().cloned().unwrap_or_default();
+        let mut fields = Vec::new();
+        if flags.model_name().map_or(source.scenario.model.is_lock(), is_lock_model) {
+            // A client must release a lock before it acquires it again, so its operations cannot arrive at a rate.
+            let operations = flags.operations.map_or(duration.div_ceil(SHORTEST_LOCK_OPERATION), u64::from);
+            workload.insert("operations".to_owned(), json!(operations));
+        } else if !workload.contains_key("rate") || flags.operations.is_some() {
+            let rate = rate(source, flags, duration);
+            workload.retain(|name, _| name != "operations" && name != "think_time");
+            workload.insert("rate".to_owned(), json!(rate));
+            if group["streams"].is_null() {
+                fields.push(("streams", json!(streams(group, flags, rate, timeout))));
+            }
+        }
+
+        fields.push(("workload", workload.into()));
+        fields.push(("retry.deadline", json!(duration_text(timeout.saturating_mul(TIMEOUTS_PER_DEADLINE)))));
+        fields.push(("retry.attempts", json!(ATTEMPTS)));
         if group["node"] == "round-robin" {
             fields.push(("node", json!("leader")));
         }
@@ -75,19 +88,6 @@ pub(super) fn changes(source: &Source, flags: &Flags, duration: u64) -> Result<V
     Ok(changes)
 }
 
-/// Returns a workload that keeps its pace until the run ends.
-fn paced(workload: &Json, source: &Source, flags: &Flags, duration: u64) -> Json {
-    let mut fields = workload.as_object().cloned().unwrap_or_default();
-    if flags.model_name().map_or(source.scenario.model.is_lock(), is_lock_model) {
-        // A client must release a lock before it acquires it again, so its operations cannot arrive at a rate.
-        fields.insert("operations".to_owned(), json!(duration.div_ceil(SHORTEST_LOCK_OPERATION)));
-    } else if !fields.contains_key("rate") || flags.operations.is_some() {
-        fields.retain(|name, _| name != "operations" && name != "think_time");
-        fields.insert("rate".to_owned(), json!(rate(source, flags, duration)));
-    }
-    fields.into()
-}
-
 /// Returns each client's mean number of operations per second.
 #[allow(clippy::cast_precision_loss)] // A rate need not be exact.
 fn rate(source: &Source, flags: &Flags, duration: u64) -> f64 {
@@ -96,4 +96,14 @@ fn rate(source: &Source, flags: &Flags, duration: u64) -> f64 {
     }
     let modes = possible_modes(source.strategies, &source.scenario.variants[0].strategy);
     1e6 / pace(modes.first().map_or(Cluster::Alike, |mode| mode.cluster)) as f64
+}
+
+/// Returns a stream for each operation that arrives while a client waits for a lost update. Further streams would only slow the
+/// simulation down.
+#[allow(clippy::cast_possible_truncation, clippy::cast_precision_loss, clippy::cast_sign_loss)] // The cast saturates.
+fn streams(group: &Json, flags: &Flags, rate: f64, timeout: u64) -> u32 {
+    let arrivals_per_timeout = (rate * timeout as f64 / 1e6).ceil() as u32;
+    let own_count = group["count"].as_u64().map_or(1, |count| count.try_into().unwrap_or(DEFAULT_CLIENTS));
+    let most = default_streams(flags.clients.unwrap_or(own_count));
+    arrivals_per_timeout.max(1).saturating_mul(TIMEOUTS_PER_UPDATE).min(most)
 }
