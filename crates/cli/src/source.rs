@@ -104,9 +104,7 @@ pub(crate) fn open_or_build(
     let mut source = flags.to_source(table)?;
     source.executable = executable(output.style);
     let faults = &source.scenario.fault_plan;
-    if faults.clock_drift_ppm().is_none()
-        && flags.faults.iter().any(|name| name.contains("clock-drift") && !name.contains(':'))
-    {
+    if faults.clock_drift_ppm().is_none() && flags.has_typical_drift() {
         output.notify(
             Notice::note("slight-drift", "the fault `clock-drift` is brief and at most 1%").with_hint(
                 "for drift that can break a lease, use `--clock-drift 80% --faults leader-isolate`",

@@ -35,7 +35,7 @@ pub const ENGINE: u32 = 3;
 /// The newest engine version. Like a Rust edition, it selects only the defaults of [`SimulationSettings`].
 pub const LATEST_ENGINE: u32 = 4;
 
-/// The number of timeouts for which a client waits under [`abandon_updates`](SimulationSettings::abandon_updates). That outlasts
+/// The number of timeouts for which a client waits under [`standard_clients`](SimulationSettings::standard_clients). That outlasts
 /// the resends between nodes even under heavy loss, so the slowest updates are still measured.
 pub const TIMEOUTS_PER_UPDATE: u32 = 10;
 
@@ -65,13 +65,13 @@ pub struct SimulationSettings {
     pub program_disk: bool,
     /// Whether the cluster starts with a leader, and clients with the default routing and retries adapt to the strategy.
     pub benchmark: bool,
-    /// Whether a client that persists until a deadline, but must not repeat an update, gives that up after
-    /// [`TIMEOUTS_PER_UPDATE`] timeouts. Under `benchmark` alone, it waits for any response until the deadline.
-    pub abandon_updates: bool,
+    /// Whether those clients also spread their reads if any replica serves them, and give up on an update that they must not repeat
+    /// after [`TIMEOUTS_PER_UPDATE`] timeouts. Otherwise they read at one node, and wait for such an update until their deadline.
+    pub standard_clients: bool,
     /// Whether links stop losing messages at random when the workload ends.
     pub end_loss: bool,
-    /// The node at which a client that follows redirects starts its reads. It then routes reads and updates separately.
-    pub first_read_node: Option<NodeId>,
+    /// For each client, the node at which it starts its reads if it follows redirects. It then routes reads and updates separately.
+    pub first_read_nodes: Vec<NodeId>,
     /// The initial values of registers whose replicas start from null. Each is exchanged with null in requests and responses.
     pub initial_as_null: Option<Initial>,
     /// The period before time zero, for a strategy that cannot be configured with an initial leader.

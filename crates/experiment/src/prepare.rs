@@ -101,7 +101,7 @@ impl Experiment {
         fit_settings(&mut environment.settings, &*strategy, scenario).map_err(ExperimentError::Strategy)?;
         let declared = strategy.declared();
         if environment.settings.benchmark {
-            let problem = "`simulation.benchmark` needs the modes of a strategy that is in a table";
+            let problem = "the standard clients need the modes of a strategy that is in a table";
             let entry = entry.ok_or_else(|| ExperimentError::World(problem.into()))?;
             benchmark::adapt(
                 &entry,
@@ -171,7 +171,9 @@ impl Experiment {
                 ));
             }
             if let Some(message) = metrics::bounds::problem(bounds) {
-                return Err(ExperimentError::Bounds(metric.clone(), message));
+                let is_per_run = self.expect.metrics.contains(bounds);
+                let error = if is_per_run { ExperimentError::Bounds } else { ExperimentError::RangeBounds };
+                return Err(error(metric.clone(), message));
             }
         }
         Ok(())

@@ -81,6 +81,9 @@ pub enum ExperimentError {
     /// The expected bounds do not suit a metric. The fields are its name and the message.
     #[error("{1}")]
     Bounds(String, Diagnostic),
+    /// The same for the bounds over a range of seeds.
+    #[error("{1}")]
+    RangeBounds(String, Diagnostic),
 }
 
 impl ExperimentError {
@@ -90,6 +93,7 @@ impl ExperimentError {
             Self::Strategy(error) => std::iter::once("strategy").chain(error.fields()).collect(),
             Self::Kind(_) => vec!["expect", "anomaly"],
             Self::Bounds(metric, _) => vec!["expect", "metrics", metric],
+            Self::RangeBounds(metric, _) => vec!["expect", "seeds", "metrics", metric],
             Self::World(_) => Vec::new(),
         }
     }
@@ -112,7 +116,9 @@ impl ExperimentError {
         match self {
             Self::Strategy(error) => error.diagnostic.clone(),
             Self::Kind(name) => unknown_kind(name),
-            Self::World(message) | Self::Bounds(_, message) => message.clone(),
+            Self::World(message) | Self::Bounds(_, message) | Self::RangeBounds(_, message) => {
+                message.clone()
+            }
         }
     }
 }

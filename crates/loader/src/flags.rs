@@ -9,8 +9,9 @@ mod workload;
 
 use std::fmt;
 
-use anachron_environment::Workload;
+use anachron_environment::{FaultKind, Workload};
 use anachron_report::Style;
+use anachron_scenario::fault_request::FaultRequest;
 use anachron_scenario::{Change, Document, LATEST_ENGINE, parse_duration, path_of_flag, without_percent};
 use anachron_strategies::StrategyEntry;
 use anachron_strategies::description::Purpose;
@@ -31,7 +32,6 @@ use super::{Delays, Error, Source, quote};
 
 const DEFAULT_NODES: u16 = 3;
 const DEFAULT_CLIENTS: u32 = 3;
-const DEFAULT_OPERATIONS: u64 = 50;
 const DEFAULT_FAULTS: [&str; 2] = ["partition", "crash"];
 
 /// The default latency between nodes, as weighted delays. With a constant one, a write would reach every replica before its client
@@ -174,6 +174,14 @@ impl Flags {
         Ok(format!("Random workload (random faults: {})", names.join(", ")))
     }
 
+    /// Returns whether the faults include a drift of clocks without a size.
+    pub fn has_typical_drift(&self) -> bool {
+        let is_typical_drift = |request: &FaultRequest<'_>| {
+            request.fault_type.name == FaultKind::ClockDrift(0).name() && request.sizes.is_empty()
+        };
+        fault_requests(&self.faults).iter().any(is_typical_drift)
+    }
+
     /// Returns whether some changes refer to the random faults.
     pub fn are_faults_changed(changes: &[Change]) -> bool {
         Named::of_changes(changes).includes("fault_plan")
@@ -225,7 +233,7 @@ impl Flags {
         let pace = workload::pace(cluster);
         let duration = micros(self.duration.as_deref());
         let operations = self.operations.map(u64::from).or(duration.map(|duration| duration / pace));
-        let operations = operations.unwrap_or(DEFAULT_OPERATIONS).max(1);
+        let operations = operations.unwrap_or(workload::operations(cluster)).max(1);
         let duration = duration.unwrap_or(operations.saturating_mul(pace));
         let think_time = if self.holds_leases(cluster) {
             // A client holds its lock while it thinks, and only a fault should make it outlast its lease.

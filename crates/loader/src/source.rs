@@ -425,6 +425,11 @@ impl Source {
         !named.iter().any(|path| ["faults", "fault_plan"].iter().any(|field| is_within(path, field)))
     }
 
+    /// Returns whether the user has set an option of some variant's strategy.
+    pub fn names_option(&self, name: &str) -> bool {
+        self.named.includes(&format!("strategy.options.{name}"))
+    }
+
     /// Returns the paths of the fields that the user has set.
     pub fn overridden_paths(&self) -> &BTreeSet<String> {
         &self.named.paths

@@ -42,7 +42,7 @@ pub struct SimulationOverrides {
     pub service_time: Option<bool>,
     pub program_disk: Option<bool>,
     pub benchmark: Option<bool>,
-    pub abandon_updates: Option<bool>,
+    pub standard_clients: Option<bool>,
     pub end_loss: Option<bool>,
 }
 
@@ -66,8 +66,8 @@ impl Scenario {
         settings.spread_clients = file.spread_clients.unwrap_or(settings.spread_clients);
         settings.service_time = file.service_time.unwrap_or(settings.service_time);
         settings.program_disk = file.program_disk.unwrap_or(settings.program_disk);
-        settings.benchmark = file.benchmark.unwrap_or(settings.benchmark);
-        settings.abandon_updates = file.abandon_updates.unwrap_or(settings.abandon_updates);
+        settings.benchmark = file.benchmark.or(file.standard_clients).unwrap_or(settings.benchmark);
+        settings.standard_clients = settings.benchmark && file.standard_clients == Some(true);
         settings.end_loss = file.end_loss.unwrap_or(settings.end_loss);
         settings.script = self.script();
         settings

@@ -148,8 +148,8 @@ impl<'w> Client<'w> {
         let source = OperationSource::new(id, &plan.workload, keys, streams.workload(id));
         let mut random = streams.client(id);
         let selector = NodeSelector::new(&plan.choice, || network.nodes_by_latency(id), &mut random);
-        let spare_selector =
-            settings.first_read_node.and_then(|node| selector.starting_at(node)).map(Box::new);
+        let first_read_node = settings.first_read_nodes.get(id.index());
+        let spare_selector = first_read_node.and_then(|&node| selector.starting_at(node)).map(Box::new);
         Self {
             id,
             session: id,
@@ -224,7 +224,7 @@ impl<'w> Client<'w> {
         let first_node = self.source.scripted_node();
         // A retry goes to the following node, as in the run that such a script repeats.
         if let Some(node) = first_node
-            && self.settings.abandon_updates
+            && self.settings.standard_clients
         {
             self.selector.continue_after(node);
         }
@@ -406,7 +406,7 @@ impl<'w> Client<'w> {
     /// Returns how long the client waits for a response to the current request.
     fn patience(&self) -> VirtualDuration {
         let ClientPlan { timeout, retry, .. } = self.plan;
-        let is_only_attempt = self.settings.abandon_updates
+        let is_only_attempt = self.settings.standard_clients
             && retry.after_timeout == AfterTimeout::GiveUp
             && retry.deadline.is_some()
             && self.current.as_ref().is_some_and(|current| !current.operation.is_read());

@@ -1,8 +1,8 @@
 //! Names the kinds of fault in a row's runs, for the headings of a sweep.
 
 use anachron_loader::Source;
-use anachron_scenario::fault_request::FaultRequest;
 use anachron_scenario::Scenario;
+use anachron_scenario::fault_request::FaultRequest;
 use anachron_sim::Fault;
 
 /// What stands for the faults that `--chaos` chooses for each seed.

@@ -85,7 +85,12 @@ pub(super) fn context_for<'a>(
             (count > 0).then_some(MetricValue::Ratio { total: count, of: 1 })
         });
     }
-    if experiment.world.clients.iter().any(|client| client.workload.rate().is_some()) {
+    // A backlog does not affect the figures of whole runs, such as the rate of violations.
+    let is_about_clients = |name: &String| {
+        built_in_metrics().iter().any(|doc| doc.of_clients && is_related(doc.name, split_prefix(name).1))
+    };
+    let has_rate = experiment.world.clients.iter().any(|client| client.workload.rate().is_some());
+    if has_rate && (follows_requests || wanted.iter().any(is_about_clients)) {
         add("", "queued", built_in("queued"));
         add("", "growing-backlog", clients::growing_backlog);
     }

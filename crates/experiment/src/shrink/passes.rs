@@ -449,7 +449,7 @@ type Reset = fn(&mut Scenario);
 /// Edits that restore defaults, which a scenario file can omit.
 const RESETS: [Reset; 10] = [
     |scenario| scenario.simulation.end_loss = None,
-    |scenario| (scenario.simulation.benchmark, scenario.simulation.abandon_updates) = (None, None),
+    |scenario| (scenario.simulation.benchmark, scenario.simulation.standard_clients) = (None, None),
     |scenario| {
         let nodes = std::mem::take(&mut scenario.cluster.nodes);
         scenario.cluster = Cluster { nodes: nodes.clone(), ..Cluster::with_nodes(nodes.len()) };

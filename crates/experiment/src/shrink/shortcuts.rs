@@ -51,7 +51,7 @@ pub(super) fn candidates(scripted: &Scenario, experiment: &Experiment, finding: 
         let records = history.iter().filter(|(_, record)| history.client_name(record.client) == plan.name);
         for (index, (id, record)) in records.take(routed.len()).enumerate() {
             let target = targets.0.get(&id).copied();
-            if let NodeChoice::RoundRobin(_) = plan.choice {
+            if matches!(plan.choice, NodeChoice::RoundRobin(_)) || environment.settings.standard_clients {
                 routed[index].node = target;
             }
             if finding.operations.contains(&(record.client.index(), index)) {

@@ -4,7 +4,8 @@
 //! |-|-|
 //! | A think time | The rate of arrivals, which would replace it |
 //! | A rate | The number of streams, which suits only the default rate |
-//! | What to do after a timeout | The deadline and the attempts, with which clients would persist anyway |
+//! | What to do after a timeout | The retries, with which clients would persist anyway |
+//! | A backoff | Its growth and its limit |
 //! | A latency, a jitter or regions | The occasional slow message |
 //! | `--chaos` | All of these, the simulator's settings and pipelining |
 //!
@@ -67,12 +68,18 @@ impl<'a> Defaults<'a> {
         }
     }
 
+    fn withdraw_retries(&mut self) {
+        for field in ["deadline", "attempts", "backoff_multiplier", "max_backoff"] {
+            self.withdraw("clients.retry", field);
+        }
+    }
+
     fn withdraw_pipelining(&mut self) {
-        let Source { scenario, strategies, named, .. } = self.source;
+        let Source { scenario, strategies, .. } = self.source;
         for (index, variant) in scenario.variants.iter().enumerate() {
             let entry = strategies.iter().find(|entry| entry.name == variant.strategy.name);
             if let Some(option) = entry.and_then(|entry| entry.declared().option_for(Purpose::Pipelining))
-                && !named.includes(&format!("strategy.options.{option}"))
+                && !self.source.names_option(option)
                 && let Some(Json::Object(options)) =
                     self.fields.pointer_mut(&format!("/variants/{index}/strategy/options"))
             {
@@ -97,8 +104,11 @@ pub(crate) fn give_way(source: &mut Source, changes: &[Change]) {
         defaults.withdraw("clients", "streams");
     }
     if chosen.includes("clients.retry.after_timeout") {
-        defaults.withdraw("clients.retry", "deadline");
-        defaults.withdraw("clients.retry", "attempts");
+        defaults.withdraw_retries();
+    }
+    if chosen.includes("clients.retry.backoff") {
+        defaults.withdraw("clients.retry", "backoff_multiplier");
+        defaults.withdraw("clients.retry", "max_backoff");
     }
     if DELAYS.iter().any(|field| chosen.includes(&format!("cluster.network.{field}"))) {
         defaults.withdraw("cluster.network", "latency");
@@ -120,10 +130,9 @@ pub fn without_defaults_of_flags(source: &Source) -> Result<Cow<'_, Source>, Err
     }
     let mut defaults = Defaults::of(source);
     defaults.withdraw_rate();
-    defaults.withdraw("clients.retry", "deadline");
-    defaults.withdraw("clients.retry", "attempts");
+    defaults.withdraw_retries();
     defaults.withdraw("cluster.network", "latency");
-    for setting in ["benchmark", "abandon_updates", "end_loss"] {
+    for setting in ["standard_clients", "end_loss"] {
         defaults.withdraw("simulation", setting);
     }
     defaults.withdraw_pipelining();

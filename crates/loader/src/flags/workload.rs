@@ -5,10 +5,10 @@
 //!
 //! ```text
 //! {"name": "c", "count": 3, "streams": 10, "timeout": "100ms", "workload": {"rate": 10},
-//!  "retry": {"attempts": 1000, "deadline": "5000ms"}}
+//!  "retry": {"attempts": 1000, "deadline": "5000ms", "backoff_multiplier": 2, "max_backoff": "50ms"}}
 //! ```
 //!
-//! The setting `simulation.benchmark` does the rest, which depends on each variant's strategy.
+//! The setting `simulation.standard_clients` does the rest, which depends on each variant's strategy.
 
 use anachron_environment::TIMEOUTS_PER_UPDATE;
 use anachron_scenario::{Change, default_streams};
@@ -40,6 +40,14 @@ pub(super) fn pace(cluster: Cluster) -> u64 {
     }
 }
 
+/// Returns the default number of operations per client.
+pub(super) fn operations(cluster: Cluster) -> u64 {
+    match cluster {
+        Cluster::Alike => 50,
+        Cluster::Locks => 20,
+    }
+}
+
 /// Returns the changes that give the standard workload to a scenario of `duration` microseconds. They include `--operations`, and
 /// precede those of the other flags.
 pub(super) fn changes(source: &Source, flags: &Flags, duration: u64) -> Result<Vec<Change>, Error> {
@@ -53,7 +61,7 @@ pub(super) fn changes(source: &Source, flags: &Flags, duration: u64) -> Result<V
         ));
     }
 
-    let mut changes = vec![change("simulation.benchmark", true), change("simulation.abandon_updates", true)];
+    let mut changes = vec![change("simulation.standard_clients", true)];
     if file["duration"].is_null() {
         // Operations arrive until the stated duration.
         changes.push(change("duration", duration_text(duration)));
@@ -78,6 +86,14 @@ pub(super) fn changes(source: &Source, flags: &Flags, duration: u64) -> Result<V
         fields.push(("workload", workload.into()));
         fields.push(("retry.deadline", json!(duration_text(timeout.saturating_mul(TIMEOUTS_PER_DEADLINE)))));
         fields.push(("retry.attempts", json!(ATTEMPTS)));
+        if ["backoff", "backoff_multiplier", "max_backoff"]
+            .iter()
+            .all(|field| group["retry"][field].is_null())
+        {
+            // Many requests wait during an outage, and would otherwise flood the nodes.
+            fields.push(("retry.backoff_multiplier", json!(2)));
+            fields.push(("retry.max_backoff", json!(duration_text(timeout / 2))));
+        }
         if group["node"] == "round-robin" {
             fields.push(("node", json!("leader")));
         }

@@ -98,6 +98,8 @@ fn inherit_options(
     let roles = ROLE_OPTIONS.map(|purpose| declared.option_for(purpose));
     let is_same_strategy = base.strategy.name == strategy.name;
     let mut overrides = Vec::new();
+    // Nobody has asked for the other options of a scenario that flags have built.
+    let is_chosen = |name: &str| !source.is_from_flags() || source.names_option(name);
     for (name, value) in &base.strategy.options {
         let doc = strategy.options.iter().find(|doc| doc.name == name);
         let is_timing =
@@ -105,6 +107,7 @@ fn inherit_options(
         let is_role = roles.contains(&Some(name.as_str()));
         match doc {
             Some(_) if is_role || is_timing && is_same_strategy => options[name] = value.clone(),
+            _ if !is_chosen(name) => {}
             Some(doc)
                 if is_same_strategy
                     && options.get(name).unwrap_or(&Change::new(name, doc.default).value) != value =>
@@ -121,6 +124,7 @@ fn inherit_options(
     if let Some(option) = strategy.declared().option_for(Purpose::InitialLeader)
         && let Some(leader) = options[option].as_str()
         && !base.strategy.options.contains_key(option)
+        && !source.is_from_flags()
     {
         overrides.push(format!("the mode starts with {leader} as its leader"));
     }
