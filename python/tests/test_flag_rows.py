@@ -9,12 +9,11 @@ import pytest
 import anachron
 
 
-def test_benchmark_measures_without_redirects() -> None:
+def test_flags_measure_without_redirects() -> None:
     summary = anachron.sweep(
         strategy="single-leader",
         nodes=[3, 9],
         faults=[],
-        benchmark=True,
         metric="latency.write.ok.mean",
         seeds=2,
         progress=False,
@@ -24,8 +23,9 @@ def test_benchmark_measures_without_redirects() -> None:
 
 
 def test_benchmark_can_be_off() -> None:
+    scenario = {"strategy": "raft", "clients": [{"name": "A", "workload": {"operations": 5}}]}
     plain, off, on = (
-        anachron.run(strategy="raft", operations=5, benchmark=flag).facts["fingerprint"]  # type: ignore[arg-type]
+        anachron.run(scenario, benchmark=flag).facts["fingerprint"]  # type: ignore[arg-type]
         for flag in (None, False, True)
     )
     assert plain == off != on

@@ -225,7 +225,7 @@ impl Network {
     }
 
     /// Fast path for sending between nodes. Returns `None` unless the link only adds latency, and that
-    /// latency is constant or can be sampled uniformly from buffered random bits.
+    /// latency is constant, or is uniform or a mixture and can be sampled from buffered random bits.
     #[inline]
     pub(crate) fn try_send_fast(&mut self, now: VirtualTime, from: NodeId, to: NodeId) -> Option<Transit> {
         let state = &mut self.links[from.index() * self.nodes + to.index()];
@@ -235,9 +235,9 @@ impl Network {
         }
         let (latency, drop_sample) = match condition.link.latency {
             Distribution::Constant(latency) => (latency, DropSample::lazy(state.random.skip())),
-            ref uniform @ Distribution::Uniform { .. } => {
+            ref random @ (Distribution::Uniform { .. } | Distribution::Mixture(_)) => {
                 let bits = state.random.take_buffered()?;
-                (uniform.sample([bits[2], bits[3]]), DropSample::eager(drop_bits(bits[0])))
+                (random.sample([bits[2], bits[3]]), DropSample::eager(drop_bits(bits[0])))
             }
             _ => return None,
         };

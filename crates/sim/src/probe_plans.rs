@@ -18,8 +18,8 @@ pub(crate) struct ProbePlans {
     pub(crate) during_faults: ClientPlan,
     /// Tries every node in turn after healing.
     pub(crate) after_healing: ClientPlan,
-    /// One plan for each probed client of the run. It first tries the nodes that the client is configured to use.
-    pub(crate) per_client: Vec<ClientPlan>,
+    /// The index and the plan of each probed client of the run. It first tries the nodes that the client is configured to use.
+    pub(crate) per_client: Vec<(usize, ClientPlan)>,
     /// Reads every key after healing. It depends on the history, so it is set when the workload ends.
     pub(crate) final_reads: OnceCell<ClientPlan>,
     /// The first of the keys reserved for `during_faults` and `per_client`. The convergence check ignores them.
@@ -52,10 +52,12 @@ impl ProbePlans {
                 deadline: Some(settings.within),
             },
         };
-        let per_client = env.clients.iter().take(MAX_PROBED_CLIENTS).enumerate().map(|(index, plan)| {
+        let per_client = probed_clients(env).into_iter().map(|index| {
+            let plan = &env.clients[index];
             let operation = if is_read_only(&plan.workload) { &Operation::Read } else { operation };
             let key = Key::from_index(first_probe_key + 1 + index);
-            probe(&plan.name, key, operation, NodeChoice::Leader(contacted_nodes(&plan.choice, &nodes)))
+            let choice = NodeChoice::Leader(contacted_nodes(&plan.choice, &nodes));
+            (index, probe(&plan.name, key, operation, choice))
         });
         Self {
             during_faults: probe(
@@ -69,6 +71,16 @@ impl ProbePlans {
             final_reads: OnceCell::new(),
             first_probe_key: Key::from_index(first_probe_key),
         }
+    }
+}
+
+/// Returns the indices of the clients that get a probe of their own. One stream stands for each of the standard clients.
+fn probed_clients(env: &Environment) -> Vec<usize> {
+    if env.settings.standard_clients {
+        let clients = ClientPlan::group_by_process(&env.clients);
+        clients.iter().map(|streams| streams[0].index()).take(MAX_PROBED_CLIENTS).collect()
+    } else {
+        (0..env.clients.len().min(MAX_PROBED_CLIENTS)).collect()
     }
 }
 

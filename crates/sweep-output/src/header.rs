@@ -349,8 +349,10 @@ impl Header {
     /// Returns how `other` differs from this sweep, ignoring the seeds.
     pub fn mismatch(&self, other: &Self) -> Option<Mismatch> {
         let same_behavior = self.behavior_hash.is_some() && self.behavior_hash == other.behavior_hash;
-        let same_scenario =
-            self.scenario == other.scenario && (same_behavior || self.text_hash == other.text_hash);
+        let same_flags =
+            self.flags_of_drawn_runs().is_some_and(|flags| other.flags_of_drawn_runs() == Some(flags));
+        let same_scenario = self.scenario == other.scenario
+            && (same_behavior || same_flags || self.text_hash == other.text_hash);
         let scripts = self.scripts.as_ref().zip(other.scripts.as_ref());
         let changed = scripts.and_then(|(own, other)| own.conflict(other));
         let mut revised = self.metrics_revised_since(self.metric_version.min(other.metric_version));

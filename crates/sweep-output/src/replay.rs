@@ -8,6 +8,7 @@ use anachron_scenario::{Delays, FlagList, path_of_flag};
 use serde::{Deserialize, Serialize};
 
 use super::file::StoredSweep;
+use super::header::Header;
 use super::selection::pick;
 use super::{Error, RecordedModes, Results, Row};
 
@@ -77,6 +78,18 @@ impl Replay {
     /// Returns the contents of the delay files that the arguments name.
     pub fn delays(&self) -> &Delays {
         &self.delays
+    }
+}
+
+impl Header {
+    /// Returns the flags of a chaos sweep that has no other settings. They identify its runs, whereas its hashes also cover the
+    /// defaults of flags, which the seeds replace.
+    pub fn flags_of_drawn_runs(&self) -> Option<&[String]> {
+        let Replay { scenario, rows, .. } = self.replay.as_ref()?;
+        // A scenario that is not built from flags has only its path or ID here.
+        let is_from_flags = scenario.len() > 1;
+        let has_changes = rows.iter().any(|row| row.options.iter().any(|word| word == "--set"));
+        (self.chaos.is_some() && self.program.is_none() && is_from_flags && !has_changes).then_some(scenario)
     }
 }
 

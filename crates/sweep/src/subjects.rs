@@ -3,7 +3,7 @@
 use anachron_analysis::views::option_choices;
 use anachron_experiment::campaign::{self, Generator};
 use anachron_loader::embedded::{EmbeddedSources, PLACEHOLDER_SEED, grid_subject, replay_template};
-use anachron_loader::{Source, quote};
+use anachron_loader::{Source, quote, split_quoted};
 use anachron_page::grid::{Grid, ReplayTemplate, Subject};
 use anachron_report::Style;
 use anachron_sweep_output::header::change;
@@ -49,7 +49,11 @@ pub fn is_sweep_of(results: &Results, source: &Source) -> bool {
     let header = &results.header;
     let hashes =
         if header.chaos.is_some() { identity::chaos_hashes(source) } else { identity::hashes(source) };
-    (header.behavior_hash == Some(hashes.behavior) || header.text_hash == hashes.text)
+    let has_same_flags = source.options.is_empty()
+        && header
+            .flags_of_drawn_runs()
+            .is_some_and(|flags| split_quoted(&source.name).as_deref() == Some(flags));
+    (has_same_flags || header.behavior_hash == Some(hashes.behavior) || header.text_hash == hashes.text)
         && identity::delay_hash(source, &header.cases).is_ok_and(|hash| hash == header.delay_hash)
 }
 

@@ -63,7 +63,7 @@ pub(crate) struct FlagArgs {
     /// Number of clients [default: 3]
     #[arg(long, aliases = ["concurrency", "num-clients"], value_name = "N", value_parser = parse_numbers::<u32>, help_heading = HEADING)]
     clients: Option<Values>,
-    /// Mean number of operations per client [default: 50, 20 for a lock, or enough to fill --duration]
+    /// Mean number of operations per client [default: 40, 20 for a lock, or enough to fill --duration]
     #[arg(long, aliases = ["ops", "requests"], value_name = "N", value_parser = parse_numbers::<u32>, help_heading = HEADING)]
     operations: Option<Values>,
     /// Number of keys [default: 1]

@@ -138,10 +138,19 @@ fn what_the_user_names_must_act() {
 #[test]
 fn a_final_read_must_succeed() {
     let dir = TestDir::new();
-    dir.anachron("new --strategy raft n.json").run().assert_code(0);
+    dir.write("n.json", include_str!("../data/cases/round-robin-raft.json"));
     dir.anachron("run n.json --chaos --seed 4").run().assert_code(0);
     let output = dir.anachron("run n.json --chaos --seed 4 --inject-bug raft-no-no-op --output jsonl").run();
     output.assert_code(6).assert_stdout_has("a final read does not succeed");
+}
+
+#[test]
+fn a_scenario_that_flags_have_saved_passes_under_chaos() {
+    for strategy in ["raft", "abd", "chain", "lamport"] {
+        let dir = TestDir::new();
+        dir.anachron(&format!("new s.json --strategy {strategy} --operations 10")).run().assert_code(0);
+        dir.anachron("campaign s.json --chaos --seeds 5").run().assert_code(0);
+    }
 }
 
 #[test]
@@ -313,12 +322,14 @@ fn campaign_holds_flags_and_files_fixed_and_permits_weak_histories() {
 
 #[test]
 fn linearizable_strategy_must_converge_without_chaos_but_may_be_slow() {
-    anachron("sweep --strategy raft --inject-bug raft-no-no-op --seeds 10..11").run().assert_code(6);
-    anachron("sweep --strategy raft --seeds 10..11").run().assert_code(0);
+    let case = saved_case("round-robin-raft");
+    anachron("sweep --inject-bug raft-no-no-op --seeds 10..11").arg(&case).run().assert_code(6);
+    anachron("sweep --seeds 10..11").arg(&case).run().assert_code(0);
     let delay = r#"faults=[{"at":"0ms","until":"200ms","slow-link":{"from":"n1","to":"n3","extra":"90s"}}]"#;
     anachron("run --strategy raft --faults none --set").arg(delay).run().assert_code(0);
     // In this run, a follower needs longer than `recovery.settle`.
-    anachron("run --strategy raft --loss 0.3 --seed 53 -v")
+    anachron("run --loss 0.3 --seed 53 -v")
+        .arg(&case)
         .run()
         .assert_code(0)
         .assert_stdout_has("replicas converge");

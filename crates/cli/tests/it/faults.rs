@@ -104,6 +104,9 @@ fn a_file_accepts_the_names_that_the_flag_does() {
         let mut file: Json =
             serde_json::from_str(&anachron_scenario::canonical_json(&dir.read(&format!("{name}.json"))))
                 .unwrap();
+        // Flags add this option to those of the mode.
+        file["variants"][0]["strategy"]["options"].as_object_mut().unwrap().remove("pipelining");
+        dir.write(&format!("{name}.json"), file.to_string());
         file["variants"][0]["strategy"] = name.into();
         dir.write("named.json", file.to_string());
         assert_eq!(

@@ -1,8 +1,8 @@
 //! Experiments that are described by flags.
 
-mod benchmark;
 mod fault_rows;
 mod fault_sizes;
+mod workload;
 
 use anachron_strategies::built_in_strategies;
 use serde_json::Value as Json;

@@ -136,7 +136,8 @@ fn output_and_further_runs_are_bounded() {
 #[test]
 fn sweep_with_too_many_rows_is_refused() {
     let values = (1..=200).map(|time| format!("{time}ms")).collect::<Vec<_>>().join(",");
-    let command = format!("sweep --strategy abd --vary latency={values} --vary jitter={values}");
+    let command =
+        format!("sweep --strategy abd --vary clients.c.timeout={values} --vary recovery.settle={values}");
     TestDir::new().anachron(&command).run().assert_code(2).assert_stderr_has("would have 40,000 rows");
 }
 

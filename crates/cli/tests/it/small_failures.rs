@@ -50,11 +50,10 @@ fn catalogue_requires_a_known_failure() {
 #[test]
 fn shrinking_keeps_the_cause_and_the_roles_of_lock_nodes() {
     let dir = TestDir::new();
-    dir.anachron(
-        "shrink --strategy redlock --model mutex --clock-skew 50ms --seed 30112 --max-runs 300 -o s.json",
-    )
-    .run()
-    .assert_code(0);
+    dir.anachron("shrink --clock-skew 50ms --seed 30112 --max-runs 300 -o s.json")
+        .arg(&saved_case("redlock-mutex"))
+        .run()
+        .assert_code(0);
     dir.anachron("run s.json --width 500").run().assert_stdout_has("restarted without the grant to w");
     let file: Json = serde_json::from_str(&dir.read("s.json")).unwrap();
     let servers = &file["variants"][0]["strategy"]["options"]["lock_nodes"];
@@ -64,7 +63,8 @@ fn shrinking_keeps_the_cause_and_the_roles_of_lock_nodes() {
 
 #[test]
 fn a_changed_cause_is_reported() {
-    anachron("shrink --strategy lamport --seed 0 --any-cause")
+    anachron("shrink --seed 0 --any-cause")
+        .arg(&saved_case("round-robin-lamport"))
         .run()
         .assert_stderr_has("due to a partition, and is now an update that had not arrived, due to a crash");
 }
@@ -72,14 +72,14 @@ fn a_changed_cause_is_reported() {
 #[test]
 fn the_commands_after_a_sweep_save_its_example() {
     let dir = TestDir::new();
-    let sweep = dir.anachron("sweep --strategy lamport,raft --seed 0 --width 500 -v").run().assert_code(1);
+    let sweep = dir.anachron("sweep --strategy lamport,raft --seed 3 --width 500 -v").run().assert_code(1);
     let example = unwrapped(sweep.stdout.split_once("Example:").unwrap().1.split_once("Save:").unwrap().0);
     assert!(example.contains("A writes 1") && example.ends_with("due to a partition."), "{example}");
     assert_eq!(sweep.stdout.matches("Example:").count(), 1);
     dir.anachron(&sweep.find_line("Save: ").replace("Save: anachron", "")).run().assert_code(0);
-    let file: Json = serde_json::from_str(&dir.read("small-lamport-0.json")).unwrap();
+    let file: Json = serde_json::from_str(&dir.read("small-lamport-3.json")).unwrap();
     assert!(example.contains(file["setup"].as_str().unwrap()));
-    assert!(!dir.anachron("run small-lamport-0.json").run().assert_code(1).stdout.contains("Example:"));
+    assert!(!dir.anachron("run small-lamport-3.json").run().assert_code(1).stdout.contains("Example:"));
 
     let replay = sweep.find_line("Replay: ").replace("Replay: anachron run", "");
     let run = dir.anachron(&format!("run {replay} --width 500")).run();
@@ -113,15 +113,18 @@ fn a_sweep_names_anomalies_as_a_run_does() {
 
 #[test]
 fn a_cause_cites_loss_and_injected_bugs() {
-    let run = |flags| {
-        anachron(&format!("run --loss 0.1 --width 500 --expect not-linearizable --strategy {flags}")).run()
+    let run = |case, flags| {
+        anachron(&format!("run --loss 0.1 --width 500 --expect not-linearizable {flags}"))
+            .arg(&saved_case(case))
+            .run()
     };
-    let loss =
-        run("lamport --faults none --seed 13100").assert_stdout_has("[10% message loss]").assert_stdout_has(
+    let loss = run("round-robin-lamport", "--faults none --seed 13100")
+        .assert_stdout_has("[10% message loss]")
+        .assert_stdout_has(
             "without the 10% message loss, op2 returns 2000001 and the history is linearizable",
         );
     assert!(!loss.stdout.contains("No fault"));
-    run("raft --inject-bug raft-readindex-without-noop --seed 23102")
+    run("round-robin-raft", "--inject-bug raft-readindex-without-noop --seed 23102")
         .assert_stdout_has("2026.6 ms  n3 first deviated")
         .assert_stdout_has("without the bug `raft-readindex-without-noop`, op3 returns 1000004");
 }

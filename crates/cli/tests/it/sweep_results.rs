@@ -445,8 +445,11 @@ fn grid_sweep_shares_seeds_and_replays() {
     let dir = fixture();
     let args = "sweep rough.json --seeds 0..60 --variant weak --vary cluster.nodes=3,5 \
                 --vary cluster.network.latency=2ms,{\"uniform\":{\"low\":\"1ms\",\"high\":\"10ms\"}}";
-    let output =
-        dir.anachron(args).run().assert_code(1).assert_stdout_has("1 variant · 4 configurations · 60 seeds");
+    let output = dir
+        .anachron(args)
+        .run()
+        .assert_code(1)
+        .assert_stdout_has("1 variant · 4 configurations · faults: isolate · 60 seeds");
     let replay =
         output.find_line("Replay: ").strip_prefix("Replay: anachron ").expect("a command").to_owned();
     assert!(replay.contains("--set cluster.nodes=3 --set cluster.network.latency=2ms"), "{replay}");

@@ -43,7 +43,7 @@ pub(super) fn pace(cluster: Cluster) -> u64 {
 /// Returns the default number of operations per client.
 pub(super) fn operations(cluster: Cluster) -> u64 {
     match cluster {
-        Cluster::Alike => 50,
+        Cluster::Alike => 40,
         Cluster::Locks => 20,
     }
 }

@@ -73,8 +73,8 @@ impl<'w> Simulation<'w> {
         if progressed {
             self.probe_clients(replicas, &plans.per_client, history_length, settings);
             self.probe_results.locked_out.retain(|client| {
-                let choice = &plans.per_client[client.index()].choice;
-                !matches!(choice, NodeChoice::Leader(nodes) if nodes.iter().all(|node| outsiders.contains(node)))
+                let plan = plans.per_client.iter().find(|(index, _)| *index == client.index());
+                !matches!(plan.map(|(_, plan)| &plan.choice), Some(NodeChoice::Leader(nodes)) if nodes.iter().all(|node| outsiders.contains(node)))
             });
         }
         if self.ending != Ending::TimeUp || self.step >= self.env.step_limit {
@@ -107,11 +107,11 @@ impl<'w> Simulation<'w> {
     fn probe_clients(
         &mut self,
         replicas: &mut dyn Replicas,
-        plans: &'w [ClientPlan],
+        plans: &'w [(usize, ClientPlan)],
         history_length: usize,
         settings: &FinalProbes,
     ) {
-        let mut last_success = vec![None; plans.len()];
+        let mut last_success = vec![None; plans.last().map_or(0, |(index, _)| index + 1)];
         for record in &self.history_records[..history_length] {
             if let (Some(last), Outcome::Ok(_)) =
                 (last_success.get_mut(record.client.index()), &record.outcome)
@@ -120,14 +120,14 @@ impl<'w> Simulation<'w> {
             }
         }
         let is_eligible = |last: &Option<_>| last.as_ref().is_some_and(|last| *last != Operation::Acquire);
-        let probed: Vec<usize> = (0..plans.len())
-            .filter(|&index| {
-                is_eligible(&last_success[index])
-                    && !self.leases.holders.contains(&ClientId::from_index(index))
-            })
-            .collect();
-        for &index in &probed {
-            self.start_probe(index, &plans[index]);
+        let mut probed = Vec::new();
+        for &(index, ref plan) in plans {
+            if is_eligible(&last_success[index])
+                && !self.leases.holders.contains(&ClientId::from_index(index))
+            {
+                self.start_probe(index, plan);
+                probed.push(index);
+            }
         }
         let first = self.history_records.len();
         let successful_clients = |simulation: &Self| {

@@ -156,6 +156,10 @@ pub(crate) fn require(
             Err(error("it tests a program, which a file cannot start")
                 .with_hint("repeat the command that created it, with the program and `--resume`"))
         }
+        None if arguments(results).is_some_and(|saved| saved.run.scenario.is_none()) => {
+            Err(error("its flags give other runs in this build")
+                .with_hint("use the build that created it, or repeat the sweep with `--out` and `--replace`"))
+        }
         None => Err(error("its scenario is not available")
             .with_hint("name the scenario and repeat its `--set` options")),
     }

@@ -35,16 +35,6 @@ fn row_of_a_list_is_the_run_of_its_flags() {
 }
 
 #[test]
-fn varied_field_says_how_it_differs_from_its_flag() {
-    let start = "sweep --strategy single-leader-semi-synchronous --operations 4 --seed 0";
-    anachron(&format!("{start} --vary nodes=3,7"))
-        .run()
-        .assert_stderr_has("strategy.options.followers")
-        .assert_stderr_has("`--nodes 3,7`");
-    assert!(!anachron(&format!("{start} --vary loss=0,5%")).run().stderr.contains("changes only that field"));
-}
-
-#[test]
 fn list_is_refused_where_it_would_mislead() {
     for (command, error) in [
         ("run --strategy raft --nodes 3,5", "try `anachron sweep --strategy raft --nodes 3,5`"),

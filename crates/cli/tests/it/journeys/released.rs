@@ -64,10 +64,22 @@ const CORRECTIONS: &[Correction] = &[
         wrong_result: "A sweep passed although nobody had replaced a lost leader.",
     },
     Correction {
-        command: &["--strategy single-leader-manual-failover"],
+        command: &["--strategy "],
         paths: EVERYTHING,
         applies: |released, _| !released.command.contains("--chaos"),
-        wrong_result: "Flags built a scenario with manual failover and random faults, but without an operator.",
+        wrong_result: "Flags built clients that distorted measurements, and no operator for manual failover.",
+    },
+    Correction {
+        command: &["--benchmark"],
+        paths: EVERYTHING,
+        applies: |_, _| true,
+        wrong_result: "A client that could not resend a request waited for its whole deadline.",
+    },
+    Correction {
+        command: &[],
+        paths: &["sweep.rate_", "sweep.measures", "sweep.differences", "sweep.anomalies", "sweep.notices"],
+        applies: |_, current| current.stdout.contains(r#""kind":"sweep""#),
+        wrong_result: "Some intervals were too narrow, `anomalies` counted one kind in a run, and notes described the clients.",
     },
     Correction {
         command: &["--bin "],

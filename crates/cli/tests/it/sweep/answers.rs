@@ -6,8 +6,7 @@ use serde_json::Value as Json;
 
 use crate::harness::{TestDir, anachron};
 
-const DISTORTIONS: [&str; 5] =
-    ["omitted-operations", "redirects", "first-election", "idle-clients", "different-pace"];
+const OMISSIONS: [&str; 2] = ["omitted-operations", "late-responses"];
 
 fn summaries(command: &str) -> Vec<Json> {
     let mut records = anachron(&format!("{command} --output jsonl")).run().json_objects();
@@ -16,62 +15,40 @@ fn summaries(command: &str) -> Vec<Json> {
     records
 }
 
-/// Returns the codes of the notes on the workload in the last row of a sweep.
-fn distortions(flags: &str) -> BTreeSet<&'static str> {
-    let last = summaries(&format!("sweep --faults none --seed-count 6 {flags}")).pop().unwrap();
+/// Returns the codes of the notes on omitted operations in the last row of a sweep.
+fn omissions(flags: &str) -> BTreeSet<&'static str> {
+    let last = summaries(&format!("sweep --seed-count 6 {flags}")).pop().unwrap();
     let has = |code: &&str| last["notices"].as_array().unwrap().iter().any(|notice| notice["code"] == *code);
-    DISTORTIONS.into_iter().filter(has).collect()
+    OMISSIONS.into_iter().filter(has).collect()
 }
 
 #[test]
 fn a_note_depends_on_the_runs_and_on_the_selected_metric() {
     for (flags, expected) in [
-        ("--strategy abd --loss 30% --metric latency.write.ok.mean", &["omitted-operations"][..]),
-        ("--strategy abd --loss 30% --metric completed", &[]),
-        ("--strategy abd --metric latency.write.ok.mean", &[]),
-        ("--strategy raft --metric latency.write.ok.p50", &["redirects"]),
-        ("--strategy raft --metric latency.write.ok.p50 --set clients.c.node=leader", &[]),
-        ("--strategy raft --metric latency,throughput --benchmark", &[]),
-        ("--strategy raft --metric stale-reads", &[]),
-        ("--strategy lamport --latency 10ms,200ms --metric stale-reads --benchmark", &[]),
-        ("--strategy lamport --latency 10ms,200ms --metric stale-reads", &["different-pace"]),
-        ("--strategy lamport --latency 10ms,200ms", &["different-pace"]),
-        ("--strategy lamport --latency 10ms,200ms --metric anomalies", &["different-pace"]),
-        ("--strategy lamport --latency 10ms,200ms --metric latency.write.ok.mean", &[]),
-        ("--strategy lamport --latency 10ms,200ms --benchmark", &[]),
-        ("--strategy lamport --loss 0,10%", &[]),
-        ("--strategy lamport --vary cluster.network.latency=10ms,20ms --metric stale-reads", &[]),
-        ("--strategy lamport --nodes 3,5 --metric stale-reads", &[]),
-        ("--strategy lamport --duration 4s --metric every-1s:throughput", &["idle-clients"]),
+        ("--strategy abd --faults crash --metric latency.write.ok.mean", &["omitted-operations"][..]),
+        ("--strategy abd --faults crash --metric latency.read.ok.mean", &[]),
+        ("--strategy abd --faults crash --metric completed", &[]),
+        ("--strategy raft --faults crash --metric latency.write.ok.mean", &[]),
+        ("--strategy abd --loss 30% --metric latency.write.ok.mean", &[]),
+        ("--strategy abd --latency 200ms --metric throughput", &["late-responses"]),
+        ("--strategy abd --metric latency,throughput", &[]),
     ] {
-        assert_eq!(distortions(flags), expected.iter().copied().collect(), "{flags}");
+        assert_eq!(omissions(flags), expected.iter().copied().collect(), "{flags}");
     }
-}
-
-#[test]
-fn a_first_election_is_named_unless_the_warm_up_covers_it() {
-    let dir = TestDir::new();
-    dir.write(
-        "s.json",
-        r#"{"duration": "2s", "strategy": "raft",
-            "clients": [{"name": "c", "count": 2, "timeout": "20ms", "workload": {"operations": 60, "think_time": "20ms"}}]}"#,
-    );
-    let has_note = |flags: &str| {
-        let output = dir.anachron(&format!("sweep s.json --seed-count 4 --metric completed {flags}")).run();
-        output.stdout.contains("during the first election")
-    };
-    assert!(has_note(""));
-    assert!(!has_note("--set measurement.warm_up=1s"));
 }
 
 #[test]
 fn nine_rows_take_twenty_lines_and_the_plot_has_their_caution() {
     let dir = TestDir::new();
-    let sweep = "sweep --strategy single-leader,lamport,raft --nodes 3,5,9 --faults none --metric latency.write.ok.mean";
+    let sweep = "sweep --strategy single-leader,lamport,raft --nodes 3,5,9 --metric latency.write.ok.mean";
     let output = dir.anachron(&format!("{sweep} --seed-count 10 --plot p.svg")).run();
     assert!(output.stdout.lines().count() <= 20, "{}", output.stdout);
-    output.assert_stdout_has("redirects account for").assert_stdout_has("`--benchmark`");
-    assert!(dir.read("p.svg").contains("redirects") && dir.read("p.svg").contains("--benchmark"));
+    assert!(dir.read("p.svg").contains("Faults: none.") && !dir.read("p.svg").contains("Caution"));
+
+    let sweep =
+        "sweep --strategy abd --faults crash --metric latency.write.ok.mean --seed-count 6 --plot q.svg";
+    dir.anachron(sweep).run().assert_stdout_has("the latency omits");
+    assert!(dir.read("q.svg").contains("Caution: latencies omit"));
 }
 
 #[test]

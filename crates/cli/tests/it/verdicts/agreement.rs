@@ -101,9 +101,7 @@ fn rare_cases() -> Vec<Case> {
             anachron_scenario::Expectation::new(anachron_scenario::ExpectedVerdict::Linearizable);
         cases.push(Case { scenario, campaign: None, limits: "" });
     }
-    let mut flags = Flags::default();
-    flags.strategies = vec!["raft".to_owned()];
-    let source = flags.to_source(built_in_strategies()).unwrap();
+    let source = Source::load(crate::harness::saved_case("round-robin-raft")).unwrap();
     cases.push(Case::of(source.with_changes(&[], &["raft-no-no-op".to_owned()]).unwrap().scenario, 10, None));
     cases
 }
