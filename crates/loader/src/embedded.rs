@@ -5,8 +5,8 @@ use anachron_scenario::{Scenario, Variant};
 use anachron_strategies as strategy;
 use anachron_trace::Fingerprint;
 
-use super::Source;
 use super::chaos::named_paths;
+use super::{Source, without_defaults_of_flags};
 
 /// A seed that no sweep runs, because ranges exclude their end.
 pub const PLACEHOLDER_SEED: u64 = u64::MAX;
@@ -18,12 +18,15 @@ const PLACEHOLDER_FINGERPRINT: Fingerprint = Fingerprint(0);
 pub struct EmbeddedSources<'a>(Vec<(&'a Source, usize)>);
 
 impl<'a> EmbeddedSources<'a> {
-    fn find_or_add(&mut self, source: &'a Source, grid: &mut Grid) -> usize {
+    fn find_or_add(&mut self, source: &'a Source, is_chaos: bool, grid: &mut Grid) -> usize {
         if let Some(&(_, index)) = self.0.iter().find(|&&(other, _)| std::ptr::eq(other, source)) {
             return index;
         }
 
-        let text = embedded_text(source, &source.scenario);
+        // The browser draws each run of `--chaos` around the same scenario as the sweep.
+        let bare = if is_chaos { without_defaults_of_flags(source).ok() } else { None };
+        let embedded = bare.as_deref().unwrap_or(source);
+        let text = embedded_text(embedded, &embedded.scenario);
         let index = grid.scenarios.iter().position(|other| *other == text).unwrap_or(grid.scenarios.len());
         if index == grid.scenarios.len() {
             grid.scenarios.push(text);
@@ -57,7 +60,7 @@ pub fn grid_subject<'a>(
         subject.hint.push_str(hint);
         return subject;
     }
-    Subject { scenario: Some(embedded.find_or_add(source, grid)), ..subject }
+    Subject { scenario: Some(embedded.find_or_add(source, is_chaos, grid)), ..subject }
 }
 
 /// Returns what a report says instead of running a variant, if it cannot run it.

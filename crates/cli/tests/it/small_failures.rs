@@ -13,14 +13,15 @@ fn shrunk_files_pass_the_strict_catalogue_and_still_fail() {
     let mut files = Vec::new();
     for flags in [
         "multi-leader-wall-clock --clock-skew 50ms --faults none --seed 17100",
-        "raft --inject-bug raft-apply-on-append --seed 24103",
+        "raft --inject-bug raft-apply-on-append --seed 24103 case.json",
         "chain --inject-bug chain-ack-at-head --seed 1",
         "raft --inject-bug raft-vote-not-persisted --chaos --seed 0",
         "single-leader --chaos --seed 2",
         "transactions-local-snapshots --seed 14400",
-        "redlock --model mutex --seed 14318",
+        "redlock --model mutex --seed 3",
     ] {
         let dir = TestDir::new();
+        dir.write("case.json", include_str!("../data/cases/round-robin-raft.json"));
         dir.anachron(&format!("shrink --strategy {flags} --max-runs 150 --threads 1 -o s.json"))
             .run()
             .assert_code(0);

@@ -124,7 +124,7 @@ pub(crate) fn give_way(source: &mut Source, changes: &[Change]) {
 ///
 /// # Errors
 /// Fails if the user's changes need one of the defaults.
-pub fn without_defaults_of_flags(source: &Source) -> Result<Cow<'_, Source>, Error> {
+pub(crate) fn without_defaults_of_flags(source: &Source) -> Result<Cow<'_, Source>, Error> {
     if !source.is_from_flags() {
         return Ok(Cow::Borrowed(source));
     }

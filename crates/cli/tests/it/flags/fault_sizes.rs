@@ -34,7 +34,7 @@ fn partition_lengths(options: &str) -> Vec<u64> {
 fn a_length_is_exact_unless_it_is_called_a_mean() {
     for options in [
         "--faults partition:100ms",
-        "--faults partition:100ms --latency 30ms",
+        "--faults partition:100ms --latency 30ms --duration 8s",
         "--faults partition:100ms --chaos --duration 8s",
         "--faults partition --set fault_plan.kinds.partition.lasting.constant=100ms",
     ] {

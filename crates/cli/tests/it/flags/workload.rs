@@ -201,7 +201,7 @@ fn liveness_is_not_required_while_messages_are_lost() {
     let sweep = "sweep --strategy raft --faults none --loss 70% --seeds 10";
     let stuck = |flags: &str| {
         let row = records(&dir, &format!("{sweep} {flags}"), "sweep").remove(0);
-        assert_eq!(row["result"], "passed", "{row}");
+        assert_eq!(row["result"], "pass", "{row}");
         row["coverage"]["final_reads"]["succeeded"].as_u64().unwrap()
     };
     // Flags end the loss, so the final reads succeed. A file keeps its loss, and only its probes are repeated without it.
@@ -239,7 +239,9 @@ fn a_default_gives_way_to_the_choice_that_it_would_defeat() {
 fn scripting_the_operations_of_a_run_keeps_its_history() {
     let never = AtomicBool::new(false);
     let mut random = Random::new(158, 0);
-    for (_, mode) in modes_in(built_in_strategies()).filter(|(_, mode)| mode.cluster == Cluster::Alike) {
+    // The history lacks the later steps of a transaction that has not ended.
+    let modes = modes_in(built_in_strategies()).filter(|(entry, _)| !entry.is_transactional());
+    for (_, mode) in modes.filter(|(_, mode)| mode.cluster == Cluster::Alike) {
         let mut flags = Flags::default();
         flags.strategies = vec![mode.name.to_owned()];
         let scenario = flags.to_source(built_in_strategies()).unwrap().scenario;
@@ -328,6 +330,18 @@ fn clients_leave_a_leader_that_has_crashed() {
     let output = anachron(command).arg("--set").arg(crash).arg("--output=jsonl").run().assert_code(0);
     let row = output.json_objects().into_iter().find(|object| object["kind"] == "sweep").unwrap();
     assert!(metric(&row, "completed") > 0.999 && metric(&row, "outage.mean") < 1_000.0, "{row}");
+}
+
+#[test]
+fn an_earlier_sweep_of_flags_replays_only_if_its_seeds_drew_the_workload() {
+    let dir = TestDir::new();
+    dir.write("flags.jsonl", include_str!("../../data/release-2eaee26b/stored/sweeps/flags.jsonl"));
+    dir.write("chaos.jsonl", include_str!("../../data/release-2eaee26b/stored/sweeps/chaos.jsonl"));
+    for command in ["run", "sweep --seeds 12 --resume"] {
+        let refused = dir.anachron(&format!("{command} flags.jsonl")).run();
+        refused.assert_code(2).assert_stderr_has("its flags give other runs");
+        assert!(dir.anachron(&format!("{command} chaos.jsonl")).run().code < 2, "{command}");
+    }
 }
 
 #[test]

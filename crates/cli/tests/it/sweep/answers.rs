@@ -55,7 +55,7 @@ fn nine_rows_take_twenty_lines_and_the_plot_has_their_caution() {
 fn the_field_anomalies_counts_the_runs_that_report_each_kind() {
     for flags in ["", "--chaos"] {
         let dir = TestDir::new();
-        let sweep = format!("sweep --strategy lamport --faults partition --seed-count 30 {flags}");
+        let sweep = format!("sweep --strategy raft-local --faults partition --seed-count 30 {flags}");
         let output = dir.anachron(&format!("{sweep} --metric anomalies --out s.jsonl --output jsonl")).run();
         let records = output.json_objects();
         let mut expected: BTreeMap<&str, u32> = BTreeMap::new();

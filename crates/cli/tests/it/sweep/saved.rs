@@ -183,7 +183,6 @@ fn files_of_every_release_open_merge_and_resume() {
         if name.ends_with("-flags.jsonl") {
             // Flags build another workload than in those releases.
             search("--seeds 0..5 --resume old.jsonl").assert_code(2).assert_stderr_has("different scenario");
-            dir.anachron("run old.jsonl").run().assert_code(2).assert_stderr_has("its flags give other runs");
             assert_eq!(dir.read("old.jsonl"), fs::read_to_string(root.join(name)).unwrap());
             continue;
         }
