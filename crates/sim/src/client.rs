@@ -8,6 +8,7 @@
 //! client waits at least 1 ns between operations, and its own operations never overlap.
 
 use anachron_environment::TIMEOUTS_PER_UPDATE;
+use anachron_history::Record;
 use anachron_node::{Answer, Random, Refusal, RequestId};
 use anachron_vocabulary::{
     ClientId, Key, NodeId, Operation, OperationId, Outcome, VirtualDuration, VirtualTime,
@@ -199,12 +200,14 @@ impl<'w> Client<'w> {
         self.next_call_at = Some(time);
     }
 
-    /// Handles the pending wakeup.
-    pub(crate) fn wake(&mut self, now: VirtualTime) -> Wakeup {
+    /// Handles the pending wakeup. `history` has the operations that have been called so far.
+    pub(crate) fn wake(&mut self, now: VirtualTime, history: &[Record]) -> Wakeup {
         match self.phase {
             Phase::Idle => {
                 self.next_call_at = None;
-                let (key, operation) = self.source.take(self.held_locks.first().map(|lock| lock.key));
+                // A stream calls so few operations that its own values are hardly ever current.
+                let known = if self.settings.standard_clients { history } else { &[] };
+                let (key, operation) = self.source.take(self.held_locks.first().map(|lock| lock.key), known);
                 Wakeup::Call(key, operation)
             }
             Phase::Waiting => Wakeup::Continue(self.on_unresolved(now)),

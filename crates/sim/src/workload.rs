@@ -4,6 +4,7 @@ use std::rc::Rc;
 use std::sync::Arc;
 
 use anachron_environment::UNIQUE_VALUES_PER_CLIENT;
+use anachron_history::Record;
 use anachron_node::Random;
 use anachron_vocabulary::{Clause, ClientId, Interactive, Key, NodeId, Operation, Step, Value, VirtualTime};
 
@@ -106,15 +107,16 @@ impl<'w> OperationSource<'w> {
         self.bits = self.random.block();
     }
 
-    /// Takes the next operation. `held_lock` is a lock that the client may hold.
-    pub(crate) fn take(&mut self, held_lock: Option<Key>) -> (Key, Operation) {
+    /// Takes the next operation. `held_lock` is a lock that the client may hold, and `known` has the operations whose values it
+    /// may refer to, besides its own.
+    pub(crate) fn take(&mut self, held_lock: Option<Key>, known: &[Record]) -> (Key, Operation) {
         self.issued += 1;
         match self.workload {
             Workload::Script(operations) => {
                 let ScriptedOperation { key, operation, .. } = &operations[self.issued - 1];
                 (*key, operation.clone())
             }
-            Workload::Generated(generated) => self.generate(generated, held_lock),
+            Workload::Generated(generated) => self.generate(generated, held_lock, known),
         }
     }
 
@@ -140,9 +142,19 @@ impl<'w> OperationSource<'w> {
         (at_weight(&generated.mix, position.into()), self.round_key)
     }
 
-    fn generate(&mut self, generated: &Generated, held_lock: Option<Key>) -> (Key, Operation) {
+    fn generate(
+        &mut self,
+        generated: &Generated,
+        held_lock: Option<Key>,
+        known: &[Record],
+    ) -> (Key, Operation) {
         let [_, _, _, _, value_bits, existing_bits, ..] = self.bits;
         let (kind, key) = self.choose_kind_and_key(generated);
+        let mut existing_value = || {
+            recent_value(known, key, existing_bits)
+                .filter(|_| generated.values == Values::Unique)
+                .unwrap_or_else(|| self.existing_value(generated.values, existing_bits))
+        };
         match kind {
             OperationKind::Read => (key, Operation::Read),
             OperationKind::Write => {
@@ -157,22 +169,16 @@ impl<'w> OperationSource<'w> {
             }
             OperationKind::Dequeue => (key, Operation::Dequeue),
             OperationKind::Add => (key, Operation::Add(self.generate_value(generated.values, value_bits))),
-            OperationKind::Remove => {
-                (key, Operation::Remove(self.existing_value(generated.values, existing_bits)))
-            }
-            OperationKind::Contains => {
-                (key, Operation::Contains(self.existing_value(generated.values, existing_bits)))
-            }
+            OperationKind::Remove => (key, Operation::Remove(existing_value())),
+            OperationKind::Contains => (key, Operation::Contains(existing_value())),
             OperationKind::Increment => (key, Operation::Increment(1)),
             OperationKind::Claim => {
                 (key, Operation::Claim(self.generate_value(generated.values, value_bits)))
             }
-            OperationKind::Resign => {
-                (key, Operation::Resign(self.existing_value(generated.values, existing_bits)))
-            }
+            OperationKind::Resign => (key, Operation::Resign(existing_value())),
             OperationKind::Transaction => (self.keys.weighted[0].1, self.transaction(generated)),
             OperationKind::CompareAndSet => {
-                let expected = self.existing_value(generated.values, existing_bits);
+                let expected = existing_value();
                 (
                     key,
                     Operation::CompareAndSet {
@@ -229,6 +235,22 @@ impl<'w> OperationSource<'w> {
             Values::Below(count) => Value::Integer(below(u64::from(count.max(1)), bits)),
         }
     }
+}
+
+/// Picks one of the last three values that `records` have offered to an object.
+fn recent_value(records: &[Record], key: Key, bits: u64) -> Option<Value> {
+    /// The number of records to search, which bounds the cost if there are many keys.
+    const WINDOW: usize = 256;
+
+    let of_key = records.iter().rev().take(WINDOW).filter(|record| record.key == key);
+    let values = of_key.filter_map(|record| match &record.operation {
+        Operation::Write(value)
+        | Operation::Add(value)
+        | Operation::Claim(value)
+        | Operation::CompareAndSet { new: value, .. } => Some(value),
+        _ => None,
+    });
+    values.take(usize::try_from(below(3, bits)).expect("below 3") + 1).last().cloned()
 }
 
 /// Maps `bits` to the range `0..bound`.

@@ -19,7 +19,7 @@ impl Simulation<'_> {
             return;
         }
         self.record_step(6, u64::from(client.0), 0);
-        match self.clients[index].wake(self.now) {
+        match self.clients[index].wake(self.now, &self.history_records) {
             Wakeup::Continue(action) => self.apply_client_action(index, action),
             Wakeup::Call(key, operation) => {
                 let id = self.record_call(Record {

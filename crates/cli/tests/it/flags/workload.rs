@@ -336,7 +336,7 @@ fn clients_leave_a_leader_that_has_crashed() {
 fn an_earlier_sweep_of_flags_replays_only_if_its_seeds_drew_the_workload() {
     let dir = TestDir::new();
     dir.write("flags.jsonl", include_str!("../../data/release-2eaee26b/stored/sweeps/flags.jsonl"));
-    dir.write("chaos.jsonl", include_str!("../../data/release-2eaee26b/stored/sweeps/chaos.jsonl"));
+    dir.write("chaos.jsonl", include_str!("../../data/sweeps-by-release/78a96d8f-chaos.jsonl"));
     for command in ["run", "sweep --seeds 12 --resume"] {
         let refused = dir.anachron(&format!("{command} flags.jsonl")).run();
         refused.assert_code(2).assert_stderr_has("its flags give other runs");
@@ -403,4 +403,15 @@ fn the_names_of_the_clients_do_not_change_a_benchmark() {
         records(&dir, command, "sweep")[0]["measures"].clone()
     };
     assert_eq!(stale_reads(["east", "west"]), stale_reads(["site.1", "site.2"]));
+}
+
+#[test]
+fn a_compare_and_set_often_matches() {
+    let matches = |flags: &str| {
+        let command = format!("sweep --strategy raft --model cas-register --seeds 20 {flags}");
+        !anachron(&command).run().stderr.contains("no `cas` changed a value")
+    };
+    assert!(matches(""));
+    assert!(matches("--clients 8 --keys 3"));
+    assert!(!matches("--set simulation.standard_clients=false"));
 }
