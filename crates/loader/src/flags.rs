@@ -33,10 +33,6 @@ const DEFAULT_NODES: u16 = 3;
 const DEFAULT_CLIENTS: u32 = 3;
 const DEFAULT_FAULTS: [&str; 2] = ["partition", "crash"];
 
-/// The default latency between nodes, as weighted delays. With a constant one, a write would reach every replica before its client
-/// could read again, which hides the anomalies of weak strategies. A quorum masks the slow messages.
-const DEFAULT_LATENCY: [(u32, &str); 2] = [(99, "2ms"), (1, "20ms")];
-
 /// The length of a lease that a client holds, in microseconds.
 const LEASE: u64 = 500_000;
 
@@ -138,7 +134,8 @@ impl Flags {
             && choices.iter().any(|choice| choice.entry.declared().has_short_leases());
         let time_scale = timeouts::time_scale(self.longest_latency(), has_short_leases);
         let work_scale = if has_short_leases { time_scale } else { 1 };
-        let defaults = [self.cluster(&choices), self.timing(first.mode.cluster, work_scale)].concat();
+        let timing = self.timing(first.mode.cluster, time_scale, work_scale);
+        let defaults = [self.cluster(&choices), timing].concat();
         let mut source = Source::from_json(minimal)?;
         source.strategies = table;
         source.use_saved_delays(self);
@@ -205,9 +202,7 @@ impl Flags {
             }
         }
         if self.latency.is_none() && self.jitter.is_none() {
-            let parts =
-                DEFAULT_LATENCY.map(|(weight, latency)| json!({"weight": weight, "latency": latency}));
-            changes.push(change("cluster.network.latency", json!({"mixture": parts})));
+            changes.push(change("cluster.network.latency", default_latency()));
         }
         if self.model_name() == Some("mutex") {
             // A client that gives up may hold the lock without knowing it.
@@ -224,15 +219,19 @@ impl Flags {
         changes
     }
 
-    /// Returns the length of the run, the pauses of a lock's clients, and timeouts that suit the latency. `work_scale` stretches the wait for a lock.
-    fn timing(&self, cluster: Cluster, work_scale: u64) -> Vec<Change> {
+    /// Returns the length of the run, the pauses of a lock's clients, and timeouts that suit the latency.
+    ///
+    /// `time_scale` stretches the default length, so that a run holds as many faults and elections at any latency. `work_scale`
+    /// stretches the wait for a lock.
+    fn timing(&self, cluster: Cluster, time_scale: u64, work_scale: u64) -> Vec<Change> {
         // An update also waits while other workers hold the lock.
         let lock_wait = if cluster == Cluster::Locks { 40_000 * work_scale } else { 0 };
         let latency = self.longest_latency() + lock_wait;
         let pace = workload::pace(cluster);
         let duration = micros(self.duration.as_deref());
         let operations = self.operations.map(u64::from).or(duration.map(|duration| duration / pace));
-        let operations = operations.unwrap_or(workload::operations(cluster)).max(1);
+        let operations =
+            operations.unwrap_or(workload::operations(cluster).saturating_mul(time_scale)).max(1);
         let duration = duration.unwrap_or(operations.saturating_mul(pace));
         let think_time = if self.holds_leases(cluster) {
             // A client holds its lock while it thinks, and only a fault should make it outlast its lease.
@@ -432,6 +431,12 @@ pub fn pipeline(entry: &StrategyEntry, options: &mut Json) {
     if let Some(option) = entry.declared().option_for(Purpose::Pipelining) {
         options[option] = true.into();
     }
+}
+
+/// Returns the default latency between nodes. With a constant one, a write would reach every replica before its client could read
+/// again, which hides the anomalies of weak strategies. A quorum masks the slow messages.
+fn default_latency() -> Json {
+    json!({"mixture": [{"weight": 99, "latency": "2ms"}, {"weight": 1, "latency": "20ms"}]})
 }
 
 fn change(path: &str, value: impl Into<Json>) -> Change {

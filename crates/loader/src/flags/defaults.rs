@@ -3,20 +3,24 @@
 //! | The choice | The default that gives way |
 //! |-|-|
 //! | A think time | The rate of arrivals, which would replace it |
+//! | A number of operations | The rate of arrivals, at which the run would end too early |
 //! | A rate | The number of streams, which suits only the default rate |
 //! | What to do after a timeout | The retries, with which clients would persist anyway |
 //! | A backoff | Its growth and its limit |
 //! | A latency, a jitter or regions | The occasional slow message |
 //! | `--chaos` | All of these, the simulator's settings and pipelining |
 //!
-//! A field that the user has set is never withdrawn.
+//! A field that the user has set is never withdrawn. In a file that `new` has saved from flags, only the rate and the slow message
+//! give way, because the other fields may have been edited.
 
 use std::borrow::Cow;
+use std::slice;
 
 use anachron_scenario::{Change, Document};
 use anachron_strategies::Purpose;
 use serde_json::{Map, Value as Json};
 
+use super::{default_latency, micros};
 use crate::chaos::Named;
 use crate::{Error, Source};
 
@@ -68,6 +72,19 @@ impl<'a> Defaults<'a> {
         }
     }
 
+    /// Makes `operations` arrive in `duration` microseconds.
+    #[allow(clippy::cast_precision_loss)] // A rate need not be exact.
+    fn fit_rate(&mut self, operations: u64, duration: u64) {
+        if self.withdraw("clients.workload", "rate").is_none() {
+            return;
+        }
+        self.withdraw("clients", "streams");
+        if let Some(workload) = self.object("clients.workload") {
+            workload
+                .insert("rate".to_owned(), (operations.max(1) as f64 * 1e6 / duration.max(1) as f64).into());
+        }
+    }
+
     fn withdraw_retries(&mut self) {
         for field in ["deadline", "attempts", "backoff_multiplier", "max_backoff"] {
             self.withdraw("clients.retry", field);
@@ -91,27 +108,41 @@ impl<'a> Defaults<'a> {
 
 /// Withdraws the defaults that would defeat `changes`, which the caller must then apply.
 pub(crate) fn give_way(source: &mut Source, changes: &[Change]) {
-    if !source.is_from_flags() || changes.is_empty() {
+    let is_from_flags = source.is_from_flags();
+    let has_standard_workload = source.scenario.simulation.standard_clients == Some(true)
+        && source.document.fields()["clients"].as_array().is_some_and(|groups| groups.len() == 1);
+    if changes.is_empty() || !(is_from_flags || has_standard_workload) {
         return;
     }
     let chosen = Named::of_changes(changes);
+    let value_of = |field: &str| {
+        let sets_field = |change: &&Change| Named::of_changes(slice::from_ref(change)).includes(field);
+        changes.iter().rfind(sets_field).map(|change| &change.value)
+    };
     let mut defaults = Defaults::of(source);
 
     if chosen.includes("clients.workload.think_time") {
         defaults.withdraw_rate();
+    } else if let Some(operations) = value_of("clients.workload.operations").and_then(Json::as_u64) {
+        let duration = micros(value_of("duration").and_then(Json::as_str));
+        defaults.fit_rate(operations, duration.unwrap_or(source.scenario.duration.0 / 1_000));
     }
-    if chosen.includes("clients.workload.rate") {
-        defaults.withdraw("clients", "streams");
-    }
-    if chosen.includes("clients.retry.after_timeout") {
-        defaults.withdraw_retries();
-    }
-    if chosen.includes("clients.retry.backoff") {
-        defaults.withdraw("clients.retry", "backoff_multiplier");
-        defaults.withdraw("clients.retry", "max_backoff");
-    }
-    if DELAYS.iter().any(|field| chosen.includes(&format!("cluster.network.{field}"))) {
+    if DELAYS.iter().any(|field| chosen.includes(&format!("cluster.network.{field}")))
+        && defaults.fields["cluster"]["network"]["latency"] == default_latency()
+    {
         defaults.withdraw("cluster.network", "latency");
+    }
+    if is_from_flags {
+        if chosen.includes("clients.workload.rate") {
+            defaults.withdraw("clients", "streams");
+        }
+        if chosen.includes("clients.retry.after_timeout") {
+            defaults.withdraw_retries();
+        }
+        if chosen.includes("clients.retry.backoff") {
+            defaults.withdraw("clients.retry", "backoff_multiplier");
+            defaults.withdraw("clients.retry", "max_backoff");
+        }
     }
 
     let fields = defaults.fields;

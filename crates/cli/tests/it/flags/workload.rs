@@ -415,3 +415,31 @@ fn a_compare_and_set_often_matches() {
     assert!(matches("--clients 8 --keys 3"));
     assert!(!matches("--set simulation.standard_clients=false"));
 }
+
+#[test]
+fn a_run_holds_a_failover_at_any_latency() {
+    let dir = TestDir::new();
+    for latency in ["100ms", "400ms"] {
+        let command = format!("sweep --strategy raft-leader-memory,raft --latency {latency} --seeds 8");
+        let rows = records(&dir, &command, "sweep");
+        assert!(rows[0]["violations"] != 0 && rows[1]["violations"] == 0, "{command}");
+    }
+}
+
+#[test]
+fn a_saved_workload_follows_later_choices() {
+    let dir = TestDir::new();
+    dir.anachron("new n.json --strategy raft").run().assert_code(0);
+    for scenario in ["n.json", "--strategy raft"] {
+        let throughput = |flags: &str| {
+            let command = format!("sweep {scenario} --faults none --seeds 2 --metric throughput {flags}");
+            metric(&records(&dir, &command, "sweep")[0], "throughput")
+        };
+        assert!((25.0..35.0).contains(&throughput("--jitter 5ms")));
+        assert!(throughput("--set clients.c.workload.think_time=1ms") > 200.0);
+        for flag in ["--operations 400", "--set clients.c.workload.operations=400"] {
+            let total = throughput(&format!("{flag} --duration 2s")) * 2.0;
+            assert!((1_100.0..1_300.0).contains(&total), "{scenario} {flag}: {total}");
+        }
+    }
+}
