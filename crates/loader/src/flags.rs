@@ -33,6 +33,9 @@ const DEFAULT_NODES: u16 = 3;
 const DEFAULT_CLIENTS: u32 = 3;
 const DEFAULT_FAULTS: [&str; 2] = ["partition", "crash"];
 
+/// The factor up to which a longer run has more operations. Beyond it, which takes a latency of a second, they arrive more slowly.
+const MAX_PACED_SCALE: u32 = 50;
+
 /// The length of a lease that a client holds, in microseconds.
 const LEASE: u64 = 500_000;
 
@@ -134,6 +137,9 @@ impl Flags {
             && choices.iter().any(|choice| choice.entry.declared().has_short_leases());
         let time_scale = timeouts::time_scale(self.longest_latency(), has_short_leases);
         let work_scale = if has_short_leases { time_scale } else { 1 };
+        if self.duration.is_none() && self.operations.is_none() && time_scale > MAX_PACED_SCALE.into() {
+            remaining.operations = Some(workload::operations(first.mode.cluster) * MAX_PACED_SCALE);
+        }
         let timing = self.timing(first.mode.cluster, time_scale, work_scale);
         let defaults = [self.cluster(&choices), timing].concat();
         let mut source = Source::from_json(minimal)?;
@@ -231,7 +237,7 @@ impl Flags {
         let duration = micros(self.duration.as_deref());
         let operations = self.operations.map(u64::from).or(duration.map(|duration| duration / pace));
         let operations =
-            operations.unwrap_or(workload::operations(cluster).saturating_mul(time_scale)).max(1);
+            operations.unwrap_or(u64::from(workload::operations(cluster)).saturating_mul(time_scale)).max(1);
         let duration = duration.unwrap_or(operations.saturating_mul(pace));
         let think_time = if self.holds_leases(cluster) {
             // A client holds its lock while it thinks, and only a fault should make it outlast its lease.

@@ -41,7 +41,7 @@ pub(super) fn pace(cluster: Cluster) -> u64 {
 }
 
 /// Returns the default number of operations per client.
-pub(super) fn operations(cluster: Cluster) -> u64 {
+pub(super) fn operations(cluster: Cluster) -> u32 {
     match cluster {
         Cluster::Alike => 40,
         Cluster::Locks => 20,

@@ -419,7 +419,7 @@ fn a_compare_and_set_often_matches() {
 #[test]
 fn a_run_holds_a_failover_at_any_latency() {
     let dir = TestDir::new();
-    for latency in ["100ms", "400ms"] {
+    for latency in ["100ms", "1h"] {
         let command = format!("sweep --strategy raft-leader-memory,raft --latency {latency} --seeds 8");
         let rows = records(&dir, &command, "sweep");
         assert!(rows[0]["violations"] != 0 && rows[1]["violations"] == 0, "{command}");
