@@ -369,6 +369,15 @@ def _(run, node, operation, index, source):
     assert any(message["arrival"] == run.now for message in run.link(source, node))
 
 
+@rule(r"<N> rejected <OP>, because (its message was from an older term|its log lacked an earlier entry)")
+def _(run, node, operation, reason):
+    value = run.operation(operation)["arg"]
+    stated = "outdated term" if "term" in reason else "log mismatch"
+    assert run.find("step-fact", node=node, at_ns=run.now, property=stated)
+    assert run.receives(node, value)
+    assert not all(run.has(node, value))
+
+
 @rule(r"<N> received <OP> but had not applied it by <T>")
 def _(run, node, operation, time):
     value = run.operation(operation)["arg"]

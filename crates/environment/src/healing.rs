@@ -15,7 +15,7 @@ impl Environment {
             scheduled.until.get_or_insert(at);
         }
 
-        let all_links = Links { from: Vec::new(), to: Vec::new() };
+        let all_links = Links::default();
         let actions = [
             (StepAction::Fault, ScriptStep::LENGTH),
             (StepAction::Deliver(all_links), ScriptStep::LENGTH),

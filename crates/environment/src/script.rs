@@ -28,14 +28,29 @@ use anachron_vocabulary::{ClientId, Endpoint, NodeId, VirtualDuration, VirtualTi
 
 pub use expectation::{Claim, Expectation, StepOutcome, StoredVersion, VersionClock};
 
+/// Parts of the names of timers that detect a failed leader. A replica that is driven by ticks may call its only timer `()`.
+const FAILURE_TIMERS: [&str; 6] = ["elect", "suspect", "suspicion", "viewchange", "tick", "()"];
+
+/// The number of times that `timeout` fires a timer to which the node does not react.
+pub const MAX_TICKS: usize = 100;
+
+/// Returns whether `timeout` fires the timer that has this `Debug` output.
+pub fn is_failure_timer(name: &str) -> bool {
+    let name = name.to_lowercase();
+    FAILURE_TIMERS.iter().any(|part| name.contains(part))
+}
+
 /// The steps of a run, and the state from which it starts.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
+#[allow(clippy::struct_excessive_bools)] // the flags are independent
 pub struct Script {
     /// The steps, in order.
     pub steps: Vec<ScriptStep>,
     /// The logs with which the nodes first boot, if the script gives any.
     pub start: Option<GivenLogs>,
-    /// What the script states about its run, in the order of its lines.
+    /// Whether the nodes hold no election before the first step.
+    pub skips_election: bool,
+    /// What the script states about its run, in the order of the steps. The claims about the whole run come last.
     pub expectations: Vec<Expectation>,
     /// The names of the nodes.
     pub nodes: Vec<String>,
@@ -43,8 +58,14 @@ pub struct Script {
     pub clients: Vec<String>,
     /// The indices of the lines that end all network faults.
     pub heal_lines: Vec<usize>,
+    /// The indices of the lines that freeze a clock, or let it run again.
+    pub freeze_lines: Vec<usize>,
     /// Whether the order of a list matters. It does not for siblings, or for the elements of a set.
     pub has_ordered_lists: bool,
+    /// Whether a line states the verdict or the anomaly.
+    pub states_verdict: bool,
+    /// Whether the run has one of the other strategies about which the script makes statements, and `expectations` include those.
+    pub is_alternative: bool,
 }
 
 impl Script {
@@ -53,6 +74,11 @@ impl Script {
         let start = self.expectations.partition_point(|expectation| expectation.step < steps);
         let end = self.expectations.partition_point(|expectation| expectation.step <= steps);
         &self.expectations[start..end]
+    }
+
+    /// Returns the number of the step that is in progress at a time, or 0 before the first.
+    pub fn step_at(&self, time: VirtualTime) -> usize {
+        self.steps.partition_point(|step| step.at <= time)
     }
 
     /// Returns the outcome with which the line of a step ends, if it has one. The first step has the number 1.
@@ -110,6 +136,12 @@ pub enum StepAction {
     Deliver(Links),
     /// Messages in flight are lost.
     Drop(Links),
+    /// Messages in flight between nodes are copied.
+    Duplicate(Links),
+    /// The node's pending syncs complete.
+    Sync(NodeId),
+    /// The node's next timer whose name contains this text fires.
+    Fire(NodeId, String),
     /// Time passes, and timers fire.
     Wait(VirtualDuration),
     /// Nothing happens, and the report shows the nodes' state.
@@ -127,13 +159,24 @@ pub struct Attempt {
     pub is_retried: bool,
 }
 
-/// A set of directed links. An empty list stands for every endpoint.
+/// The messages in flight on a set of directed links. An empty list stands for every endpoint.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct Links {
     /// The senders.
     pub from: Vec<Endpoint>,
     /// The receivers.
     pub to: Vec<Endpoint>,
+    /// The only message that is meant, unless all are.
+    pub message: Option<MessageChoice>,
+}
+
+/// One of the messages in flight.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct MessageChoice {
+    /// Its type, in any letter case. `None` stands for every type.
+    pub kind: Option<String>,
+    /// The number of older messages of that type on the same links.
+    pub older: usize,
 }
 
 impl Links {
@@ -145,6 +188,7 @@ impl Links {
 
 /// The limits on the messages of a step. By default, all of them arrive.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
+#[allow(clippy::struct_excessive_bools)] // each is a clause
 pub struct Reach {
     /// The only nodes that receive messages, apart from those at which the step starts.
     pub nodes: Option<Vec<NodeId>>,
@@ -154,4 +198,6 @@ pub struct Reach {
     pub once: bool,
     /// Whether responses to clients stay in flight.
     pub without_reply: bool,
+    /// Whether the syncs that nodes start stay pending.
+    pub without_sync: bool,
 }

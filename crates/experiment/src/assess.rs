@@ -19,6 +19,7 @@ mod observer;
 mod promised;
 mod recovery;
 mod simulation;
+mod statements;
 mod states;
 
 pub use crate::requirements::{Promised, Requirements};

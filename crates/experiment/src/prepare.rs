@@ -209,7 +209,10 @@ fn fit_settings(
     }
 
     settings.initial_as_null = strategy.initial_as_null().cloned();
-    settings.check_obligations = settings.script.is_none() && obligations::includes_obligations(scenario);
+    settings.check_obligations = match &settings.script {
+        Some(script) => obligations::script_expects_obligation(script),
+        None => obligations::includes_obligations(scenario),
+    };
     if settings.check_obligations {
         settings.duties = strategy.declared().duties;
     }

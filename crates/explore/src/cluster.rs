@@ -20,6 +20,7 @@ use std::rc::Rc;
 use anachron_node::machine::{Machine, Output};
 use anachron_node::{Answer, Effect, OperatorCommand, Random, Replica, Request, RequestId};
 use anachron_sim::PROMISE_KEEPING;
+use anachron_sim::script::{MAX_TICKS, is_failure_timer};
 use anachron_trace::FingerprintHasher;
 use anachron_vocabulary::{NodeId, VirtualTime};
 
@@ -157,6 +158,18 @@ impl Cluster {
                 machine.now = machine.now.max(self.times[usize::from(index)]);
                 return;
             }
+            Input::Postpone(index) => {
+                let elapsed = self.times[usize::from(index)].since(VirtualTime::ZERO);
+                machine.now = machine.now + elapsed;
+                for (_, deadline) in &mut machine.timers {
+                    *deadline = *deadline + elapsed;
+                }
+                return;
+            }
+            Input::Suspect => {
+                self.suspect(machine, on_event);
+                Vec::new()
+            }
         };
         apply_effects(machine, effects, on_event);
         // Syncs during the first boot complete immediately, because no fault can precede the initial state.
@@ -173,6 +186,35 @@ impl Cluster {
                 break;
             };
             apply_effects(machine, effects, on_event);
+        }
+    }
+
+    /// Returns the position among a node's timers of the one that detects a failed leader.
+    fn failure_timer(&self, machine: &Machine<AnyReplica>) -> Option<usize> {
+        machine.timers.iter().position(|&(timer, _)| is_failure_timer(&self.factory.timer_name(timer)))
+    }
+
+    /// Fires a node's failure timer as a script's `timeout` does.
+    fn suspect(&self, machine: &mut Machine<AnyReplica>, on_event: OnEvent<'_>) {
+        let role =
+            |machine: &Machine<AnyReplica>| machine.replica.as_ref().map(|replica| replica.view().role);
+        let before = role(machine);
+        if let Some(position) = self.failure_timer(machine) {
+            machine.timers[position].1 = machine.now;
+        }
+
+        let mut has_sent = false;
+        for _ in 0..MAX_TICKS {
+            let Some(position) = self.failure_timer(machine) else { break };
+            let effects = machine.fire(machine.timers[position].0);
+            let waiting = machine.waiting.len();
+            apply_effects(machine, effects, &mut |machine, outputs| {
+                has_sent |= outputs.iter().any(|output| !messages_in(output, machine).is_empty());
+                on_event(machine, outputs);
+            });
+            if has_sent || machine.waiting.len() > waiting || role(machine) != before {
+                break;
+            }
         }
     }
 
@@ -196,9 +238,11 @@ impl Cluster {
         let hash = Self::state_hash(&instance, origin);
         let (id, is_new) = self.state_ids.intern(hash);
         if is_new {
-            let (node, summary) =
-                (instance.machine.node, summarize(&instance.machine, self.factory.leading_roles()));
-            self.states.push(StateEntry { node, origin, summary, cached: None });
+            let machine = &instance.machine;
+            let mut summary = summarize(machine, self.factory.leading_roles());
+            summary.until_suspicion =
+                self.failure_timer(machine).map(|position| machine.timers[position].1.since(machine.now));
+            self.states.push(StateEntry { node: machine.node, origin, summary, cached: None });
         }
         self.states[id as usize].cached = Some(instance);
         StateId(id)

@@ -2,6 +2,8 @@
 
 use std::collections::VecDeque;
 
+use anachron_vocabulary::NodeId;
+
 use crate::nodes::{Input, MessageId};
 use crate::path::take_step;
 use crate::report::Violation;
@@ -20,10 +22,19 @@ pub(crate) struct Elected {
     pub(crate) violation: Option<Violation>,
 }
 
-/// Delivers every message in the order sent, and fires the earliest timer whenever the cluster is idle without a leader.
+/// Which timers fire when the cluster is idle.
+#[derive(Clone, Copy)]
+pub(crate) enum Election {
+    /// The earliest one, until a single node leads.
+    ByTimers,
+    /// Only the failure timer of this node, once. No node need lead afterwards.
+    Scripted(Option<NodeId>),
+}
+
+/// Delivers every message in the order sent, and fires timers whenever the cluster is idle.
 ///
-/// Returns `None` if no single leader emerges.
-pub(crate) fn elect(space: &mut StateSpace<'_>) -> Option<Elected> {
+/// Returns `None` if the election does not end.
+pub(crate) fn elect(space: &mut StateSpace<'_>, mut election: Election) -> Option<Elected> {
     let (mut header, sent, mut violation) = space.boot();
     let mut in_flight: VecDeque<MessageId> = sent.into_iter().map(MessageId).collect();
     let mut actions = Vec::new();
@@ -38,6 +49,11 @@ pub(crate) fn elect(space: &mut StateSpace<'_>) -> Option<Elected> {
             (node, Input::Sync)
         } else if let Some(message) = in_flight.pop_front() {
             (space.steps.endpoints(message.0).1, Input::Message(message))
+        } else if let Election::Scripted(candidate) = &mut election {
+            let Some(node) = candidate.take() else {
+                return Some(Elected { header, actions, violation: None });
+            };
+            (node.index(), Input::Suspect)
         } else if summaries.iter().filter(|summary| summary.leads.is_some()).count() == 1 {
             return Some(Elected { header, actions, violation: None });
         } else {

@@ -44,6 +44,6 @@ pub use cluster::{Cluster, Setup};
 pub use erased::DebugFn;
 pub use nodes::{Counts, Input, MessageId, NodeSummary, Nodes, StateId, Step};
 pub use observations::Observations;
-pub use plan::{Bounds, Call, Clocks, Plan, ResponseChecker};
+pub use plan::{Bounds, Call, Clocks, Incident, MAX_INCIDENTS, Plan, ResponseChecker};
 pub use report::{Outcome, PathStep, Progress, Reached, Report, Violation};
 pub use search::Search;

@@ -8,7 +8,7 @@
 //! transition is therefore computed once by the replica and then cached.
 
 use anachron_node::Answer;
-use anachron_vocabulary::{NodeId, VirtualTime};
+use anachron_vocabulary::{NodeId, VirtualDuration, VirtualTime};
 
 use crate::observations::Observations;
 use crate::report::Violation;
@@ -40,6 +40,10 @@ pub enum Input {
     Command(u16),
     /// The clock advances to the time with this ID. Nothing else happens.
     Wait(u16),
+    /// The clock advances by the time with this ID, and every timer becomes that much later.
+    Postpone(u16),
+    /// The node's failure timer fires at once, until the node sends a message or changes its role.
+    Suspect,
 }
 
 impl Input {
@@ -55,6 +59,8 @@ impl Input {
             Self::Request(index) => (6, u32::from(index)),
             Self::Command(index) => (7, u32::from(index)),
             Self::Wait(index) => (8, u32::from(index)),
+            Self::Postpone(index) => (9, u32::from(index)),
+            Self::Suspect => (10, 0),
         };
         assert!(index < 1 << 28, "too many distinct messages to encode");
         tag << 28 | index
@@ -83,6 +89,8 @@ pub struct NodeSummary {
     pub syncs: usize,
     /// The deadline of the earliest timer, on the node's local clock.
     pub due: Option<VirtualTime>,
+    /// The time until the timer that detects a failed leader is due, if one is set.
+    pub until_suspicion: Option<VirtualDuration>,
     /// The node's local time.
     pub now: VirtualTime,
     /// The term in which the node is the leader, or `None` if it is not a leader.
@@ -131,7 +139,7 @@ pub trait Nodes {
     /// Returns the response with the given ID.
     fn answer(&self, id: u16) -> &Answer;
 
-    /// Returns the ID of `time`, for use in [`Input::Wait`].
+    /// Returns the ID of `time`, for use in [`Input::Wait`] and [`Input::Postpone`].
     fn moment(&mut self, time: VirtualTime) -> u16;
 
     /// Returns the number of states, messages and steps so far.

@@ -44,6 +44,9 @@ pub(crate) fn take_step(
     node: usize,
     input: Input,
 ) -> (PathStep, Option<Violation>) {
+    if input == Input::Suspect {
+        space.outlast_suspicions(header);
+    }
     let steps = &mut space.steps;
     let states = &mut header[..usize::from(space.plan.nodes)];
     if input == Input::Timer && space.plan.clocks == Clocks::Shared {

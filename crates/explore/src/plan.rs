@@ -13,6 +13,8 @@ pub struct Plan {
     pub calls: Vec<Call>,
     /// The target of each operator command, in order.
     pub commands: Vec<NodeId>,
+    /// What may happen once, at any time and in any order. There are at most [`MAX_INCIDENTS`], and none beside `commands`.
+    pub incidents: Vec<(NodeId, Incident)>,
     /// The limits on timeouts and crashes.
     pub bounds: Bounds,
     /// The clock model.
@@ -21,6 +23,20 @@ pub struct Plan {
     pub links_keep_order: bool,
     /// Whether the search also stops at a violation of a protocol invariant.
     pub invariants: bool,
+}
+
+/// The maximum length of [`Plan::incidents`].
+pub const MAX_INCIDENTS: usize = 16;
+
+/// Something that a step of a script does to a node. It does not count towards the [`Bounds`].
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Incident {
+    /// The operator command with this index arrives.
+    Command(u16),
+    /// The node's failure timer fires, after so long that no node trusts the old leader.
+    Timeout,
+    /// The node crashes. It may restart at any time.
+    Crash,
 }
 
 /// One call by a client.

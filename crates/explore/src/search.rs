@@ -1,9 +1,10 @@
 //! Breadth-first search over all interleavings, so the first violation found has a shortest path.
 
 use anachron_node::Claim;
+use anachron_vocabulary::NodeId;
 
 use crate::dead_messages::DeadMessages;
-use crate::election::elect;
+use crate::election::{Election, elect};
 use crate::nodes::{MessageId, Nodes};
 use crate::observations::Observation;
 use crate::path::{reconstruct_path, replay};
@@ -130,8 +131,20 @@ impl<'a> Search<'a> {
     /// Starts from a cluster that has elected a leader without faults, and returns whether there is one. The timers of that
     /// election do not count towards the bound. A counterexample begins with its steps.
     pub fn start_elected(&mut self) -> bool {
-        self.space.elected = elect(&mut self.space);
+        self.space.elected = elect(&mut self.space, Election::ByTimers);
         self.space.elected.is_some()
+    }
+
+    /// Starts as a script does: from an idle cluster, in which the `candidate` has timed out if there is one. Returns whether the
+    /// cluster becomes idle.
+    pub fn start_scripted(&mut self, candidate: Option<NodeId>) -> bool {
+        self.space.elected = elect(&mut self.space, Election::Scripted(candidate));
+        self.space.elected.is_some()
+    }
+
+    /// Returns the number of steps with which a counterexample begins, and which lead to the state from which the search starts.
+    pub fn start_length(&self) -> usize {
+        self.space.elected.as_ref().map_or(0, |elected| elected.actions.len())
     }
 
     /// Returns the name of each timer that fires in the counterexample, in order, if the nodes know it.

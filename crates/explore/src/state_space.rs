@@ -15,13 +15,13 @@
 mod successor;
 
 use anachron_node::Answer;
-use anachron_vocabulary::NodeId;
+use anachron_vocabulary::{NodeId, VirtualTime};
 
 use crate::cached_checker::CachedChecker;
 use crate::dead_messages::DeadMessages;
 use crate::election::Elected;
 use crate::nodes::{Input, MessageId, Nodes};
-use crate::plan::{Clocks, Plan, ResponseChecker};
+use crate::plan::{Clocks, Incident, Plan, ResponseChecker};
 use crate::report::Violation;
 use crate::sleep::SleepSet;
 use crate::steps::StepCache;
@@ -97,7 +97,8 @@ impl Event {
 /// The step ID for a message that is lost because its receiver is down.
 const LOST: usize = usize::MAX;
 
-// Increments for the event counters word, which packs the numbers of timeouts, crashes and commands.
+// Increments for the event counters word, which packs the numbers of timeouts, crashes and commands. In a plan with incidents,
+// the bits of the commands say which of those have happened.
 const TIMEOUT: u32 = 1;
 const CRASH: u32 = 1 << 8;
 const COMMAND: u32 = 1 << 16;
@@ -269,6 +270,7 @@ impl<'a> StateSpace<'a> {
             let command_index = u16::try_from(command).expect("fewer than 2^16 commands");
             self.add_local_step(state, node, Input::Command(command_index), COMMAND);
         }
+        self.expand_incidents(state);
         self.expand_calls(state);
         self.successors.len() - pending + sleeping
     }
@@ -356,6 +358,52 @@ impl<'a> StateSpace<'a> {
         }
     }
 
+    /// Adds a successor for each incident that has yet to happen.
+    fn expand_incidents(&mut self, state: &[u32]) {
+        for (index, &(node, incident)) in self.plan.incidents.iter().enumerate() {
+            let (node, bit) = (node.index(), COMMAND << index);
+            if state[self.counters_index()] & bit != 0 || !self.steps.flags(state[node]).is_up {
+                continue;
+            }
+            match incident {
+                Incident::Command(command) => self.add_local_step(state, node, Input::Command(command), bit),
+                Incident::Crash => self.add_local_step(state, node, Input::Crash, bit),
+                Incident::Timeout if self.steps.summary(state[node]).until_suspicion.is_none() => {}
+                Incident::Timeout => {
+                    let mut advanced = state.to_vec();
+                    for (before, step) in self.outlast_suspicions(&mut advanced) {
+                        self.record_step(before, step);
+                    }
+                    self.update_current_hash(&advanced);
+                    let event =
+                        Event::new(node, Input::Suspect, self.steps.step_id(advanced[node], Input::Suspect));
+                    self.add_successor(
+                        &advanced,
+                        &Event { counter_increment: bit, advances_time: true, ..event },
+                    );
+                    self.update_current_hash(state);
+                }
+            }
+        }
+    }
+
+    /// Advances all clocks in a header by the longest time until a failure timer is due, so that no node trusts the leader that it
+    /// last heard from. The timers become late. Returns each node's earlier state, with the ID of its step.
+    pub(crate) fn outlast_suspicions(&mut self, header: &mut [u32]) -> Vec<(u32, usize)> {
+        let states = &mut header[..self.node_count()];
+        let waits = states.iter().filter_map(|&state| self.steps.summary(state).until_suspicion);
+        let elapsed = waits.max().unwrap_or_default();
+        let input = Input::Postpone(self.steps.nodes.moment(VirtualTime::ZERO + elapsed));
+
+        let mut taken = Vec::new();
+        for state in states {
+            let step = self.steps.step_id(*state, input);
+            taken.push((*state, step));
+            *state = self.steps.get(step).next;
+        }
+        taken
+    }
+
     /// Adds successors for the next call of each idle client.
     fn expand_calls(&mut self, state: &[u32]) {
         for client in 0..self.calls_by_client.len() {
@@ -419,7 +467,8 @@ impl<'a> StateSpace<'a> {
                 (self.steps.endpoints(message).1, Input::Message(MessageId(message)))
             }
             6 => (node, Input::Request(index)),
-            _ => (node, Input::Command(index)),
+            7 => (node, Input::Command(index)),
+            _ => (node, Input::Suspect),
         }
     }
 }

@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use anachron_scenario::{Scenario, migrate};
+use anachron_scenario::{SAVED_SCRIPT, Scenario, migrate};
 use serde_json::Value as Json;
 
 use super::marks;
@@ -54,6 +54,8 @@ pub enum Kind {
     Certificate,
     /// A scenario that a search has saved.
     Scenario,
+    /// The same as a script of steps.
+    Script,
     /// A cluster file that shrinking has saved.
     ClusterFile,
     /// The log of a node program or a cluster, or a cluster's system calls.
@@ -83,6 +85,7 @@ impl Kind {
             Self::Trace => "a trace",
             Self::Certificate => "a certificate",
             Self::Scenario => "a saved scenario",
+            Self::Script => "a saved script",
             Self::ClusterFile => "a shrunk cluster file",
             Self::Log => "a log",
             Self::Capture => "a packet capture",
@@ -104,6 +107,7 @@ impl Kind {
             Self::ClusterHistory => &["jsonl", "json", "txt", "edn", "csv"],
             Self::History | Self::Trace | Self::Summaries => &["jsonl", "json", "txt"],
             Self::Scenario => &["json", "jsonc", "txt"],
+            Self::Script => &["steps"],
             Self::ClusterFile => &["toml", "txt"],
             Self::Log => &["log", "txt"],
             Self::Capture => &["pcap"],
@@ -141,6 +145,7 @@ impl Kind {
             Self::Trace => has_json_kind(first_line, "event"),
             Self::Certificate => has_json_kind(first_line, "certificate"),
             Self::Scenario => is_saved_scenario(path),
+            Self::Script => text.lines().next_back() == Some(SAVED_SCRIPT),
             Self::ClusterFile => first_line == marks::SHRUNK_CLUSTER,
             Self::Log => is_log_line(first_line),
             Self::Capture => start.starts_with(&CAPTURE_HEADER.map(u32::to_le_bytes).concat()),

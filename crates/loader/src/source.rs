@@ -12,7 +12,8 @@ use anachron_experiment::memory::memory_allowance;
 use anachron_experiment::{ENGINE, Experiment, ExperimentError, campaign, matrix};
 use anachron_report::Style;
 use anachron_scenario::{
-    CaptionSegment, Change, Document, Scenario, ScenarioError, ScenarioErrors, Strategy, Variant, format_file,
+    Alternative, CaptionSegment, Change, Document, Scenario, ScenarioError, ScenarioErrors, Strategy,
+    Variant, format_file,
 };
 use anachron_strategies::{Declared, StrategyEntry, built_in_strategies, option_warning};
 use anachron_trace::Fingerprint;
@@ -71,6 +72,9 @@ pub struct Source {
     pub(super) named: Named,
     /// The strategy of the first variant before any change, with which other runs of a script are compared.
     pub first_strategy: Strategy,
+    /// The other strategies about which a script makes statements. They can be selected like variants, and `catalogue` verifies
+    /// them. There are none once a change has replaced the script's own strategy.
+    pub alternatives: Vec<Alternative>,
     /// The files of delays that overrides have named.
     pub delay_files: Arc<DelayFiles>,
     /// The scenarios of a sweep's other rows, if some flags have several values.
@@ -143,6 +147,21 @@ impl Source {
             }
         }
         self.scenario.variants = variants;
+
+        self.alternatives.clear();
+        if self.scenario.variants[0].strategy == self.first_strategy {
+            self.alternatives =
+                Experiment::alternatives(self.strategies, &self.scenario, &self.first_strategy);
+        }
+    }
+
+    /// Makes each of the [`alternatives`](Self::alternatives) a variant of the scenario.
+    pub fn add_alternatives(&mut self) {
+        for Alternative { variant, .. } in &self.alternatives {
+            if self.scenario.variant(&variant.name).is_none() {
+                self.scenario.variants.push(variant.clone());
+            }
+        }
     }
 
     /// Parses a scenario that is not in a file. It is named after its ID.
@@ -188,6 +207,11 @@ impl Source {
             name: scenario.id.clone(),
             original: original_if_modified(&scenario.id, &document, None),
             first_strategy: scenario.variants[0].strategy.clone(),
+            alternatives: Experiment::alternatives(
+                built_in_strategies(),
+                &scenario,
+                &scenario.variants[0].strategy,
+            ),
             script: (scenario.has_steps() && scenario.variants.len() == 1).then(|| Arc::clone(&document)),
             scenario,
             document,
@@ -287,6 +311,9 @@ impl Source {
         }
         // Bugs injected by earlier calls are not in the document, so they are all injected here.
         new.injected_bugs.extend_from_slice(bugs);
+        if !new.injected_bugs.is_empty() {
+            new.alternatives.clear();
+        }
         for bug in &new.injected_bugs {
             for variant in new.scenario.variants.iter_mut().filter(|v| !v.strategy.weakenings.contains(bug)) {
                 variant.strategy.weakenings.push(bug.clone());
@@ -479,10 +506,11 @@ impl Source {
     pub fn variant(&self, name: Option<&str>) -> Result<&Variant, Error> {
         let Scenario { id, variants, .. } = &self.scenario;
         let Some(name) = name else { return Ok(&variants[0]) };
-        self.scenario.variant(name).ok_or_else(|| Error::UnknownVariant {
+        let all = || variants.iter().chain(self.alternatives.iter().map(|other| &other.variant));
+        all().find(|variant| variant.name == name).ok_or_else(|| Error::UnknownVariant {
             scenario: id.clone(),
             name: name.to_owned(),
-            available: variants.iter().map(|variant| variant.name.clone()).collect(),
+            available: all().map(|variant| variant.name.clone()).collect(),
         })
     }
 
@@ -508,9 +536,14 @@ impl Source {
         let experiment = self.prepare(&self.scenario, variant);
         let mut experiment = experiment.map_err(|error| self.invalid_variant(variant, &error))?;
         self.validate_checks()?;
-        if variant.strategy != self.first_strategy {
-            experiment.waive_stated_outcomes();
+        for Alternative { variant, .. } in &self.alternatives {
+            self.prepare(&self.scenario, variant).map_err(|error| self.invalid_variant(variant, &error))?;
         }
+        experiment.select_statements(
+            self.strategies,
+            &self.scenario,
+            [&variant.strategy, &self.first_strategy],
+        );
         if self.document.omits_duration() {
             experiment.ignore_duration();
         }
@@ -568,7 +601,11 @@ impl Source {
             Declared::locate_string_list(&self.scenario, written).filter(|_| error.fields().is_empty());
 
         // No line of a script is to blame for a strategy that replaces its own.
-        if at_step.is_none() && written != self.text() && variant.strategy != self.first_strategy {
+        if at_step.is_none()
+            && written != self.text()
+            && variant.strategy != self.first_strategy
+            && self.alternative(variant).is_none()
+        {
             return Error::Flag(error.problem());
         }
         let located = at_step.unwrap_or_else(|| self.locate(variant, &error.fields(), error.problem()));
@@ -680,10 +717,23 @@ impl Source {
         fields: &[&str],
         message: impl Into<Diagnostic>,
     ) -> ScenarioError {
+        if let Some(alternative) = self.alternative(variant) {
+            return self.locate_line(alternative.line, message);
+        }
         match &self.script {
             Some(script) => ScenarioError::in_variant(script.text(), 0, fields, message),
             None => ScenarioError::in_variant(self.text(), self.variant_index(variant), fields, message),
         }
+    }
+
+    /// Creates an error located at one of the lines of a script, by its index.
+    pub fn locate_line(&self, line: usize, message: impl Into<Diagnostic>) -> ScenarioError {
+        ScenarioError::in_steps(self.script.as_ref().unwrap_or(&self.document).text(), line, message)
+    }
+
+    /// Returns what a script states about a variant, if that is one of its [`alternatives`](Self::alternatives).
+    pub fn alternative(&self, variant: &Variant) -> Option<&Alternative> {
+        self.alternatives.iter().find(|other| other.variant.name == variant.name)
     }
 
     /// Returns the position of a variant in the scenario.

@@ -59,7 +59,7 @@ mod steps;
 mod suggest;
 mod variant;
 
-pub use anachron_environment::script::{Script, StepOutcome};
+pub use anachron_environment::script::{Claim, Script, StepOutcome};
 pub use anachron_environment::{
     AfterTimeout, ClientPlan, ClockSettings, DiskSettings, FaultPlan, LATEST_ENGINE, Link, NodeChoice,
     OperationKind, OperatorAction, Retry, ScheduledFault, ScriptedOperation, SimulationSettings,
@@ -84,6 +84,7 @@ pub use scenario::{InPractice, Presets, Recovery, Scenario};
 pub use serialize::WriteError;
 pub use serialize::layout::format_file;
 pub use simulation::{Measurement, SimulationOverrides};
+pub use steps::{Alternative, SAVED_SCRIPT, script_value, script_word};
 pub use suggest::{closest, did_you_mean, nearest};
 pub use variant::{
     Available, Bounds, Completes, Expectation, ExpectedLevel, ExpectedVerdict, Occurs, Quantity, SeedRange,

@@ -207,6 +207,13 @@ impl ExpectedLevel {
         "safe",
     ];
 
+    /// Finds a level by its name, in any letter case and with spaces or hyphens for its underscores.
+    pub(crate) fn find(text: &str) -> Option<Self> {
+        let spelled = text.to_ascii_lowercase().replace([' ', '-'], "_");
+        let spelled = if spelled == "causal" { "weak_causal" } else { &spelled };
+        Self::NAMES.into_iter().find(|&name| name == spelled).map(Self)
+    }
+
     /// Returns the level's name.
     pub fn name(self) -> &'static str {
         self.0
@@ -216,10 +223,7 @@ impl ExpectedLevel {
 impl<'de> Deserialize<'de> for ExpectedLevel {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
         let text = String::deserialize(deserializer)?;
-        let spelled = text.to_ascii_lowercase().replace([' ', '-'], "_");
-        let spelled = if spelled == "causal" { "weak_causal" } else { &spelled };
-        let known = Self::NAMES.iter().find(|&&name| name == spelled);
-        known.map(|name| Self(name)).ok_or_else(|| D::Error::unknown_variant(&text, &Self::NAMES))
+        Self::find(&text).ok_or_else(|| D::Error::unknown_variant(&text, &Self::NAMES))
     }
 }
 

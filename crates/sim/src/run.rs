@@ -34,6 +34,8 @@ pub struct Run {
     /// The fault schedule with random times and leader targets resolved. `None` if it is the same as the
     /// environment's.
     pub settled_faults: Option<Vec<ScheduledFault>>,
+    /// The outcome of each step of a script when that step ended. `None` if it has acted, and is of a kind that has no other outcome.
+    pub step_outcomes: Vec<Option<anachron_environment::script::StepOutcome>>,
 }
 
 /// The reason a run ended. The history is valid in every case: pending operations have an unknown outcome.

@@ -4,7 +4,7 @@
 //! correct node.
 
 use anachron_monitor::invariant_title;
-use anachron_scenario::{Against, Check, Expectation, Scenario};
+use anachron_scenario::{Against, Check, Claim, Expectation, Scenario, Script};
 use anachron_sim::{Fault, OBLIGATIONS};
 
 /// Returns whether a scenario's runs check the obligations that replicas declare.
@@ -17,6 +17,18 @@ pub fn includes_obligations(scenario: &Scenario) -> bool {
     let is_expected =
         |invariant| scenario.variants.iter().any(|variant| lists_invariant(&variant.expect, invariant));
     is_required || OBLIGATIONS.iter().copied().any(is_expected)
+}
+
+/// Returns whether a script states that an obligation is violated. Only then do its runs check them.
+pub fn script_expects_obligation(script: &Script) -> bool {
+    let is_obligation = |name: &str| OBLIGATIONS.iter().any(|rule| is_same_invariant(name, rule));
+    let mut claims = script.expectations.iter().map(|expectation| &expectation.claim);
+    claims.any(|claim| matches!(claim, Claim::Violated(name) if is_obligation(name)))
+}
+
+/// Returns whether two names or titles, in any letter case, are those of one invariant.
+pub fn is_same_invariant(first: &str, second: &str) -> bool {
+    invariant_title(first).eq_ignore_ascii_case(invariant_title(second))
 }
 
 /// Returns whether `expect` lists an invariant, by its name or by the title under which the output shows it.

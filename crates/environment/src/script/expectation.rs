@@ -15,12 +15,19 @@ pub struct Expectation {
     pub text: String,
     /// What must hold.
     pub claim: Claim,
+    /// Whether the line names another strategy than the script's own.
+    pub is_alternative: bool,
 }
 
 impl Expectation {
     /// Returns whether this is part of a step's line, as opposed to an `expect` line.
     pub fn is_outcome(&self) -> bool {
         matches!(self.claim, Claim::Outcome(_))
+    }
+
+    /// Returns whether this is about the whole run, wherever its line is.
+    pub fn is_about_run(&self) -> bool {
+        matches!(self.claim, Claim::Violated(_) | Claim::Guarantee(_))
     }
 }
 
@@ -48,6 +55,10 @@ pub enum Claim {
     },
     /// The entries of a node's log have these terms.
     Log(NodeId, Vec<u64>),
+    /// The run violates the invariant with this name, in any letter case.
+    Violated(String),
+    /// The history has the consistency level with this name.
+    Guarantee(&'static str),
 }
 
 /// How a step ends.

@@ -197,13 +197,14 @@ impl Experiment {
         let states = counts_states.then(|| self.states_observer(&environment));
         let mut observer = ActivityObserver { inner, activity: Activity::default(), states };
         let run = self.strategy.simulate(&environment, &mut observer, interrupted);
-        let ActivityObserver { inner: observer, activity, states } = observer;
+        let ActivityObserver { inner: observer, mut activity, states } = observer;
         let mut states = states.map(|mut states| states.finish(&run)).unwrap_or_default();
         let violations = self.review.violations(observer.watch, self.keeps_commits);
         let trace_bytes = observer.chronicle.as_ref().map_or(0, BoundedRecorder::bytes);
         let limits = Limits { memory: limits.memory.saturating_sub(trace_bytes), ..limits };
         let result = self.check_run(seed, run, violations, limits, interrupted);
         let trace = observer.chronicle.map(BoundedRecorder::into_trace).unwrap_or_default();
+        activity.steps.extend(self.false_claims(&result, limits, interrupted));
         let mut account = self.checklist.account(&run_facts(&result), activity, &random);
         let coverage = if counts_states { &mut states } else { &mut account };
         self.review.add_notes(self, &environment, &result, coverage);

@@ -48,6 +48,28 @@ impl Experiment {
         result.failures.iter().cloned().chain(consistency).chain(empty)
     }
 
+    /// Checks a history against one level weaker than linearizability.
+    pub(super) fn check_level(
+        &self,
+        level: Level,
+        result: &RunResult,
+        limits: Limits,
+        interrupted: &AtomicBool,
+    ) -> State {
+        let deadline = limits.time.and_then(|time| Instant::now().checked_add(time));
+        let mut stop = || {
+            deadline.is_some_and(|deadline| Instant::now() >= deadline) || interrupted.load(Ordering::Relaxed)
+        };
+        let mut budget = Budget::with_stop(&mut stop).memory(limits.memory);
+        let result = Guarantee::from(level).check(
+            &result.run.history,
+            &self.options,
+            Some(&result.verdict),
+            &mut budget,
+        );
+        result.expect("a scenario's operations match its model").state
+    }
+
     pub(crate) fn classify(&self, result: &RunResult) -> Option<AnomalyKind> {
         first_violation(&result.run.history, &self.options, &result.verdict)
             .and_then(|(subject, found)| classify(subject, found))
@@ -75,23 +97,6 @@ struct Simulation<'a> {
 }
 
 impl Simulation<'_> {
-    /// Checks a history against one level weaker than linearizability.
-    fn check_level(&self, level: Level, result: &RunResult) -> State {
-        let Self { experiment, limits, interrupted, .. } = *self;
-        let deadline = limits.time.and_then(|time| Instant::now().checked_add(time));
-        let mut stop = || {
-            deadline.is_some_and(|deadline| Instant::now() >= deadline) || interrupted.load(Ordering::Relaxed)
-        };
-        let mut budget = Budget::with_stop(&mut stop).memory(limits.memory);
-        let result = Guarantee::from(level).check(
-            &result.run.history,
-            &experiment.options,
-            Some(&result.verdict),
-            &mut budget,
-        );
-        result.expect("a scenario's operations match its model").state
-    }
-
     /// Applies the checks that only a campaign's scenarios have. A retry passes the environment that it has `changed`.
     fn check(&self, mut run: AssessedRun, changed: Option<Environment>) -> AssessedRun {
         let Some(requirements) = &self.requirements else { return run };
@@ -104,7 +109,7 @@ impl Simulation<'_> {
             _ => true,
         });
         run.level = match mode.checker_level(self.experiment.world.keys.len()) {
-            Some(level) => Some(self.check_level(level, result)),
+            Some(level) => Some(self.experiment.check_level(level, result, self.limits, self.interrupted)),
             None if mode.promise.keeps_siblings() => {
                 let has_lost_write = failures.iter().any(|failure| failure.kind == Kind::LostWrite);
                 Some(if has_lost_write { State::Violated } else { State::Holds })

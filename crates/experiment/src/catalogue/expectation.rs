@@ -36,7 +36,11 @@ impl Scope {
     const ALL: Self = Self { verdict: true, recovery: true, invariants: true };
 
     fn of(case: &Case<'_>) -> Self {
-        let Some(requirements) = &case.experiment.requirements else { return Self::ALL };
+        let Some(requirements) = &case.experiment.requirements else {
+            let has_any_verdict = case.variant.expect.verdict == ExpectedVerdict::Linearizable
+                && case.experiment.states_only_guarantee();
+            return Self { verdict: !has_any_verdict, ..Self::ALL };
+        };
         let is_placeholder = is_placeholder(&case.variant.expect, &case.experiment, requirements);
         Self {
             verdict: !is_placeholder || requirements.rejects_weak_histories,
@@ -77,9 +81,10 @@ pub(super) fn check_result(case: &Case<'_>, mut result: RunResult) -> (RunResult
     (result, unmet)
 }
 
-/// Returns whether the variant's `known_failures` name a rule.
+/// Returns whether the variant's `known_failures`, or the statements of its script, name a rule.
 pub(super) fn is_known(experiment: &Experiment, rule: &str) -> bool {
     experiment.known_failures.iter().any(|name| invariant_title(name) == invariant_title(rule))
+        || experiment.states_violation_of(rule)
 }
 
 /// Returns whether a violated invariant is a run failure like any other, as in a campaign's case with an injected bug whose

@@ -6,13 +6,15 @@
 //! ```
 //!
 //! The scenario supplies the nodes, their clock offsets, the strategy and each client's sequence of operations. Its timing and
-//! faults are ignored: [`Settings`] bounds the faults instead.
+//! faults are ignored: [`Settings`] bounds the faults instead. A script also supplies its promotions, timeouts and restarts.
 
 mod checker;
 mod invariants;
 mod schedule;
 mod scope;
+mod script;
 mod simplify;
+mod trace;
 
 use std::fmt::Write as _;
 
@@ -23,13 +25,17 @@ use anachron_scenario::{NodeChoice, Scenario, Variant};
 use anachron_sim::Workload;
 use anachron_sorted::SortedSet;
 use anachron_strategies::mode::{Consistency, Level, Mode, options};
-use anachron_strategies::obligations::includes_obligations;
+use anachron_strategies::obligations::{includes_obligations, script_expects_obligation};
 use anachron_strategies::{StrategyEntry, mode};
+use anachron_trace::Event;
 use anachron_vocabulary::{ClientId, NodeId, Operation, OperatorCommand, Reply, Value};
 use checker::IncrementalChecker;
 use invariants::InvariantScope;
 use schedule::{Path, schedule_path};
+use script::ScriptModel;
+pub use script::ScriptScope;
 use simplify::simplify_scenario;
+use trace::PathTracer;
 
 use crate::check::Limits;
 use crate::run::check_options;
@@ -88,6 +94,14 @@ pub enum ExploreError {
     /// The named strategy cannot be stepped one node at a time.
     #[error("strategy `{0}` does not support model checking")]
     NoNodes(String),
+    /// A script has something that the search cannot follow.
+    #[error("model checking does not support {what}")]
+    Step {
+        /// The index of the line, if it is one step.
+        line: Option<usize>,
+        /// A noun phrase for it.
+        what: String,
+    },
     /// The search was to start from an elected cluster, but there is none.
     #[error(
         "the nodes do not elect a single leader without a violation, so the search cannot start after an election"
@@ -129,6 +143,8 @@ pub struct Exploration {
     pub story: Option<Scenario>,
     /// How the scenario in [`story`](Self::story) fails, if there is one.
     pub failure: Option<Failure>,
+    /// The events of the counterexample, from which a script can be written. Those of a script's first election are left out.
+    pub events: Vec<Event>,
 }
 
 /// What a search did and did not cover.
@@ -141,6 +157,10 @@ pub struct Scope {
     pub ignored: Vec<&'static str>,
     /// The nodes' clock offsets in each search, in nanoseconds. A counterexample has the last ones.
     pub clock_offsets: Vec<Vec<i64>>,
+    /// What the steps have allowed, if the scenario is a script.
+    pub script: Option<ScriptScope>,
+    /// The indices of the calls in `incomplete`.
+    incomplete_calls: Vec<usize>,
     invariants: InvariantScope,
 }
 
@@ -152,8 +172,12 @@ impl Scope {
 }
 
 /// One operation of a client.
+#[derive(Clone)]
 struct ClientCall {
+    /// The client in the search.
     client: usize,
+    /// The client in the scenario, which differs if that abandons the operation.
+    owner: usize,
     request: Request,
     nodes: Vec<NodeId>,
 }
@@ -163,6 +187,11 @@ impl ClientCall {
     fn describe(&self) -> String {
         let operation = &self.request.operation;
         format!("{}{}", operation.name(), operation.format_arguments(Value::to_string))
+    }
+
+    /// Describes the operation with its client, such as `A's write 1`.
+    fn label(&self, scenario: &Scenario) -> String {
+        format!("{}'s {}", scenario.clients[self.owner].name, self.describe())
     }
 }
 
@@ -204,7 +233,23 @@ pub fn explore_with_scope(
     (settings, start): (Settings, Start),
     should_continue: &mut dyn FnMut(Progress) -> bool,
 ) -> Result<(Exploration, Scope), ExploreError> {
-    Explorer { strategies, scenario, variant, settings, start }.explore(should_continue)
+    let explorer = Explorer { strategies, scenario, variant, settings, start, script: None };
+    let Some(script) = scenario.script() else { return explorer.explore(should_continue) };
+
+    let experiment =
+        Experiment::with_strategies(strategies, scenario, variant).map_err(ExploreError::Experiment)?;
+    let model = ScriptModel::new(&experiment, scenario, variant, &script)?;
+    let settings = Settings {
+        timeouts: settings.timeouts.or(Some(model.scope.waits)),
+        links_keep_order: settings.links_keep_order || scenario.cluster.network.between_nodes.fifo,
+        ..settings
+    };
+    let (exploration, scope) =
+        Explorer { settings, script: Some(&model), ..explorer }.explore(should_continue)?;
+    match model.rerouting(scenario, &scope.incomplete_calls) {
+        Some(wider) => Explorer { settings, script: Some(&wider), ..explorer }.explore(should_continue),
+        None => Ok((exploration, scope)),
+    }
 }
 
 /// What to search, and within which bounds.
@@ -215,24 +260,46 @@ struct Explorer<'a> {
     variant: &'a Variant,
     settings: Settings,
     start: Start,
+    /// The model of the scenario, if that is a script. It takes the place of `start`.
+    script: Option<&'a ScriptModel>,
 }
 
 impl Explorer<'_> {
+    fn calls(self) -> Result<Vec<ClientCall>, ExploreError> {
+        self.script
+            .map_or_else(|| client_calls(self.scenario, self.variant), |script| Ok(script.calls.clone()))
+    }
+
+    /// Moves a search to the state from which it starts.
+    fn start(self, search: &mut Search<'_>) -> Result<(), ExploreError> {
+        let has_started = match (self.script, self.start) {
+            (Some(script), _) => search.start_scripted(script.first_candidate),
+            (None, Start::Elected) => search.start_elected(),
+            (None, Start::Boot) => true,
+        };
+        if has_started { Ok(()) } else { Err(ExploreError::NoLeader) }
+    }
+
     /// Runs a search for each set of clock offsets, and any further search that their results call for.
     fn explore(
         self,
         should_continue: &mut dyn FnMut(Progress) -> bool,
     ) -> Result<(Exploration, Scope), ExploreError> {
-        let Self { scenario, variant, settings, .. } = self;
+        let Self { scenario, settings, script, .. } = self;
+        let delays_syncs = settings.crashes > 0 || script.is_some_and(|script| script.delays_syncs);
         let mut scope = Scope {
             incomplete: Vec::new(),
-            ignored: scope::ignored(scenario),
+            ignored: if script.is_some() { Vec::new() } else { scope::ignored(scenario) },
             clock_offsets: Vec::new(),
-            invariants: InvariantScope { delays_syncs: settings.crashes > 0, ..InvariantScope::default() },
+            script: script.map(|script| script.scope.clone()),
+            incomplete_calls: Vec::new(),
+            invariants: InvariantScope { delays_syncs, ..InvariantScope::default() },
         };
         let mut completed = SortedSet::new();
         let mut total: Option<Exploration> = None;
-        for offsets in scope::clock_offsets(scenario) {
+        for offsets in
+            script.map_or_else(|| scope::clock_offsets(scenario), |script| vec![script.clock_offsets.clone()])
+        {
             let mut next = self.search(&offsets, (&mut completed, &mut scope.invariants), should_continue)?;
             scope.clock_offsets.push(offsets);
             if let Some(Exploration { report, .. }) = &total {
@@ -245,10 +312,10 @@ impl Explorer<'_> {
             }
             total = Some(next);
         }
-        for (call, index) in client_calls(scenario, variant)?.iter().zip(0..) {
+        for (call, index) in self.calls()?.iter().zip(0..) {
             if !completed.contains(&index) {
-                let client = &scenario.clients[call.client].name;
-                scope.incomplete.push(format!("{client}'s {}", call.describe()));
+                scope.incomplete.push(call.label(scenario));
+                scope.incomplete_calls.push(index.into());
             }
         }
         if scope.incomplete.is_empty() || settings.timeouts.is_some() {
@@ -293,7 +360,7 @@ impl Explorer<'_> {
         (completed, invariants): (&mut SortedSet<u16>, &mut InvariantScope),
         should_continue: &mut dyn FnMut(Progress) -> bool,
     ) -> Result<Exploration, ExploreError> {
-        let Self { strategies, scenario, variant, settings, start } = self;
+        let Self { strategies, scenario, variant, settings, script, .. } = self;
         let timeouts = settings.timeouts.unwrap_or(0);
         let clocks = settings.clocks.unwrap_or_else(|| clocks_for(strategies, &variant.strategy));
         let entry = strategies.iter().find(|entry| entry.name == variant.strategy.name);
@@ -302,7 +369,7 @@ impl Explorer<'_> {
         let variant = &scope::without_work_time(declared, scenario, variant, timeouts);
         let Experiment { strategy, keeps_commits, .. } =
             Experiment::with_strategies(strategies, scenario, variant).map_err(ExploreError::Experiment)?;
-        let calls = client_calls(scenario, variant)?;
+        let calls = self.calls()?;
         let operator = scenario.operator_for(variant).iter();
         let commands: Vec<(NodeId, OperatorCommand)> =
             operator.map(|action| (action.node, action.command.clone())).collect();
@@ -315,7 +382,12 @@ impl Explorer<'_> {
         let plan = Plan {
             nodes: setup.nodes,
             calls: calls.iter().map(|call| Call { client: call.client, nodes: call.nodes.clone() }).collect(),
-            commands: commands.iter().map(|(node, _)| *node).collect(),
+            commands: if script.is_some() {
+                Vec::new()
+            } else {
+                commands.iter().map(|(node, _)| *node).collect()
+            },
+            incidents: script.map(|script| script.incidents.clone()).unwrap_or_default(),
             bounds: Bounds { timeouts, crashes: settings.crashes },
             clocks,
             links_keep_order: settings.links_keep_order,
@@ -333,17 +405,19 @@ impl Explorer<'_> {
             search.take_all_steps();
         }
         invariants.duties = strategy.declared().duties;
-        invariants.has_obligations = includes_obligations(scenario);
+        invariants.has_obligations = includes_obligations(scenario)
+            || scenario.script().as_ref().is_some_and(script_expects_obligation);
         if invariants.has_obligations {
             search.require_obligations();
         }
         if keeps_commits {
             search.require_monotonic_commits();
         }
-        if start == Start::Elected && !search.start_elected() {
-            return Err(ExploreError::NoLeader);
+        self.start(&mut search)?;
+        let mut report = search.run(should_continue);
+        if let (Outcome::Wrong(path, _), Some(_)) = (&mut report.outcome, script) {
+            path.drain(..search.start_length());
         }
-        let report = search.run(should_continue);
         let timers = search.fired_timers().to_vec();
         let initial_sends = search.initial_messages();
         search.claims().for_each(|claim| invariants.add_claim(claim));
@@ -351,21 +425,19 @@ impl Explorer<'_> {
         drop(search);
         let operations = calls.len();
         completed.extend(checker.completed.iter().copied());
-        let mut exploration = Exploration {
-            operations,
-            timeouts,
-            clocks,
-            report,
-            steps: Vec::new(),
-            story: None,
-            failure: None,
-        };
+        let (steps, events) = (Vec::new(), Vec::new());
+        let mut exploration =
+            Exploration { operations, timeouts, clocks, report, steps, story: None, failure: None, events };
         let Outcome::Wrong(path_steps, violation) = &exploration.report.outcome else {
             return Ok(exploration);
         };
+        exploration.events = PathTracer::new(&*nodes, &calls, &commands, &timers).trace(path_steps);
         let mut describer =
             StepDescriber { scenario, calls: &calls, nodes: &*nodes, timers: timers.into_iter() };
         let steps: Vec<String> = path_steps.iter().map(|step| describer.describe_step(step)).collect();
+        if script.is_some() {
+            return Ok(Exploration { steps, ..exploration });
+        }
         let path = Path {
             strategies,
             scenario,
@@ -433,7 +505,7 @@ fn client_calls(scenario: &Scenario, variant: &Variant) -> Result<Vec<ClientCall
                     NodeChoice::RoundRobin(nodes) | NodeChoice::Sticky(nodes) | NodeChoice::Leader(nodes),
                 ) => nodes.clone(),
             };
-            calls.push(ClientCall { client, request, nodes });
+            calls.push(ClientCall { client, owner: client, request, nodes });
         }
     }
     Ok(calls)
@@ -466,10 +538,11 @@ impl StepDescriber<'_> {
             }
             Input::Request(call) => format!("{} at {node}", self.describe_call(call)),
             Input::Command(_) => format!("the operator sends a command to {node}"),
-            Input::Wait(_) => "time passes".to_owned(),
+            Input::Suspect => format!("{node} times out"),
+            Input::Wait(_) | Input::Postpone(_) => "time passes".to_owned(),
         };
         for (call, result) in &step.answers {
-            let client = &self.scenario.clients[self.calls[usize::from(*call)].client].name;
+            let client = &self.scenario.clients[self.calls[usize::from(*call)].owner].name;
             let response = match result {
                 Answer::Ok(Reply::Done) => "ok".to_owned(),
                 Answer::Ok(Reply::Value(value)) => format!("the result {value}"),
@@ -485,6 +558,6 @@ impl StepDescriber<'_> {
     /// Describes one call, such as `A calls write 1`.
     fn describe_call(&self, call_index: u16) -> String {
         let call = &self.calls[usize::from(call_index)];
-        format!("{} calls {}", self.scenario.clients[call.client].name, call.describe())
+        format!("{} calls {}", self.scenario.clients[call.owner].name, call.describe())
     }
 }

@@ -17,6 +17,7 @@ mod describe;
 mod edit;
 mod explicit;
 mod failure;
+mod losses;
 mod passes;
 mod schedule;
 mod search;

@@ -10,8 +10,8 @@ use anachron_strategies::Mode;
 
 use super::search::Search;
 use super::{
-    REDUCED_SUFFIX, Scope, ShrinkError, Shrinker, Shrunk, Size, describe, explicit, passes, require_failure,
-    shortcuts,
+    REDUCED_SUFFIX, Scope, ShrinkError, Shrinker, Shrunk, Size, describe, explicit, losses, passes,
+    require_failure, shortcuts,
 };
 use crate::assess::{
     AssessedRun, Assessment, Assessor, DRILL, Kind, Observed, Requirements, Severity, failed_drill,
@@ -347,6 +347,18 @@ impl Shrinker<'_> {
         let (mut latest_seed, mut source_seed) = (variant.seed, variant.seed);
         if evidence.is_none() && search.keeps_cause {
             return source_seed;
+        }
+        if !self.is_slow
+            && !Size::of(&smallest).is_small()
+            && let Ok(prepared) = (self.prepare)(&smallest, &smallest.variants[0])
+            && let Some(explicit) = losses::with_explicit_losses(&smallest, &prepared)
+        {
+            allow_attempt(search);
+            search.best = explicit;
+            passes::run(search, Scope::Everything);
+            if search.evidence.is_some() && Size::of(&search.best) < Size::of(&smallest) {
+                (smallest, evidence) = (search.best.clone(), search.evidence.take());
+            }
         }
         while !self.is_slow && !Size::of(&smallest).is_small() {
             allow_attempt(search);

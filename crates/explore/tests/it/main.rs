@@ -72,6 +72,7 @@ impl Model {
             nodes: 2,
             calls,
             commands: Vec::new(),
+            incidents: Vec::new(),
             bounds: self.bounds,
             clocks: self.clocks,
             links_keep_order: self.fifo_links,

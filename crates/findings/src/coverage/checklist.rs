@@ -8,7 +8,7 @@ use anachron_checker::VerdictKind;
 use anachron_environment::{Fault, OperationKind, RandomEntry, RandomSchedule, Workload};
 use anachron_history::{History, Record};
 use anachron_scenario::{
-    Check, Checks, Completes, Endpoint, OperatorAction, Scenario, ScheduledFault, Variant,
+    Check, Checks, Claim, Completes, Endpoint, OperatorAction, Scenario, ScheduledFault, Script, Variant,
 };
 use anachron_sorted::SortedMap;
 use anachron_trace::{Activity, Idle, Limitation};
@@ -125,6 +125,16 @@ pub struct RunFacts<'a> {
     pub is_convergence_unknown: bool,
 }
 
+impl RunFacts<'_> {
+    /// Returns whether the result depends on which operations have succeeded. A violation needs no further operations, and an empty
+    /// history is a result of its own.
+    pub(super) fn needs_operations(&self) -> bool {
+        self.verdict == VerdictKind::Linearizable
+            && !self.has_violated_invariant
+            && !self.history.is_vacuous()
+    }
+}
+
 /// Returns why a subject of a drawn scenario may be idle, unless the user has chosen it.
 fn excuse_of_drawn(checks: &Checks, kind: Kind) -> Option<String> {
     let is_named = checks.require.contains(&Check::FaultsAct)
@@ -231,9 +241,7 @@ impl Checklist {
         let has_activity = !run.has_panicked && activity.faults.len() >= origins.len();
         let (scheduled, planned) =
             activity.faults.split_at(activity.faults.len().saturating_sub(origins.len()));
-        // A violation needs no further operations, and an empty history is a result of its own.
-        let needs_operations =
-            run.verdict == VerdictKind::Linearizable && !run.has_violated_invariant && !history.is_vacuous();
+        let needs_operations = run.needs_operations();
         let examine = |evidence: &Evidence| match *evidence {
             Evidence::Fault(index) => {
                 scheduled.get(index).map(|&idle| Counts::of_instances([idle].into_iter()))
@@ -291,7 +299,7 @@ impl Checklist {
             coverage.message_types.extend(activity.message_types);
         }
         if let Some(steps) = &self.steps {
-            coverage.steps = steps.account(activity.steps);
+            coverage.steps = steps.account(activity.steps, run);
             activity.late_faults = 0;
         }
         Coverage { counts, late_faults: activity.late_faults, ..coverage }
@@ -316,6 +324,21 @@ impl Checklist {
         if let Some(steps) = &mut self.steps {
             steps.has_own_strategy = false;
         }
+    }
+
+    /// Compares the steps with the statements of this script, which include those about the strategy that runs.
+    pub fn adopt_statements(&mut self, script: Script) {
+        if let Some(steps) = &mut self.steps {
+            steps.script = script;
+        }
+    }
+
+    /// Returns the claims of a script that must hold.
+    pub fn binding_claims(&self) -> impl Iterator<Item = &Claim> {
+        self.steps.iter().flat_map(|steps| {
+            let binding = steps.script.expectations.iter().filter(|stated| steps.is_binding(stated));
+            binding.map(|stated| &stated.claim)
+        })
     }
 
     /// Gives a saved account the current labels and `allow_idle` of its scenario.

@@ -2,11 +2,14 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use anachron_scenario::{Scenario, Script, StepOutcome};
+use anachron_environment::script::{Expectation, StepAction};
+use anachron_history::Record;
+use anachron_scenario::{Claim, Scenario, Script, StepOutcome};
 use anachron_trace::{StepFinding, StepProblem};
+use anachron_vocabulary::{Operation, Outcome, Reply, VirtualTime};
 use serde::{Deserialize, Serialize};
 
-use super::checklist::{Kind, Subject};
+use super::checklist::{Kind, RunFacts, Subject};
 use super::{Coverage, CoverageWarning};
 use crate::judge::Problem;
 
@@ -28,7 +31,7 @@ impl StepWarning {
     /// Returns the warning with its name and its hint.
     pub fn describe(&self) -> CoverageWarning {
         let name = warning_name(self.step);
-        let hint = format!("{}, or accept `{name}` in `allow_idle`", self.hint);
+        let hint = format!("{}, or accept it with `--set allow_idle.{name}=REASON`", self.hint);
         let problem = self.difference.is_some().then_some(Problem::FalseStatement);
         CoverageWarning { problem, ..CoverageWarning::new(&name, self.text.clone(), hint) }
     }
@@ -58,7 +61,7 @@ impl StepCoverage {
 
 /// What a script asks of its runs.
 pub(super) struct StepChecklist {
-    script: Script,
+    pub(super) script: Script,
     allowed: BTreeMap<String, String>,
     /// Whether the run has the strategy whose outcomes the script states.
     pub(super) has_own_strategy: bool,
@@ -90,7 +93,12 @@ impl StepChecklist {
         })
     }
 
-    pub(super) fn account(&self, findings: Vec<StepFinding>) -> StepCoverage {
+    /// Returns whether a statement must hold in the runs of this checklist.
+    pub(super) fn is_binding(&self, expectation: &Expectation) -> bool {
+        self.has_own_strategy || expectation.is_alternative
+    }
+
+    pub(super) fn account(&self, findings: Vec<StepFinding>, run: &RunFacts<'_>) -> StepCoverage {
         let unaccepted =
             findings.iter().filter(|finding| !self.allowed.contains_key(&warning_name(finding.step)));
         let mut coverage = StepCoverage::default();
@@ -102,13 +110,70 @@ impl StepChecklist {
                 coverage.warnings.insert(warning);
             }
         }
+
+        if let Some(warning) = self.unobserved(run)
+            && !self.allowed.contains_key(&warning_name(warning.step))
+            && coverage.warnings.iter().all(|other| other.step != warning.step)
+        {
+            coverage.warnings.insert(warning);
+        }
         StepCoverage { findings: findings.into_iter().collect(), ..coverage }
+    }
+
+    /// Returns a warning if a run has passed although no client has seen the data, unless the script says so or tests something else.
+    fn unobserved(&self, run: &RunFacts<'_>) -> Option<StepWarning> {
+        let records = &run.history.records;
+        let is_observation = |record: &Record| {
+            matches!(record.outcome, Outcome::Ok(Reply::Value(_) | Reply::Answer(_)))
+                || record.operation == Operation::Acquire
+        };
+        if !run.needs_operations() || records.iter().any(is_observation) {
+            return None;
+        }
+
+        let Some(read) = records.iter().rfind(|record| record.operation.is_read()) else {
+            let shows_state = self.script.steps.iter().any(|step| step.action == StepAction::Show);
+            let text = "the script reads nothing and states nothing, so its verdict cannot show a lost write";
+            return (self.states_no_outcome() && !shows_state).then(|| {
+                let hint = "add a read, or a line such as `expect X=1 at all`";
+                self.remark(self.script.steps.len(), text.to_owned(), hint.to_owned())
+            });
+        };
+
+        let number = self.script.step_at(VirtualTime(read.call.0.unsigned_abs()));
+        let step = &self.script.steps[number - 1];
+        let is_about_read = |stated: &&Expectation| match stated.claim {
+            Claim::Outcome(_) => stated.step == number,
+            Claim::Operation(client, _) => client == read.client && stated.step >= number,
+            _ => false,
+        };
+        let is_failure = |stated: &Expectation| {
+            let (Claim::Outcome(outcome) | Claim::Operation(_, outcome)) = &stated.claim else {
+                return false;
+            };
+            matches!(outcome, StepOutcome::Refused | StepOutcome::Open)
+        };
+        let mut statements = self.script.expectations.iter().filter(is_about_read);
+        if statements.any(|stated| self.is_binding(stated) || is_failure(stated)) {
+            return None;
+        }
+        let outcome = if read.outcome == Outcome::Failed { StepOutcome::Refused } else { StepOutcome::Open };
+        let text = format!("no read has succeeded: step {number} (`{}`) {outcome}", step.text);
+        let hint = "the verdict is only about the updates; let a node that can answer serve a read";
+        Some(self.remark(number, text, hint.to_owned()))
+    }
+
+    fn remark(&self, step: usize, text: String, hint: String) -> StepWarning {
+        StepWarning { line: self.script.steps[step - 1].line, step, difference: None, text, hint }
+    }
+
+    fn states_no_outcome(&self) -> bool {
+        self.script.expectations.iter().all(Expectation::is_about_run)
     }
 
     /// A script that states no outcome at all must state only that a step has no effect.
     fn needs_no_statement(&self, finding: &StepFinding) -> bool {
-        self.script.expectations.is_empty()
-            && matches!(finding.problem, StepProblem::Unstated { is_idle: false, .. })
+        self.states_no_outcome() && matches!(finding.problem, StepProblem::Unstated { is_idle: false, .. })
     }
 
     fn warning(&self, &StepFinding { step, line, ref problem }: &StepFinding) -> Option<StepWarning> {
@@ -117,17 +182,19 @@ impl StepChecklist {
             None => "the start".to_owned(),
         };
         match problem {
-            StepProblem::Differs { found } if self.has_own_strategy => {
-                let stated = self.script.expectations_after(step).iter().find(|other| other.line == line)?;
-                let preposition = if stated.is_outcome() { "for" } else { "after" };
+            StepProblem::Differs { found } => {
+                let mut statements = self.script.expectations_after(step).iter();
+                let stated = statements.find(|other| other.line == line && self.is_binding(other))?;
+                let place = if stated.is_about_run() {
+                    String::new()
+                } else {
+                    format!("{} {subject}, ", if stated.is_outcome() { "for" } else { "after" })
+                };
                 Some(StepWarning {
                     line,
                     step,
                     difference: Some((stated.text.clone(), found.clone())),
-                    text: format!(
-                        "{preposition} {subject}, the script states `{}`, but {found}",
-                        stated.text
-                    ),
+                    text: format!("{place}the script states `{}`, but {found}", stated.text),
                     hint: "correct the statement, or the steps that lead to it".to_owned(),
                 })
             }
@@ -143,6 +210,8 @@ impl StepChecklist {
                 let remedy = hint.as_ref().map(|hint| format!("{hint}; ")).unwrap_or_default();
                 let advice = if self.has_own_strategy {
                     format!("end the step with `: {statement}`")
+                } else if self.script.is_alternative {
+                    "state that in an `expect` line that names this strategy".to_owned()
                 } else {
                     "state the outcome that the step has under the script's own strategy".to_owned()
                 };
@@ -155,7 +224,7 @@ impl StepChecklist {
                 })
             }
             // A run that is cut short has a failure of its own.
-            StepProblem::Differs { .. } | StepProblem::Stopped => None,
+            StepProblem::Stopped => None,
         }
     }
 }

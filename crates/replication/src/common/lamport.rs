@@ -34,6 +34,16 @@ impl fmt::Debug for LamportTimestamp {
     }
 }
 
+/// What a Lamport clock does when its node receives a higher counter. Both rules order a receipt before the node's next write.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Default)]
+pub enum ReceiveRule {
+    /// It takes that counter, so only writes count as events.
+    #[default]
+    Maximum,
+    /// It takes that counter plus one, so the receipt counts as an event too.
+    MaximumPlusOne,
+}
+
 /// One node's logical clock.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub struct LamportClock {
@@ -53,9 +63,16 @@ impl LamportClock {
     }
 
     /// Advances the clock so that later events are ordered after `timestamp` (rule IR2). The paper also
-    /// timestamps the receive event itself, which is not needed here.
+    /// timestamps the receive event itself, which [`receive`](Self::receive) can do.
     pub fn observe(&mut self, timestamp: LamportTimestamp) {
         self.counter = self.counter.max(timestamp.counter);
+    }
+
+    /// Advances the clock past a timestamp from another node, by one of the two rules.
+    pub fn receive(&mut self, timestamp: LamportTimestamp, rule: ReceiveRule) {
+        if timestamp.counter > self.counter {
+            self.counter = timestamp.counter + u64::from(rule == ReceiveRule::MaximumPlusOne);
+        }
     }
 }
 

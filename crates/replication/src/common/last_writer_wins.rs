@@ -10,8 +10,8 @@ use anachron_node::{AuditedVersion, Claim, Datum, Property, State};
 use anachron_vocabulary::{Key, NodeId, Value};
 
 use super::{
-    Content, Encoder, LamportTimestamp, Timestamp, TimestampClock, VersionOrder, VersionVector, Versioning,
-    VersioningParams, Versions, Write, digest,
+    Content, Encoder, LamportTimestamp, ReceiveRule, Timestamp, TimestampClock, VersionOrder, VersionVector,
+    Versioning, VersioningParams, Versions, Write, digest,
 };
 
 /// A value or tombstone with the timestamp of its write.
@@ -102,6 +102,7 @@ impl<S: Timestamp> Versions for Timestamped<S> {
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub struct LastWriterWins<C> {
     clock: C,
+    rule: ReceiveRule,
 }
 
 impl<C: TimestampClock> Versioning for LastWriterWins<C> {
@@ -110,8 +111,8 @@ impl<C: TimestampClock> Versioning for LastWriterWins<C> {
     const NAMES_ACTORS: bool = false;
     const READS_WALL_CLOCK: bool = C::READS_WALL_CLOCK;
 
-    fn new(_: VersioningParams) -> Self {
-        Self { clock: C::default() }
+    fn new(params: VersioningParams) -> Self {
+        Self { clock: C::default(), rule: params.receive_rule }
     }
 
     fn write(&mut self, content: Content, write: Write<'_, Self::Versions>) -> Self::Versions {
@@ -119,7 +120,7 @@ impl<C: TimestampClock> Versioning for LastWriterWins<C> {
     }
 
     fn observe(&mut self, versions: &Self::Versions) {
-        self.clock.observe(versions.stamp);
+        self.clock.receive(versions.stamp, self.rule);
     }
 
     fn recall(&mut self, versions: &Self::Versions, me: NodeId) {

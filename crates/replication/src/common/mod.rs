@@ -40,7 +40,7 @@ pub use extended::{Extended, ExtendedTimer, Extensible};
 pub use failure_detector::FailureDetector;
 pub use hybrid_clock::{HybridClock, HybridTimestamp};
 pub(crate) use injected_bugs::injected_bugs;
-pub use lamport::{LamportClock, LamportTimestamp};
+pub use lamport::{LamportClock, LamportTimestamp, ReceiveRule};
 pub use last_writer_wins::{LastWriterWins, Timestamped};
 pub(crate) use nested::delegate;
 pub use nested::nested;

@@ -10,7 +10,7 @@ use std::hash::Hash;
 use anachron_node::{Clock, Datum};
 use anachron_vocabulary::NodeId;
 
-use super::{Encoder, LamportClock, LamportTimestamp};
+use super::{Encoder, LamportClock, LamportTimestamp, ReceiveRule};
 
 /// A totally ordered timestamp of a write.
 pub trait Timestamp: Copy + Ord + Hash + Debug + Default {
@@ -43,6 +43,11 @@ pub trait TimestampClock: Debug + Default {
 
     /// Observes a received timestamp, so that later local writes can be ordered after it.
     fn observe(&mut self, timestamp: Self::Stamp);
+
+    /// Like [`observe`](Self::observe), under a rule that only a Lamport clock has.
+    fn receive(&mut self, timestamp: Self::Stamp, _: ReceiveRule) {
+        self.observe(timestamp);
+    }
 
     /// Returns the clock's state for display, or `None` if it has none beyond the node's wall clock.
     fn shows(&self) -> Option<Datum>;
@@ -78,6 +83,10 @@ impl TimestampClock for LamportClock {
 
     fn observe(&mut self, timestamp: LamportTimestamp) {
         Self::observe(self, timestamp);
+    }
+
+    fn receive(&mut self, timestamp: LamportTimestamp, rule: ReceiveRule) {
+        Self::receive(self, timestamp, rule);
     }
 
     fn shows(&self) -> Option<Datum> {

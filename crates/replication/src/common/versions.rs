@@ -95,6 +95,8 @@ pub struct VersioningParams {
     pub disk: Option<Nonce>,
     /// Whether vector entries belong to nodes or to clients.
     pub actors: Actors,
+    /// How a Lamport clock treats a higher counter.
+    pub receive_rule: super::ReceiveRule,
 }
 
 /// The kind of actor that version vector entries belong to.

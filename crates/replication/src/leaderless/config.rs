@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use anachron_vocabulary::{Diagnostic, Key, Value, VirtualDuration};
 
 use super::{ExtraBugs, InjectedBug, InjectedBugs};
-use crate::common::{Actors, ReadPolicy, StorePolicy, VersionOrder};
+use crate::common::{Actors, ReadPolicy, ReceiveRule, StorePolicy, VersionOrder};
 
 /// The settings of a cluster.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -43,6 +43,8 @@ pub struct Config {
     pub request_timeout: Option<VirtualDuration>,
     /// How a read resolves siblings.
     pub reading: ReadPolicy,
+    /// How a Lamport clock treats a higher counter.
+    pub receive_rule: ReceiveRule,
     /// Which versions a write supersedes, if the versioning scheme tracks causality.
     pub replaces: Replaces,
     /// Whether version vectors have an entry per node or per client.
@@ -134,6 +136,7 @@ impl Default for Config {
             resend_interval: VirtualDuration::millis(100),
             request_timeout: None,
             reading: ReadPolicy::All,
+            receive_rule: ReceiveRule::Maximum,
             replaces: Replaces::WhatTheCoordinatorHolds,
             actors: Actors::Nodes,
             initial_value: Value::Null,

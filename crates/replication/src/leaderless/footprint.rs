@@ -10,8 +10,8 @@ use anachron_node::RequestId;
 use anachron_vocabulary::{ClientId, NodeId, Value};
 
 use crate::common::{
-    Actors, Content, DottedVersions, HybridClock, LamportClock, LastWriterWins, VectorVersions, Versioning,
-    VersioningParams, Versions, WallClock, Write,
+    Actors, Content, DottedVersions, HybridClock, LamportClock, LastWriterWins, ReceiveRule, VectorVersions,
+    Versioning, VersioningParams, Versions, WallClock, Write,
 };
 
 /// The number of nodes and clients that write a single key.
@@ -75,7 +75,12 @@ pub fn measure(size: ClusterSize) -> Footprint {
 
 /// Returns the metadata size after a series of sequential writes, each observed by every node.
 fn metadata_bytes<V: Versioning>(size: ClusterSize, actors: Actors) -> usize {
-    let params = |node| VersioningParams { node: NodeId(node), disk: None, actors };
+    let params = |node| VersioningParams {
+        node: NodeId(node),
+        disk: None,
+        actors,
+        receive_rule: ReceiveRule::Maximum,
+    };
     let mut nodes: Vec<V> = (0..size.nodes).map(|node| V::new(params(node))).collect();
     let mut versions = V::Versions::absent(&Value::Null);
     let writes = 3 * u32::from(size.nodes).max(size.writers);

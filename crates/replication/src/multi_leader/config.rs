@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use anachron_vocabulary::{Key, Value, VirtualDuration};
 
 use super::{Delivery, InjectedBug, InjectedBugs, Topology};
-use crate::common::{ReadPolicy, StorePolicy, VersionOrder};
+use crate::common::{ReadPolicy, ReceiveRule, StorePolicy, VersionOrder};
 
 /// The settings of a cluster. Every node is a leader.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -18,6 +18,8 @@ pub struct Config {
     pub conflicts: Conflicts,
     /// How a read resolves siblings.
     pub reading: ReadPolicy,
+    /// How a Lamport clock treats a higher counter.
+    pub receive_rule: ReceiveRule,
     /// How long a leader waits for a neighbour's acknowledgement before it resends the missing updates.
     pub resend_interval: VirtualDuration,
     /// The value of a register before its first write.
@@ -48,6 +50,7 @@ impl Default for Config {
             delivery: Delivery::Arrival,
             conflicts: Conflicts::Resolved,
             reading: ReadPolicy::All,
+            receive_rule: ReceiveRule::Maximum,
             resend_interval: VirtualDuration::millis(100),
             initial_value: Value::Null,
             own_initial: BTreeMap::new(),

@@ -111,7 +111,7 @@ impl MultiPaxos {
     ) {
         let promised = self.acceptor.promised();
         if ballot < promised {
-            cx.reasons(|_| [StepFact::OutdatedTerm]);
+            cx.fact(|| StepFact::OutdatedTerm);
             return cx.send(candidate, Message::Preempted { ballot: promised });
         }
         if ballot > promised {
@@ -149,7 +149,7 @@ impl MultiPaxos {
     ) {
         let promised = self.acceptor.promised();
         if ballot < promised {
-            cx.reasons(|_| [StepFact::OutdatedTerm]);
+            cx.fact(|| StepFact::OutdatedTerm);
             return cx.send(leader, Message::Preempted { ballot: promised });
         }
         self.follow_leader(leader, ballot, cx);

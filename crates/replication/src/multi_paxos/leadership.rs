@@ -77,7 +77,7 @@ impl MultiPaxos {
     ) {
         let promised = self.acceptor.promised();
         if ballot < promised {
-            cx.reasons(|_| [StepFact::OutdatedTerm]);
+            cx.fact(|| StepFact::OutdatedTerm);
             // This node will reject the sender's proposals, so tell the sender immediately that it has been
             // preempted.
             return cx.send(leader, Message::Preempted { ballot: promised });

@@ -138,7 +138,7 @@ impl Raft {
         cx: &mut Context<'_, Self>,
     ) {
         let outcome = if append.term < self.term {
-            cx.reasons(|_| [StepFact::OutdatedTerm]);
+            cx.fact(|| StepFact::OutdatedTerm);
             AppendOutcome::StaleTerm
         } else if self.is_leader() {
             self.report_second_leader(from, cx);
@@ -205,7 +205,7 @@ impl Raft {
             let (term, first) = local_term.map_or((Term(0), self.log.last_index().next()), |term| {
                 (term, self.log.first_of_term_at(previous_index))
             });
-            cx.reasons(|_| [StepFact::LogMismatch]);
+            cx.fact(|| StepFact::LogMismatch);
             return AppendOutcome::Conflict { previous_index, term, first };
         }
         if !append.entries.is_empty() || self.has_bug(InjectedBug::TruncateOnAnyAppend) {

@@ -68,6 +68,15 @@ pub enum Failover {
     },
 }
 
+/// What a node does between its promotion by an operator and the time at which enough followers have its log.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
+pub enum AfterPromotion {
+    /// It holds back all responses, as `Replication` requires.
+    Wait,
+    /// It responds by itself, as if the operator had also turned off synchronous replication for that time.
+    ServeAlone,
+}
+
 /// Whether a newer epoch fences off an old leader (DDIA §8, Fencing tokens).
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 pub enum Fencing {
@@ -98,6 +107,8 @@ pub struct Config {
     pub reads: Reads,
     /// How a new leader is chosen.
     pub failover: Failover,
+    /// Whether a promoted node needs followers at once. Used only with manual failover.
+    pub after_promotion: AfterPromotion,
     /// Whether an old leader is fenced off.
     pub fencing: Fencing,
     /// How a node handles log entries that the new leader is missing.
@@ -130,6 +141,7 @@ impl Default for Config {
             durability: Durability::SyncThenAcknowledge,
             reads: Reads::Leader,
             failover: Failover::Manual,
+            after_promotion: AfterPromotion::Wait,
             fencing: Fencing::ByEpoch,
             rejoin: Rejoin::Truncate,
             initial_leader: NodeId(0),

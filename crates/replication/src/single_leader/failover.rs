@@ -9,8 +9,8 @@ use anachron_vocabulary::{NodeId, VirtualDuration, VirtualTime};
 
 use super::replication::Progress;
 use super::{
-    Command, Entry, EntryId, Epoch, Failover, Index, InjectedBug, LeaderState, Message, Record, Role,
-    SingleLeader, Timer,
+    AfterPromotion, Command, Entry, EntryId, Epoch, Failover, Index, InjectedBug, LeaderState, Message,
+    Record, Role, SingleLeader, Timer,
 };
 use crate::common::votes::VoteRefusal;
 
@@ -32,6 +32,13 @@ impl SingleLeader {
         }
         let number = self.latest_epoch + 1;
         self.become_leader(Epoch { number, leader: cx.me(), incarnation: 1 }, cx);
+
+        if let Role::Leader(leader) = &mut self.role
+            && self.config.after_promotion == AfterPromotion::ServeAlone
+        {
+            leader.async_fallback = true;
+            self.advance_commit(cx);
+        }
     }
 
     /// Starts a pre-vote, to check that this node could win before it increments the epoch number (Ongaro's
@@ -269,7 +276,7 @@ impl SingleLeader {
         let outdated =
             epoch < self.epoch || (self.config.fencing_enabled() && epoch.number < self.latest_epoch);
         if outdated {
-            cx.reasons(|_| [StepFact::OutdatedTerm]);
+            cx.fact(|| StepFact::OutdatedTerm);
             cx.note(|| format!("rejects a message from the stale epoch {epoch}"));
             let fenced = Message::Fenced { number: self.latest_epoch, follows: self.epoch };
             cx.send_after_sync(cx.appended(), from, fenced);

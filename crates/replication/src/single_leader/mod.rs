@@ -57,7 +57,7 @@ use anachron_vocabulary::{Key, NodeId, Value, VirtualDuration, VirtualTime};
 
 use crate::common::Settings;
 
-pub use config::{Config, Durability, Failover, Fencing, Reads, Rejoin, Replication};
+pub use config::{AfterPromotion, Config, Durability, Failover, Fencing, Reads, Rejoin, Replication};
 pub use epoch::Epoch;
 pub use injected_bugs::{InjectedBug, InjectedBugs};
 pub use log::{Command, Entry, EntryId, Index, Log};
@@ -102,7 +102,8 @@ struct LeaderState {
     pending_reads: Vec<Request>,
     /// Whether the `Resend` timer is set.
     resend_timer_set: bool,
-    /// Whether the leader has fallen back to asynchronous replication (only with an injected bug).
+    /// Whether the leader commits without its followers until they have caught up: after [`AfterPromotion::ServeAlone`], or with an
+    /// injected bug.
     async_fallback: bool,
 }
 
@@ -306,7 +307,10 @@ impl Replica for SingleLeader {
     }
 
     fn quorums(&self, config: &Config, nodes: usize) -> Quorums {
+        let may_serve_alone =
+            config.after_promotion == AfterPromotion::ServeAlone && config.failover == Failover::Manual;
         match config.durability {
+            Durability::SyncThenAcknowledge if may_serve_alone => Quorums::NONE.with_durable(1),
             Durability::SyncThenAcknowledge => {
                 Quorums::NONE.with_durable(1 + config.replication.followers(nodes))
             }

@@ -329,7 +329,7 @@ impl SingleLeader {
             return;
         }
         if !self.log.contains(previous) {
-            cx.reasons(|_| [StepFact::LogMismatch]);
+            cx.fact(|| StepFact::LogMismatch);
             let hint = self.log.conflict_hint(previous.index);
             return cx.send(from, Message::Lacking { epoch, perhaps: hint });
         }

@@ -73,7 +73,7 @@ impl Viewstamped {
         }
         self.record_primary_contact(cx);
         if op > self.log.len() + 1 {
-            cx.reasons(|_| [StepFact::LogMismatch]);
+            cx.fact(|| StepFact::LogMismatch);
             return self.request_state(from, self.log.len(), cx);
         }
         if op == self.log.len() + 1 {

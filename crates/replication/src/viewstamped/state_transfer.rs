@@ -24,7 +24,7 @@ impl Viewstamped {
         cx: &mut Context<'_, Self>,
     ) {
         if view < self.view {
-            cx.reasons(|_| [StepFact::OutdatedTerm]);
+            cx.fact(|| StepFact::OutdatedTerm);
         }
         self.notify_stale_sender(primary, view, cx);
         if view > self.view || view == self.view && !self.is_normal() {

@@ -47,6 +47,18 @@ impl Mechanism {
         self.has_effects_of(original) && is_part(&self.faults, &original.faults)
     }
 
+    /// Like [`is_part_of`](Self::is_part_of), for the run of a script. Its steps hold back messages and syncs without a fault, so
+    /// they take the place of the faults that only do that.
+    pub(super) fn is_scripted_part_of(&self, original: &Self) -> bool {
+        use CauseKind::{Delay, DiskFault, Duplication, Loss, Reordering};
+        let needs_no_fault =
+            |kind: &CauseKind| matches!(kind, Delay | DiskFault | Duplication | Loss | Reordering);
+        self.is_part_of(original)
+            || self.has_effects_of(original)
+                && self.faults.is_empty()
+                && original.faults.iter().any(needs_no_fault)
+    }
+
     pub(super) fn has_effects_of(&self, original: &Self) -> bool {
         is_part(&self.effects, &original.effects)
     }

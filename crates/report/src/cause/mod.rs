@@ -162,6 +162,12 @@ impl Cause {
         self.mechanism.is_part_of(&original.mechanism)
     }
 
+    /// Returns whether this cause of a script's violation shows the same thing as that of a timed run.
+    #[doc(hidden)] // internal, but `anachron` re-exports the type
+    pub fn retells_mechanism_of(&self, original: &Self) -> bool {
+        self.mechanism.is_scripted_part_of(&original.mechanism)
+    }
+
     /// Returns whether replays can still show that this untested cause keeps the original's mechanism.
     #[doc(hidden)] // internal, but `anachron` re-exports the type
     pub fn may_keep_mechanism_of(&self, original: &Self) -> bool {

@@ -1,6 +1,6 @@
 //! Describes what became of an update at the nodes whose copies a result was taken from.
 
-use anachron_node::{Datum, Property};
+use anachron_node::{Datum, Property, StepFact};
 use anachron_vocabulary::{NodeId, OperationId};
 
 use super::Priority;
@@ -250,7 +250,14 @@ impl<'a> Chain<'a> {
         let term = message.and_then(|message| carried(message, Property::Term));
         let has_old_term = matches!(term, Some(&Datum::Number(term)) if term < current.before.term);
         let is_held_back = current.change("updates held back".into()).is_some();
-        let outcome = if !trace.has_payloads {
+        let rejection = current.facts().find_map(|fact| match fact {
+            StepFact::OutdatedTerm => Some(Receipt::Outdated),
+            StepFact::LogMismatch => Some(Receipt::Mismatched),
+            _ => None,
+        });
+        let outcome = if let Some(rejection) = rejection {
+            rejection
+        } else if !trace.has_payloads {
             // The message may not have carried the update, and the node may have replaced it within one step.
             Receipt::Mentioned
         } else if current.change("hints pending".into()).is_some() {

@@ -8,7 +8,11 @@ use anachron_vocabulary::NodeId;
 
 use super::statement::{Act, Action, Statement};
 use super::{Interval, StepAccount, states};
-use crate::trace_index::{Delivery, Message};
+use crate::trace_index::{Delivery, Message, Step};
+
+fn is_sync(event: &EventKind) -> bool {
+    matches!(event, EventKind::Synced { .. })
+}
 
 impl<'a> Interval<'a> {
     pub(super) fn describe_effects(&self, account: &mut StepAccount) {
@@ -16,6 +20,11 @@ impl<'a> Interval<'a> {
         match self.step.action {
             StepAction::Deliver(_) | StepAction::Drop(_) => {
                 clauses.insert(0, self.say(&Statement::Released(self.released_messages().collect())));
+            }
+            StepAction::Duplicate(_) => clauses.push(self.say(&Statement::Copied(self.sent_where(|_| true)))),
+            StepAction::Sync(_) => {
+                let first = self.inputs().first().filter(|input| input.has(is_sync));
+                clauses.splice(..0, first.map(|input| self.say(&Statement::Synced(input))));
             }
             StepAction::Fault => clauses.extend(self.network_change().map(|change| self.say(&change))),
             _ => {}
@@ -40,11 +49,22 @@ impl<'a> Interval<'a> {
             clauses.extend(self.say_acts(&changes));
         }
 
+        if self.step.reach.without_sync {
+            let unsynced: Vec<_> = nodes().filter_map(|node| self.unsynced_write(node)).collect();
+            clauses.extend((!unsynced.is_empty()).then(|| self.say(&Statement::Unsynced(unsynced))));
+        }
+
         if !matches!(self.step.action, StepAction::Wait(_)) {
             let held = self.sent_where(|message| self.is_held(message));
             clauses.extend((!held.is_empty()).then(|| self.say(&Statement::InFlight(held))));
             self.describe_cuts(account);
         }
+    }
+
+    /// Returns the last input of this step in which a node has written to its journal.
+    fn unsynced_write(&self, node: NodeId) -> Option<&'a Step<'a>> {
+        let is_write = |event: &EventKind| matches!(event, EventKind::Appended { .. });
+        self.inputs().iter().rfind(|input| input.node() == Some(node) && input.has(is_write))
     }
 
     fn describe_cuts(&self, account: &mut StepAccount) {

@@ -109,7 +109,7 @@ impl<'a> Interval<'a> {
 
     /// Returns the number of the script's step that is in progress at a time.
     fn number_at(&self, time: VirtualTime) -> usize {
-        self.script.steps.partition_point(|step| step.at <= time)
+        self.script.step_at(time)
     }
 
     /// Returns the input that has left a node in the state in which it ends the step.

@@ -22,6 +22,12 @@ pub(super) enum Statement<'a> {
     Ended(&'a Record),
     /// These messages of earlier steps were delivered or lost.
     Released(Vec<&'a Message<'a>>),
+    /// These messages are copies of others in flight.
+    Copied(Vec<&'a Message<'a>>),
+    /// A pending sync has completed in this input.
+    Synced(&'a Step<'a>),
+    /// Each of these inputs has written a record in a step that holds back syncs.
+    Unsynced(Vec<&'a Step<'a>>),
     InFlight(Vec<&'a Message<'a>>),
     /// These messages were lost on cut links, and their receivers have taken no part in the step.
     CutOff(Vec<&'a Message<'a>>),

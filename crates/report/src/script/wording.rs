@@ -48,6 +48,13 @@ impl<'a> Interval<'a> {
         match statement {
             Statement::Ended(record) => self.say_ended(record),
             Statement::Released(messages) => count_released(messages),
+            Statement::Copied(messages) if messages.is_empty() => count_released(messages),
+            Statement::Copied(messages) => format!("{} copied", count(messages.len() as u64, "message")),
+            Statement::Synced(input) => format!("{} completes its sync", self.nodes(input.node().as_slice())),
+            Statement::Unsynced(inputs) => {
+                let nodes: Vec<NodeId> = inputs.iter().filter_map(|input| input.node()).collect();
+                format!("not yet synced on {}", self.nodes(&nodes))
+            }
             Statement::InFlight(messages) => format!("in flight to {}", self.receivers(messages)),
             Statement::CutOff(messages) => format!("cut off from {}", self.receivers(messages)),
             Statement::Missing(messages) => self.say_missing(messages),
@@ -56,6 +63,8 @@ impl<'a> Interval<'a> {
                 let step = &self.script.steps[self.number_at(input.at) - 1];
                 if self.script.heal_lines.contains(&step.line) {
                     "all links work".to_owned()
+                } else if self.script.freeze_lines.contains(&step.line) {
+                    "the node's clocks run again".to_owned()
                 } else {
                     "the client runs again".to_owned()
                 }
@@ -168,6 +177,8 @@ impl<'a> Interval<'a> {
 
         if fault.until == Some(fault.at) {
             self.phrases.text(fault.label)
+        } else if self.script.freeze_lines.contains(&self.step.line) {
+            "the node's clocks stand still".to_owned()
         } else if links.is_empty() {
             "the nodes are not affected".to_owned()
         } else if links.iter().any(|&(from, to)| !links.contains(&(to, from))) {

@@ -21,9 +21,11 @@ impl Scenario {
     ///
     /// Only a run shows where a request without `at` goes. `receivers` has that node for each step, if it is known.
     pub fn canonical_script(&self, steps: &[String], receivers: Vec<Option<NodeId>>) -> Option<Script> {
-        let own = self.script()?;
         let mut setup = self.steps.clone()?;
-        for line in own.steps.iter().map(|step| step.line).chain(own.expectations.iter().map(|it| it.line)) {
+        let own = Compiler::run(setup.iter().map(String::as_str), &self.cluster.nodes);
+        let statements = own.script.expectations.iter().map(|stated| stated.line);
+        let of_alternatives = own.alternatives.iter().flat_map(|other| other.lines.iter().copied());
+        for line in own.script.steps.iter().map(|step| step.line).chain(statements).chain(of_alternatives) {
             setup[line].clear();
         }
 
@@ -60,7 +62,10 @@ impl Compiler<'_> {
             StepAction::Call(attempt) | StepAction::Retry(attempt) => {
                 attempt.node.or(receiver) == Some(*node)
             }
-            StepAction::Promote(start) | StepAction::Timeout(start) => start == node,
+            StepAction::Promote(start)
+            | StepAction::Timeout(start)
+            | StepAction::Sync(start)
+            | StepAction::Fire(start, _) => start == node,
             StepAction::Deliver(links) => links.to.contains(&Endpoint::Node(*node)),
             _ => false,
         };

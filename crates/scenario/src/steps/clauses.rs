@@ -20,12 +20,16 @@ pub(super) struct CallContext {
 
 fn clauses_of(action: &StepAction) -> &'static [&'static str] {
     match action {
-        StepAction::Call(_) | StepAction::Retry(_) => &["at", "reaching", "without reply"],
-        StepAction::Promote(_) | StepAction::Timeout(_) => &["reaching", "until elected"],
-        StepAction::Deliver(links) if links.to.is_empty() => &["reaching", "until elected", "without reply"],
-        StepAction::Deliver(_) => &["reaching", "until elected", "without reply", "once"],
-        StepAction::Fault | StepAction::Wait(_) => &["reaching"],
-        StepAction::Drop(_) | StepAction::Show => &[],
+        StepAction::Call(_) | StepAction::Retry(_) => &["at", "reaching", "without reply", "without sync"],
+        StepAction::Promote(_) | StepAction::Timeout(_) => &["reaching", "until elected", "without sync"],
+        StepAction::Deliver(links) if !links.to.is_empty() => {
+            &["reaching", "until elected", "without reply", "without sync", "once"]
+        }
+        StepAction::Deliver(_) | StepAction::Sync(_) | StepAction::Fire(..) => {
+            &["reaching", "until elected", "without reply", "without sync"]
+        }
+        StepAction::Fault | StepAction::Wait(_) => &["reaching", "without sync"],
+        StepAction::Drop(_) | StepAction::Duplicate(_) | StepAction::Show => &[],
     }
 }
 
@@ -69,6 +73,7 @@ impl Compiler<'_> {
                 }
                 ("reaching", _) => reach.nodes = Some(self.read_reached_nodes(words)?),
                 ("without reply", _) => reach.without_reply = true,
+                ("without sync", _) => reach.without_sync = true,
                 ("until elected", _) => reach.until_elected = true,
                 _ => reach.once = true,
             }

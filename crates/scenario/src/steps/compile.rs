@@ -5,6 +5,7 @@ use anachron_environment::script::{Attempt, Script, ScriptStep, StepAction};
 use anachron_vocabulary::{ClientId, Endpoint, NodeId, VirtualDuration, VirtualTime};
 use serde_json::{Value as Json, json};
 
+use super::alternatives::Statements;
 use super::clauses::CallContext;
 use super::faults::ActiveFault;
 use super::keys::{Access, KeyUse, Keys, Place};
@@ -49,6 +50,10 @@ pub(super) struct Compiler<'n> {
     pub(super) initial: Option<Element>,
     pub(super) faults: Vec<Element>,
     pub(super) operator: Vec<Element>,
+    /// What the script states about other strategies.
+    pub(super) alternatives: Vec<Statements>,
+    /// Whether some line injects a bug.
+    pub(super) injects_bugs: bool,
     /// The errors, each with the index of its line.
     pub(super) errors: Vec<(usize, LineError)>,
     /// The keywords of the lines that may occur only once.
@@ -101,6 +106,8 @@ impl<'n> Compiler<'n> {
             }
         }
         compiler.finish_initial();
+        compiler.script.states_verdict = compiler.seen.contains(&"expect");
+        super::expectations::sort(&mut compiler.script);
         compiler.script.start = std::mem::take(&mut compiler.logs).finish(nodes.len());
         compiler.script.nodes = nodes.to_vec();
         compiler.script.clients = compiler.clients.iter().map(|client| client.typed.clone()).collect();
@@ -127,6 +134,7 @@ impl<'n> Compiler<'n> {
                 self.has_other_leader |=
                     assigned.into_iter().any(|option| option.text.to_lowercase().ends_with("leader"));
             }
+            Sentence::Setup("inject", _) => self.injects_bugs = true,
             Sentence::Keyword("log" | "term", _) => self.has_other_leader = true,
             Sentence::Keyword("heal", _) => self.splits.push(0),
             Sentence::Keyword("partition" | "isolate", _) => *self.splits.last_mut().expect("a stretch") += 1,
@@ -202,12 +210,17 @@ impl<'n> Compiler<'n> {
 
     /// Reads a line that describes the state before the first step.
     fn read_start(&mut self, keyword: &str, first: Word<'_>, words: &mut Words<'_>) -> Result<(), LineError> {
-        if !self.script.steps.is_empty() || !self.script.expectations.is_empty() {
+        if !self.script.steps.is_empty()
+            || self.script.expectations.iter().any(|stated| !stated.is_about_run())
+        {
             return Err(first
                 .error(format!("`{keyword}` describes the start"))
                 .with_hint("move it before the first step"));
         }
         match keyword {
+            "initially" if words.accept_phrase("nobody leads") => {
+                (self.script.skips_election, self.has_other_leader) = (true, true);
+            }
             "initially" => self.read_initial(words)?,
             "term" => self.require_first("term", first).and_then(|()| self.logs.read_term(words))?,
             _ => {
@@ -244,10 +257,27 @@ impl<'n> Compiler<'n> {
                 let node = self.read_node(words)?;
                 (StepAction::Timeout(node), format!("timeout {}", self.nodes[node.index()]))
             }
-            "deliver" | "drop" => {
+            "deliver" | "drop" | "duplicate" => {
                 let links = self.read_links(words)?;
                 let echo = format!("{keyword} {}", self.echo_links(&links));
-                (if keyword == "drop" { StepAction::Drop(links) } else { StepAction::Deliver(links) }, echo)
+                let action = match keyword {
+                    "deliver" => StepAction::Deliver(links),
+                    "drop" => StepAction::Drop(links),
+                    _ => StepAction::Duplicate(links),
+                };
+                (action, echo)
+            }
+            "sync" => {
+                let node = self.read_node(words)?;
+                (StepAction::Sync(node), format!("sync {}", self.nodes[node.index()]))
+            }
+            "fire" => {
+                let word = words.name("the name of a timer")?;
+                let timer = word.quoted().unwrap_or(word.text);
+                words.require("at")?;
+                let node = self.read_node(words)?;
+                let echo = format!("fire {} at {}", super::script_word(timer), self.nodes[node.index()]);
+                (StepAction::Fire(node, timer.to_owned()), echo)
             }
             "wait" => {
                 let too_long = words.expected(&format!("waits of at most {MAX_WAIT} in total"));

@@ -1,14 +1,16 @@
-//! Reads what a script states about its run: the outcome of a step, and `expect` lines about the state after one.
+//! Reads what a script states about its run: the outcome of a step, and `expect` lines about the state after one or about the whole run.
 
 use anachron_environment::OperationKind;
 use anachron_environment::script::{
-    Claim, Expectation, StepAction, StepOutcome, StoredVersion, VersionClock,
+    Claim, Expectation, Script, StepAction, StepOutcome, StoredVersion, VersionClock,
 };
 use anachron_vocabulary::{Endpoint, Value};
 use serde_json::Value as Json;
 
 use super::compile::Compiler;
-use super::words::{LineError, Word, Words};
+use super::sentence::is_about_state;
+use super::words::{LineError, Word, Words, quote};
+use crate::ExpectedLevel;
 use crate::suggest::join_or;
 
 const OPERATION_OUTCOMES: [&str; 4] = ["returns VALUE", "is acknowledged", "is refused", "stays open"];
@@ -25,7 +27,61 @@ const OUTCOMES: [(&str, StepOutcome); 8] = [
     ("cannot happen", StepOutcome::NoEffect),
 ];
 
-const FORMS: &str = "a script can expect `n2 leads`, `n2 is down`, `X=4 at n2`, `log n2 1 1 4`, `B returns 5`, or a verdict such as `stale-read`";
+const FORMS: &str = "a script can expect `n2 leads`, `n2 is down`, `X=4 at n2`, `log n2 1 1 4`, `B returns 5`, `Election Safety violated`, `sequential`, or a verdict such as `stale-read`";
+
+/// The outcomes that an `expect` line can give the step above it under another strategy. An operation has `A stays open` instead.
+const OTHER_OUTCOMES: [(&str, StepOutcome); 3] = [
+    ("no effect", StepOutcome::NoEffect),
+    ("elected", StepOutcome::Elected),
+    ("not elected", StepOutcome::NotElected),
+];
+
+/// Returns the claim about the whole run that the words after `expect` make, with its text, unless that is a verdict.
+pub(super) fn run_claim(claim: &[Word<'_>]) -> Option<(String, Claim)> {
+    let join = |words: &[Word<'_>]| {
+        words.iter().map(|word| word.quoted().unwrap_or(word.text)).collect::<Vec<_>>().join(" ")
+    };
+    let (name, last) = match claim {
+        [name @ .., verb, last] if verb.is("is") => (name, last),
+        [name @ .., last] => (name, last),
+        [] => return None,
+    };
+    let is_value = name.iter().any(|word| word.is_any(&["returns", "="]));
+    if last.is("violated") && !name.is_empty() && !is_value {
+        let typed: Vec<&str> = name.iter().map(|word| word.typed).collect();
+        return Some((format!("{} violated", typed.join(" ")), Claim::Violated(join(name))));
+    }
+    let level = ExpectedLevel::find(&join(claim))?.name();
+    Some((level.replace('_', "-"), Claim::Guarantee(level)))
+}
+
+/// Orders the statements of a complete script by step. A step's outcome comes first, and the claims about the whole run come last.
+pub(super) fn sort(script: &mut Script) {
+    for expectation in script.expectations.iter_mut().filter(|expectation| expectation.is_about_run()) {
+        expectation.step = script.steps.len();
+    }
+    anachron_sorted::by_key(&mut script.expectations, |expectation| {
+        (expectation.step, expectation.is_about_run(), !expectation.is_outcome(), expectation.line)
+    });
+}
+
+/// Returns the outcomes that a script may state for a step.
+fn outcomes_of(action: &StepAction) -> Vec<&'static str> {
+    match action {
+        StepAction::Call(_) => OPERATION_OUTCOMES.to_vec(),
+        StepAction::Retry(_) => [&OPERATION_OUTCOMES[..], &["has no effect"]].concat(),
+        StepAction::Promote(_) | StepAction::Timeout(_) => {
+            vec!["is elected", "is not elected", "has no effect"]
+        }
+        StepAction::Deliver(_)
+        | StepAction::Drop(_)
+        | StepAction::Duplicate(_)
+        | StepAction::Sync(_)
+        | StepAction::Fire(..)
+        | StepAction::Fault => vec!["has no effect"],
+        StepAction::Wait(_) | StepAction::Show => Vec::new(),
+    }
+}
 
 /// Reads an outcome, which must be one of `allowed`.
 fn read_outcome(words: &mut Words<'_>, allowed: &[&str]) -> Result<StepOutcome, LineError> {
@@ -83,43 +139,67 @@ fn read_numbers(words: &mut Words<'_>) -> Result<Vec<u64>, LineError> {
 }
 
 impl Compiler<'_> {
-    fn add_expectation(&mut self, text: String, claim: Claim) {
-        let step = self.script.steps.len();
-        self.script.expectations.push(Expectation { step, line: self.line, text, claim });
+    /// Adds a statement about the script's own strategy, or about the `alternative` at an index.
+    fn add_expectation(&mut self, alternative: Option<usize>, text: String, claim: Claim) {
+        let (step, is_alternative) = (self.script.steps.len(), alternative.is_some());
+        let expectation = Expectation { step, line: self.line, text, claim, is_alternative };
+        match alternative {
+            Some(index) => self.alternatives[index].expectations.push(expectation),
+            None => self.script.expectations.push(expectation),
+        }
     }
 
-    fn echo_outcome(&self, outcome: &StepOutcome) -> String {
-        match outcome {
+    /// Reads an outcome, which must be one of `allowed`, and returns it with its echo.
+    fn read_echoed_outcome(
+        &self,
+        words: &mut Words<'_>,
+        allowed: &[&str],
+    ) -> Result<(String, StepOutcome), LineError> {
+        let has_word = |synonym| words.rest().iter().any(|word| word.is(synonym)) && !self.is_canonical;
+        let (is_granted, is_impossible) = (has_word("granted"), has_word("cannot"));
+        let outcome = read_outcome(words, allowed)?;
+        let echo = match &outcome {
             StepOutcome::Returns(Value::List(items)) if !self.script.has_ordered_lists => {
                 StepOutcome::Returns(Value::List(self.in_echo_order(items.to_vec()).into())).to_string()
             }
+            StepOutcome::Acknowledged if is_granted => "is granted".to_owned(),
+            StepOutcome::NoEffect if is_impossible => "cannot happen".to_owned(),
             other => other.to_string(),
-        }
+        };
+        Ok((echo, outcome))
     }
 
     /// Reads the outcome of the step that has just been added, if its line has one.
     pub(super) fn read_step_outcome(&mut self, words: &mut Words<'_>) -> Result<(), LineError> {
         let Some(first) = words.peek(0) else { return Ok(()) };
-        let allowed = match self.script.steps[self.script.steps.len() - 1].action {
-            StepAction::Call(_) => OPERATION_OUTCOMES.to_vec(),
-            StepAction::Retry(_) => [&OPERATION_OUTCOMES[..], &["has no effect"]].concat(),
-            StepAction::Promote(_) | StepAction::Timeout(_) => {
-                vec!["is elected", "is not elected", "has no effect"]
-            }
-            StepAction::Deliver(_) | StepAction::Drop(_) | StepAction::Fault => vec!["has no effect"],
-            StepAction::Wait(_) | StepAction::Show => {
-                return Err(first
-                    .error("this step has no outcome; state one in an `expect` line after it")
-                    .with_hint(FORMS));
-            }
-        };
-        let outcome = read_outcome(words, &allowed)?;
-        self.add_expectation(self.echo_outcome(&outcome), Claim::Outcome(outcome));
+        let allowed = outcomes_of(&self.script.steps[self.script.steps.len() - 1].action);
+        if allowed.is_empty() {
+            return Err(first
+                .error("this step has no outcome; state one in an `expect` line after it")
+                .with_hint(FORMS));
+        }
+        let (echo, outcome) = self.read_echoed_outcome(words, &allowed)?;
+        self.add_expectation(None, echo, Claim::Outcome(outcome));
         words.finish()
     }
 
-    /// Reads the rest of an `expect` line that is about the state.
+    /// Reads the rest of an `expect` line, unless it has the verdict of the script's own strategy.
     pub(super) fn read_expectation(&mut self, words: &mut Words<'_>) -> Result<(), LineError> {
+        let alternative = self.read_alternative(words)?;
+        if let Some((text, claim)) = run_claim(words.rest()) {
+            self.add_expectation(alternative, text, claim);
+            return Ok(());
+        }
+        if let Some(index) = alternative {
+            if let Some((text, outcome)) = self.read_other_outcome(words)? {
+                self.add_expectation(alternative, text, Claim::Outcome(outcome));
+                return words.finish();
+            }
+            if !is_about_state(words.rest()) {
+                return self.read_verdict(index, words);
+            }
+        }
+
         let (text, claim) = if words.peek(1).is_some_and(|next| next.is("=")) {
             self.read_stored(words)?
         } else if words.accept("log") {
@@ -134,8 +214,25 @@ impl Compiler<'_> {
             self.read_claim_with_subject(words)?
         };
         words.finish()?;
-        self.add_expectation(text, claim);
+        self.add_expectation(alternative, text, claim);
         Ok(())
+    }
+
+    /// Reads one of [`OTHER_OUTCOMES`] and its text, if it comes next.
+    fn read_other_outcome(&self, words: &mut Words<'_>) -> Result<Option<(String, StepOutcome)>, LineError> {
+        let first = words.rest()[0];
+        let Some((text, outcome)) =
+            OTHER_OUTCOMES.into_iter().find(|(phrase, _)| words.accept_phrase(phrase))
+        else {
+            return Ok(None);
+        };
+        let allowed = self.script.steps.last().map(|step| outcomes_of(&step.action)).unwrap_or_default();
+        if !allowed.contains(&&*outcome.to_string()) {
+            return Err(first
+                .error(format!("`{text}` is no outcome of the step above"))
+                .with_hint("for an operation, name its client, as in `expect A stays open under raft`"));
+        }
+        Ok(Some((text.to_owned(), outcome)))
     }
 
     /// Reads `n2 leads`, `n2 is down`, or a client and the outcome of its latest operation.
@@ -164,9 +261,8 @@ impl Compiler<'_> {
             let message = "expected `leads` or `is down` after a node, or an outcome after a client that has called an operation";
             return Err(name.word.error(message).with_hint(FORMS).with_repairs(repair));
         };
-        let outcome = read_outcome(words, &OPERATION_OUTCOMES)?;
-        let text =
-            format!("{} {}", self.echo_endpoints(&[Endpoint::Client(client)]), self.echo_outcome(&outcome));
+        let (echo, outcome) = self.read_echoed_outcome(words, &OPERATION_OUTCOMES)?;
+        let text = format!("{} {echo}", self.echo_endpoints(&[Endpoint::Client(client)]));
         Ok((text, Claim::Operation(client, outcome)))
     }
 
@@ -200,7 +296,7 @@ impl Compiler<'_> {
             return Err(error);
         }
 
-        let name = if Word::new(key).is_plain() { key.to_owned() } else { super::words::quote(key) };
+        let name = if Word::new(key).is_plain() { key.to_owned() } else { quote(key) };
         let texts =
             self.in_echo_order(versions.iter().map(|version| version.format(&name, self.nodes)).collect());
         let text = format!("{} at {}", texts.join(" and "), self.echo_nodes(&nodes));

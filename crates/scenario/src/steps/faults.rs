@@ -1,6 +1,6 @@
 //! Reads the steps that start and end faults.
 
-use anachron_vocabulary::{Endpoint, VirtualDuration};
+use anachron_vocabulary::{Endpoint, NodeId, VirtualDuration};
 use serde_json::{Value as Json, json};
 
 use super::compile::{Compiler, Element, read_duration};
@@ -33,7 +33,12 @@ impl Compiler<'_> {
             "partition" | "isolate" => self.read_partition(keyword, first, words)?,
             "cut" => self.read_cut(words)?,
             "clock" => {
-                let node = &self.nodes[self.read_node(words)?.index()];
+                let id = self.read_node(words)?;
+                if let Some(word) = words.peek(0).filter(|word| word.is_any(&["freeze", "resume"])) {
+                    words.take();
+                    return self.set_frozen(id, word);
+                }
+                let node = &self.nodes[id.index()];
                 let (sign, duration, text) = read_duration(words)?;
                 let text = self.echo_duration(duration, text);
                 let by = format!("{}{}ns", sign.trim_start_matches('+'), duration.0);
@@ -49,6 +54,26 @@ impl Compiler<'_> {
             fault["label"] = echo.as_str().into();
         }
         self.begin_fault(keyword, None, fault);
+        Ok(echo)
+    }
+
+    /// Stops a node's clocks if `word` is `freeze`, and otherwise lets them run again. Returns the echo of the step.
+    fn set_frozen(&mut self, node: NodeId, word: Word<'_>) -> Result<String, LineError> {
+        let (target, name) = (Some(Endpoint::Node(node)), &self.nodes[node.index()]);
+        let echo = format!("clock {name} {}", word.text.to_lowercase());
+        if word.is("resume") {
+            let error = word
+                .error(format!("the clock of {name} is not frozen"))
+                .with_hint(format!("add `clock {name} freeze` before this step"));
+            self.end_fault("freeze", target, VirtualDuration::ZERO).ok_or(error)?;
+        } else if self.active.iter().any(|fault| fault.keyword == "freeze" && fault.target == target) {
+            return Err(word
+                .error(format!("the clock of {name} is already frozen"))
+                .with_hint(format!("add `clock {name} resume` before this step")));
+        } else {
+            self.begin_fault("freeze", target, json!({"clock-freeze": name, "label": echo}));
+        }
+        self.script.freeze_lines.push(self.line);
         Ok(echo)
     }
 
@@ -84,6 +109,9 @@ impl Compiler<'_> {
         let echo = format!("{keyword} {}", self.echo_endpoints(&targets));
 
         let Some(without) = words.peek(0).filter(|word| word.is("without")) else { return Ok(echo) };
+        if words.phrase_at(0, "without sync").is_some() {
+            return Ok(echo);
+        }
         if !matches!(keyword, "crash" | "restart") || !words.accept_phrase("without disk") {
             return Err(
                 without.error("only `crash` and `restart` can go on with `without`, as in `without disk`")

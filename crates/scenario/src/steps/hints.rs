@@ -38,7 +38,7 @@ const TOPICS: [Topic; 19] = [
     Topic::new("promote", "change the leader", "failover switch appoint make leads"),
     Topic::new("crash", "stop a node, which keeps only what it has synced", "disk power memory"),
     Topic::new("drop", "lose messages in flight", "lost loses dropped drops discard misses"),
-    Topic::new("deliver", "let messages in flight arrive", "arrives arrive delivered flush sync propagate"),
+    Topic::new("deliver", "let messages in flight arrive", "arrives arrive delivered flush propagate"),
     Topic::new("restart", "start a crashed node", "reboot revive restarted online"),
     Topic::new("crash", "stop a node", "crashed failed killed dead stop stops offline shutdown"),
     Topic::new("pause", "suspend a node or a client", "freeze hangs stalls sleeps suspend gc"),

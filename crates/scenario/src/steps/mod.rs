@@ -18,11 +18,14 @@
 //! | Running the usual handlers in the order of the steps, as an asynchronous network with late timers could | `sim/src/simulation/script.rs` |
 //! | Comparing each step with its stated outcome | `sim/src/simulation/script/outcomes.rs` |
 //! | Failing a false statement, and warning of an unstated problem | `findings/src/coverage/steps.rs` |
+//! | Writing a failure that a search has found as a script | `run/src/script/` |
+//! | Trying the steps in every order | `experiment/src/explore/script.rs` |
 //! | Turning the steps into lanes, arrows and tables | `report/src/script/diagram.rs` |
 //! | Turning them into a walkthrough, so that scripts and timed runs share one player | `report/src/script/diagram/stage.rs` |
 //! | Drawing the figure and the slides | `page/src/figure/script/` |
 //! | The editor of the report and the site | `page/web/src/script/` |
 
+mod alternatives;
 mod canonical;
 mod clauses;
 mod compile;
@@ -44,8 +47,11 @@ use anachron_environment::{Fault, OperationKind};
 use anachron_vocabulary::{Diagnostic, VirtualTime};
 use serde_json::{Value as Json, json};
 
+pub use self::alternatives::Alternative;
 use self::compile::{Compiler, Element};
+pub use self::operations::script_value;
 pub(crate) use self::overrides::find_ignored_lines;
+pub use self::sentence::script_word;
 use self::words::Words;
 use crate::json::{self, Kind, Member, Node};
 use crate::path::{Path, Segment};
@@ -54,6 +60,9 @@ use crate::{Cluster, Scenario};
 /// The fields that the steps replace, in their stored names.
 pub(crate) const REPLACED_FIELDS: [&str; 6] =
     ["clients", "faults", "fault_plan", "operator", "duration", "recovery"];
+
+/// The last line of a script that a search has saved. It is no caption.
+pub const SAVED_SCRIPT: &str = "# Saved by Anachron, which may replace this file.";
 
 /// The number of lines, with comments, above which a script is refused unread.
 const MAX_LINES: usize = 5_000;
@@ -159,13 +168,7 @@ pub(crate) fn expand_variant(tree: &mut Node) {
 
 fn restore_case(node: &mut Node, names: &[String]) {
     match &mut node.kind {
-        Kind::String(text) => {
-            if let Some(name) =
-                names.iter().find(|name| name.to_lowercase() == *text).filter(|_| !names.contains(text))
-            {
-                text.clone_from(name);
-            }
-        }
+        Kind::String(text) => names::restore_case(text, names),
         Kind::Array(items) => items.iter_mut().for_each(|item| restore_case(item, names)),
         Kind::Object(members) => members.iter_mut().for_each(|member| restore_case(&mut member.value, names)),
         Kind::Null | Kind::Boolean(_) | Kind::Number(_) => {}

@@ -1,6 +1,6 @@
 //! Reads the nodes, clients and links that a step names.
 
-use anachron_environment::script::{Links, StepAction};
+use anachron_environment::script::{Links, MessageChoice, StepAction};
 use anachron_vocabulary::{ClientId, Endpoint, NodeId};
 
 use super::compile::{Client, Compiler};
@@ -31,6 +31,15 @@ pub(super) fn find_node(nodes: &[String], word: Word<'_>) -> Option<NodeId> {
     exact.or_else(|| nodes.iter().position(|name| word.is(name))).or_else(numbered).map(NodeId::from_index)
 }
 
+/// Gives a text in lower case the spelling of the node that it names, if there is one.
+pub(super) fn restore_case(text: &mut String, nodes: &[String]) {
+    if let Some(name) = nodes.iter().find(|name| name.to_lowercase() == *text)
+        && !nodes.contains(text)
+    {
+        text.clone_from(name);
+    }
+}
+
 pub(super) fn unknown_node(nodes: &[String], word: Word<'_>) -> LineError {
     let hint = choice_hint(word.text, nodes.iter().map(String::as_str));
     word.error(format!("unknown node `{}`", word.excerpt()))
@@ -56,7 +65,13 @@ impl Compiler<'_> {
     pub(super) fn node(&self, word: Word<'_>) -> Result<NodeId, LineError> {
         if self.is_leader(word) {
             let may_elect = |action: &_| {
-                matches!(action, StepAction::Promote(_) | StepAction::Timeout(_) | StepAction::Wait(_))
+                matches!(
+                    action,
+                    StepAction::Promote(_)
+                        | StepAction::Timeout(_)
+                        | StepAction::Fire(..)
+                        | StepAction::Wait(_)
+                )
             };
             if self.has_other_leader || self.script.steps.iter().any(|step| may_elect(&step.action)) {
                 return Err(word
@@ -245,9 +260,36 @@ impl Compiler<'_> {
         self.read_names(words, has_sides)?.into_iter().map(|name| self.endpoint(name)).collect()
     }
 
-    /// Reads `all`, `n1 to n2`, `from n1` or `to n2`.
+    /// Reads `Vote`, `Vote 2` or `message 2`, if `from` follows it. A type starts with a capital letter, or is in quotes.
+    fn read_message_choice(&self, words: &mut Words<'_>) -> Result<Option<MessageChoice>, LineError> {
+        let Some(first) = words.peek(0) else { return Ok(None) };
+        let number = words.peek(1).filter(|word| word.value().is_number());
+        if !words.peek(1 + usize::from(number.is_some())).is_some_and(|word| word.is("from")) {
+            return Ok(None);
+        }
+
+        let is_type = first.text.starts_with(char::is_uppercase)
+            && first.is_plain()
+            && !first.is_any(&["message", "messages"])
+            && find_node(self.nodes, first).is_none()
+            && self.find_client(first).is_none();
+        let kind = match first.quoted() {
+            Some(kind) => Some(kind.to_owned()),
+            None if is_type => Some(first.text.to_owned()),
+            None if first.is("message") && number.is_some() => None,
+            None => return Ok(None),
+        };
+        words.take();
+
+        let error = words.expected("a number from 1");
+        let position: Option<usize> = if number.is_some() { words.number() } else { Some(1) };
+        let older = position.and_then(|position| position.checked_sub(1)).ok_or(error)?;
+        Ok(Some(MessageChoice { kind, older }))
+    }
+
+    /// Reads `all`, `n1 to n2`, `from n1`, `to n2` or `Vote from n1 to n2`.
     pub(super) fn read_links(&self, words: &mut Words<'_>) -> Result<Links, LineError> {
-        let mut links = Links::default();
+        let mut links = Links { message: self.read_message_choice(words)?, ..Links::default() };
         let has_all = words.accept_any(&["all", "everything"]);
         if words.peek(1).is_some_and(|next| next.is_any(&["the", "messages", "message", "from", "to"]))
             && !has_all
@@ -273,6 +315,13 @@ impl Compiler<'_> {
     }
 
     pub(super) fn echo_links(&self, links: &Links) -> String {
+        if let Some(MessageChoice { kind, older }) = &links.message {
+            let kind = kind.as_deref().map_or_else(|| "message".to_owned(), super::script_word);
+            let has_number = *older > 0 || links.message.as_ref().is_some_and(|choice| choice.kind.is_none());
+            let number = if has_number { format!(" {}", older + 1) } else { String::new() };
+            let to = if links.to.is_empty() { "all".to_owned() } else { self.echo_endpoints(&links.to) };
+            return format!("{kind}{number} from {} to {to}", self.echo_endpoints(&links.from));
+        }
         match (links.from.is_empty(), links.to.is_empty()) {
             (true, true) => "all".to_owned(),
             (false, true) => format!("from {}", self.echo_endpoints(&links.from)),

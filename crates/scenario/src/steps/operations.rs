@@ -1,6 +1,7 @@
 //! Reads a client's operation, such as `writes X=5`, into the form that it has in a scenario's `clients`.
 
 use anachron_environment::OperationKind;
+use anachron_vocabulary::Value;
 use serde_json::{Value as Json, json};
 
 use super::keys::{self, Access, KeyUse, Keys, Place};
@@ -406,5 +407,19 @@ fn echo_value(value: &Json) -> String {
             if is_bare { text.clone() } else { quote(text) }
         }
         number => number.to_string(),
+    }
+}
+
+/// Formats a value for a line of a script. Returns `None` if no line can have it.
+pub fn script_value(value: &Value) -> Option<String> {
+    match value {
+        Value::Null => Some(echo_value(&Json::Null)),
+        Value::Integer(number) => Some(number.to_string()),
+        Value::Text(text) => Some(echo_value(&Json::from(&**text))),
+        Value::List(items) => {
+            let items: Option<Vec<String>> = items.iter().map(script_value).collect();
+            Some(format!("[{}]", items?.join(", ")))
+        }
+        Value::Literal(_) => None,
     }
 }

@@ -1,7 +1,7 @@
 //! Decides which kind of line some words are, and reads a step's subject and verb.
 //!
 //! ```text
-//! line    = ["and"] ["then"] (setup | "expect" claim | step [":" outcome])
+//! line    = ["and"] ["then"] (setup | "expect" claim ["under" strategy] | step [":" outcome])
 //! step    = keyword arguments clause*          crash n1
 //!         | arguments phrase arguments clause* server n1 goes down
 //!         | client verb operation clause*      Client B reads X from n2
@@ -11,13 +11,15 @@
 
 use anachron_vocabulary::NodeId;
 
+use super::alternatives::clause_position;
+use super::expectations::run_claim;
 use super::names::{TITLES, find_node};
 use super::operations::{Operation, verb_of};
 use super::setup;
-use super::words::{LineError, Word, Words};
+use super::words::{LineError, Word, Words, quote};
 
 /// The keywords of the lines that are neither operations nor [setup](setup::KEYWORDS), each with an example.
-pub(super) const KEYWORDS: [(&str, &str); 18] = [
+pub(super) const KEYWORDS: [(&str, &str); 21] = [
     ("initially", "initially X=0"),
     ("log", "log n2 1 1 4"),
     ("term", "term 7"),
@@ -34,9 +36,15 @@ pub(super) const KEYWORDS: [(&str, &str); 18] = [
     ("timeout", "timeout n2"),
     ("deliver", "deliver n1 to n2"),
     ("drop", "drop all"),
+    ("duplicate", "duplicate n1 to n2"),
+    ("sync", "sync n2"),
+    ("fire", "fire Heartbeat at n1"),
     ("wait", "wait 2s"),
     ("show", "show"),
 ];
+
+/// The keywords that may also be the name of a client or a node, as in `nodes primary sync async`.
+const UNRESERVED: [&str; 3] = ["duplicate", "sync", "fire"];
 
 /// The keywords that may also follow their nodes, each with the other ways to say it.
 const PHRASES: [(&str, &[&str]); 13] = [
@@ -81,7 +89,7 @@ pub(super) enum Sentence<'l> {
     Empty,
     /// A line that stands for a field of the scenario.
     Setup(&'static str, Word<'l>),
-    /// An `expect` line about the state after the previous step.
+    /// An `expect` line, unless it has the verdict of the script's own strategy.
     Expectation,
     /// One of [`KEYWORDS`], and the first word that stands for it. Any subject has become its first argument.
     Keyword(&'static str, Word<'l>),
@@ -122,17 +130,30 @@ pub(super) fn first_word<'l>(words: &mut Words<'l>) -> Option<Word<'l>> {
 pub(super) fn read_setup_keyword(words: &mut Words<'_>) -> Option<&'static str> {
     let first = first_word(words)?;
     let (keyword, _) = setup::KEYWORDS.into_iter().find(|(keyword, _)| first.is(keyword))?;
-    if is_state_expectation(words) {
+    let claim = &words.rest()[1..];
+    if keyword == "expect"
+        && (is_about_state(claim) || run_claim(claim).is_some() || clause_position(words).is_some())
+    {
         return None;
     }
     words.take();
     Some(keyword)
 }
 
-fn is_state_expectation(words: &Words<'_>) -> bool {
-    let [first, second, rest @ ..] = words.rest() else { return false };
-    first.is("expect")
-        && (second.is_any(&["log", "leader"]) || rest.iter().any(|word| word.is_any(&STATE_WORDS)))
+/// Returns whether the words after `expect` are about the state after a step.
+pub(super) fn is_about_state(claim: &[Word<'_>]) -> bool {
+    let [first, rest @ ..] = claim else { return false };
+    first.is_any(&["log", "leader"]) || rest.iter().any(|word| word.is_any(&STATE_WORDS))
+}
+
+/// Formats the name of a timer or of a type of message, so that a step reads it as that.
+pub fn script_word(name: &str) -> String {
+    let word = Word::new(name);
+    let is_bare = name.starts_with(char::is_uppercase)
+        && name.len() > 2
+        && word.is_plain()
+        && !word.is_any(&["message", "messages"]);
+    if is_bare { name.to_owned() } else { quote(name) }
 }
 
 impl<'l> Sentence<'l> {
@@ -148,7 +169,9 @@ impl<'l> Sentence<'l> {
 
         for ahead in 0..words.rest().len() {
             let word = words.rest()[ahead];
-            if let Some((keyword, length)) = keyword_at(words, ahead) {
+            if let Some((keyword, length)) =
+                keyword_at(words, ahead).filter(|_| !is_subject(words, ahead, nodes))
+            {
                 words.remove_predicate(ahead, length);
                 return Ok(Self::Keyword(keyword, word));
             }
@@ -163,6 +186,19 @@ impl<'l> Sentence<'l> {
         }
         Err(unknown_step(words, nodes))
     }
+}
+
+/// Returns whether the unread word at an index is one of [`UNRESERVED`] that names the subject of the line.
+fn is_subject(words: &Words<'_>, ahead: usize, nodes: &[String]) -> bool {
+    let [first, second, rest @ ..] = &words.rest()[ahead..] else { return false };
+    if !first.is_any(&UNRESERVED) {
+        return false;
+    }
+    // A type of message or a timer starts with a capital letter, as in `duplicate Append from n1 to n2`.
+    let is_verb = verb_of(*second).is_some() || second.is_any(&["retries", "retry", "then"]);
+    let is_call = is_verb && !second.text.starts_with(char::is_uppercase);
+    let has_predicate = (1..rest.len() + 2).any(|later| keyword_at(words, later).is_some());
+    is_call || has_predicate && find_node(nodes, *first).is_some()
 }
 
 /// Returns the keyword that starts at an unread word, and the number of words that stand for it.
@@ -202,7 +238,8 @@ fn read_caller<'l>(words: &mut Words<'l>, length: usize, nodes: &[String]) -> Re
         }
     };
 
-    let is_keyword = setup::KEYWORDS.into_iter().chain(KEYWORDS).any(|(keyword, _)| name.is(keyword));
+    let is_keyword = setup::KEYWORDS.into_iter().chain(KEYWORDS).any(|(keyword, _)| name.is(keyword))
+        && !name.is_any(&UNRESERVED);
     if name.is_reserved()
         || name.is_symbol()
         || name.is_any(&PRONOUNS)

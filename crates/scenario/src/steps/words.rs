@@ -280,6 +280,14 @@ impl<'a> Words<'a> {
         &self.all[self.position..]
     }
 
+    /// Ends the line before the unread word at an index, and returns the words from there on.
+    pub(super) fn split_off(&mut self, ahead: usize) -> Self {
+        let tail = Self { position: self.position + ahead, ..self.clone() };
+        self.all.truncate(tail.position);
+        self.end = self.all.last().map_or(self.start, |word| word.end());
+        tail
+    }
+
     pub(super) fn is_next(&self, keyword: &str) -> bool {
         self.peek(0).is_some_and(|word| word.is(keyword))
     }

@@ -42,6 +42,8 @@ pub(super) struct Obligations {
     /// The true length of a tombstone's grace period on the fastest clock, if tombstones are purged.
     grace: Option<VirtualDuration>,
     lease_support: Option<LeaseSupport>,
+    /// The time by which the steps of a script have advanced all clocks, although true time has not passed.
+    skipped: VirtualDuration,
     used: UsedHooks,
 }
 
@@ -119,6 +121,7 @@ impl Obligations {
             has_quorums: false,
             nodes: vec![Node { heard: vec![0; count], ..Node::default() }; count],
             in_flight: Vec::new(),
+            skipped: VirtualDuration::ZERO,
             requests: BTreeMap::new(),
             successors: Successors::new(count),
             versions: duties.versions.map(VersionAudit::new),
@@ -185,10 +188,23 @@ impl Obligations {
             self.in_flight.resize(message.index() + 1, Stamp::default());
         }
         let stamp = &mut self.in_flight[message.index()];
-        stamp.sent = now;
+        stamp.sent = now + self.skipped;
         if self.has_quorums {
             stamp.heard.clone_from(&self.nodes[from.index()].heard);
         }
+    }
+
+    /// Gives the copy of a message in flight the stamp of the original.
+    pub(super) fn copy_stamp(&mut self, original: MessageHandle, copy: MessageHandle) {
+        if self.in_flight.len() <= copy.index() {
+            self.in_flight.resize(copy.index() + 1, Stamp::default());
+        }
+        self.in_flight[copy.index()] = self.in_flight[original.index()].clone();
+    }
+
+    /// Records that a script has advanced all clocks, which ages the messages and the leases.
+    pub(super) fn skip(&mut self, elapsed: VirtualDuration) {
+        self.skipped = self.skipped + elapsed;
     }
 
     pub(super) fn on_send(
@@ -376,6 +392,7 @@ impl Simulation<'_> {
     ) {
         let Some(obligations) = &mut self.obligations else { return };
         let Some(support) = &mut obligations.lease_support else { return };
+        let now = self.now + obligations.skipped;
 
         // A node whose disk is empty cannot have acknowledged a heartbeat, because it could not tell a restart from its first boot.
         let process = &self.processes[from.index()];
@@ -385,7 +402,7 @@ impl Simulation<'_> {
 
         let mut violations = Vec::new();
         replicas.claims(from, to, message, &mut |claim| {
-            violations.extend(support.violation(replicas, from, claim, self.now));
+            violations.extend(support.violation(replicas, from, claim, now));
         });
         if let Some(text) = violations.first() {
             self.report_obligation(from, LEASE_SUPPORT, text);
@@ -433,7 +450,7 @@ impl Simulation<'_> {
         let Some(versions) = &mut obligations.versions else { return facts.clear() };
         let has_late_message = match (*input, obligations.grace) {
             (Input::Message { message, .. }, Some(grace)) => {
-                self.now.since(obligations.in_flight[message.index()].sent) >= grace
+                (self.now + obligations.skipped).since(obligations.in_flight[message.index()].sent) >= grace
             }
             _ => false,
         };

@@ -5,7 +5,8 @@
 //! ```text
 //! a message that the step lets through   → the agenda, one hop later
 //! any other message                      → in flight, until a step delivers or drops it
-//! a timer, or a client's timeout         → nowhere; only `wait` and `timeout` fire timers
+//! a sync that the step holds back        → pending, until a step completes it
+//! a timer, or a client's timeout         → nowhere; only `wait`, `timeout` and `fire` fire timers
 //! ```
 //!
 //! Every such run is one that an asynchronous network with late timers could produce.
@@ -14,7 +15,9 @@ mod outcomes;
 
 use std::cmp::Reverse;
 
-use anachron_environment::script::{Attempt, GivenLogs, Links, Reach, Script, ScriptStep, StepAction};
+use anachron_environment::script::{
+    Attempt, GivenLogs, Links, MAX_TICKS, Reach, Script, ScriptStep, StepAction, is_failure_timer,
+};
 use anachron_node::{Answer, Refusal, StepFact};
 use anachron_trace::{Endpoint, EventKind, Loss, TraceLevel};
 use anachron_vocabulary::{ClientId, NodeId, VirtualDuration, VirtualTime};
@@ -30,12 +33,6 @@ use crate::timers::Slot;
 /// The latency of a message. It shrinks towards the end of a step's interval, so that any number of hops fit.
 const HOP: VirtualDuration = VirtualDuration::micros(100);
 
-/// Parts of the names of timers that detect a failed leader. A replica that is driven by ticks may call its only timer `()`.
-const FAILURE_TIMERS: [&str; 6] = ["elect", "suspect", "suspicion", "viewchange", "tick", "()"];
-
-/// The number of times that `timeout` fires a timer to which the node does not react.
-const MAX_TICKS: usize = 100;
-
 /// The state of a running script.
 struct Driver<'s, 'w> {
     simulation: &'s mut Simulation<'w>,
@@ -44,6 +41,8 @@ struct Driver<'s, 'w> {
     agenda: Queue<SimEvent>,
     /// The messages that wait for a step, oldest first.
     in_flight: Vec<SimEvent>,
+    /// The completions of the syncs that wait for a step, oldest first.
+    pending_syncs: Vec<SimEvent>,
     /// Each client's latest attempt.
     attempts: Vec<Option<Attempt>>,
     /// The limits of the current step.
@@ -67,6 +66,7 @@ impl Simulation<'_> {
             replicas,
             agenda: Queue::new(),
             in_flight: Vec::new(),
+            pending_syncs: Vec::new(),
             attempts,
             reach: Reach::default(),
             origins: Vec::new(),
@@ -90,7 +90,7 @@ impl Simulation<'_> {
             driver.record_outcome(script, step, &before);
             driver.check_state(script);
         }
-        self.activity.steps = driver.conclude(script);
+        (self.activity.steps, self.step_outcomes) = driver.conclude(script);
     }
 }
 
@@ -108,7 +108,8 @@ impl Driver<'_, '_> {
         self.simulation.find_workers(self.replicas);
         self.settle();
 
-        if script.start.is_none() && self.simulation.leader(self.replicas).is_none() {
+        if script.start.is_none() && !script.skips_election && self.simulation.leader(self.replicas).is_none()
+        {
             self.time_out(NodeId(0));
             self.settle();
         }
@@ -163,6 +164,9 @@ impl Driver<'_, '_> {
             }
             StepAction::Deliver(links) => self.deliver(links),
             StepAction::Drop(links) => self.drop_messages(links),
+            StepAction::Duplicate(links) => self.duplicate(links),
+            StepAction::Sync(node) => self.complete_syncs(*node),
+            StepAction::Fire(node, name) => self.fire_named(*node, name),
             StepAction::Wait(duration) => self.wait(step.at + *duration),
             StepAction::Fault | StepAction::Show => {}
         }
@@ -208,6 +212,12 @@ impl Driver<'_, '_> {
                 (Some((from, to)), _) if self.holds_back(from, to) => self.in_flight.push(event),
                 (Some(_), _) => self.transmit(event),
                 (None, SimEvent::Client(client)) => self.simulation.clients[client.index()].wakeup = None,
+                // A disk completes its syncs in order.
+                (None, SimEvent::Synced { node, .. })
+                    if self.reach.without_sync || self.has_pending_sync(*node) =>
+                {
+                    self.pending_syncs.push(event);
+                }
                 (None, SimEvent::Timer { node, timer, .. }) if time > now => {
                     self.simulation.processes[node.index()].timers.dequeue(*timer);
                 }
@@ -263,21 +273,60 @@ impl Driver<'_, '_> {
         }
     }
 
-    /// Removes and returns the messages in flight on `links` whose receivers the step reaches.
-    fn take_messages(&mut self, links: &Links) -> Vec<SimEvent> {
-        let is_selected = |message: &SimEvent| {
-            self.link(message).is_some_and(|(from, to)| links.contains(from, to) && self.reaches(to))
+    /// Returns the positions in `in_flight` of the messages that a step means, in order.
+    fn select(&self, links: &Links, reach: &Reach) -> Vec<usize> {
+        let is_reached = |to| match (to, &reach.nodes) {
+            (Endpoint::Node(node), Some(nodes)) => nodes.contains(&node) || links.to.contains(&to),
+            _ => true,
         };
-        let selection: Vec<bool> = self.in_flight.iter().map(is_selected).collect();
+        let is_on_links = |&position: &usize| {
+            let link = self.link(&self.in_flight[position]);
+            link.is_some_and(|(from, to)| links.contains(from, to) && is_reached(to))
+        };
+        let positions = (0..self.in_flight.len()).filter(is_on_links);
+        let Some(choice) = &links.message else { return positions.collect() };
 
-        let mut selection = selection.into_iter();
-        self.in_flight.extract_if(.., |_| selection.next() == Some(true)).collect()
+        let has_kind = |&position: &usize| match (&choice.kind, &self.in_flight[position]) {
+            (None, _) => true,
+            (Some(kind), SimEvent::Message { message, .. }) => {
+                self.replicas.summary(*message).kind.eq_ignore_ascii_case(kind)
+            }
+            (Some(_), _) => false,
+        };
+        positions.filter(has_kind).nth(choice.older).into_iter().collect()
+    }
+
+    /// Removes and returns the messages in flight that the current step means.
+    fn take_messages(&mut self, links: &Links) -> Vec<SimEvent> {
+        let selected = self.select(links, &self.reach);
+        let mut positions = 0..;
+        self.in_flight.extract_if(.., |_| positions.next().is_some_and(|at| selected.contains(&at))).collect()
     }
 
     fn deliver(&mut self, links: &Links) {
         self.origins = self.nodes().filter(|&node| links.to.contains(&Endpoint::Node(node))).collect();
         for message in self.take_messages(links) {
             self.transmit(message);
+        }
+    }
+
+    /// Puts a copy of each selected message between nodes behind the messages in flight.
+    fn duplicate(&mut self, links: &Links) {
+        for position in self.select(links, &self.reach) {
+            let SimEvent::Message { from, to, drop_sample, deferred, message: original, .. } =
+                self.in_flight[position]
+            else {
+                continue;
+            };
+            let id = self.simulation.next_message_id();
+            self.simulation.statistics.duplicated += 1;
+            self.simulation.trace_message(self.replicas, id, from, to, original, " (duplicate)");
+
+            let message = self.replicas.clone_message(original);
+            if let Some(obligations) = &mut self.simulation.obligations {
+                obligations.copy_stamp(original, message);
+            }
+            self.in_flight.push(SimEvent::Message { from, to, drop_sample, deferred, id, message });
         }
     }
 
@@ -294,6 +343,28 @@ impl Driver<'_, '_> {
             self.simulation.hasher.word(id.0);
             self.simulation.statistics.dropped += 1;
             self.simulation.observe(|| EventKind::Lost { message: id, why: Loss::Dropped });
+        }
+    }
+}
+
+// Disks.
+impl Driver<'_, '_> {
+    /// Returns whether a sync of the node's current incarnation waits for a step.
+    fn has_pending_sync(&self, node: NodeId) -> bool {
+        let process = &self.simulation.processes[node.index()];
+        let is_current = |event: &SimEvent| {
+            matches!(*event, SimEvent::Synced { node: owner, incarnation, .. }
+                if owner == node && incarnation == process.incarnation)
+        };
+        process.is_up && self.pending_syncs.iter().any(is_current)
+    }
+
+    fn complete_syncs(&mut self, node: NodeId) {
+        self.origins.push(node);
+        let is_own =
+            |event: &mut SimEvent| matches!(event, SimEvent::Synced { node: owner, .. } if *owner == node);
+        for event in self.pending_syncs.extract_if(.., is_own) {
+            self.agenda.push(self.simulation.now, event);
         }
     }
 }
@@ -388,6 +459,22 @@ impl Driver<'_, '_> {
         self.collect();
     }
 
+    /// Returns the next timer of a running node whose name contains a text.
+    fn named_timer(&self, node: NodeId, name: &str) -> Option<(VirtualTime, Slot)> {
+        let name = name.to_lowercase();
+        let named = self.timers(node).filter(|&(_, slot)| self.timer_name(node, slot).contains(&name));
+        if self.is_running(node) { named.min_by_key(|&(due, _)| due) } else { None }
+    }
+
+    /// Advances all clocks until a timer is due, and fires only that one.
+    fn fire_named(&mut self, node: NodeId, name: &str) {
+        self.origins.push(node);
+        if let Some((due, slot)) = self.named_timer(node, name) {
+            self.advance_clocks(due.since(self.simulation.now));
+            self.fire(node, slot);
+        }
+    }
+
     /// Lets time pass until `end`.
     fn wait(&mut self, end: VirtualTime) {
         // A pause that keeps a timer from firing has acted.
@@ -456,10 +543,8 @@ impl Driver<'_, '_> {
             if !self.is_running(node) || progress(self) != before {
                 return;
             }
-            let detects_failures = |&(_, slot): &(VirtualTime, Slot)| {
-                let name = self.timer_name(node, slot);
-                FAILURE_TIMERS.iter().any(|part| name.contains(part))
-            };
+            let detects_failures =
+                |&(_, slot): &(VirtualTime, Slot)| is_failure_timer(&self.timer_name(node, slot));
             let Some((_, slot)) = self.timers(node).find(detects_failures) else { return };
 
             self.advance_clocks_past(&self.timer_name(node, slot));
@@ -469,15 +554,22 @@ impl Driver<'_, '_> {
     }
 
     /// Advances all clocks until every timer with this name is due, so that no node still trusts the leader that it last heard
-    /// from. The clocks advance together, as leases require.
+    /// from.
     fn advance_clocks_past(&mut self, name: &str) {
         let timers =
             self.nodes().flat_map(|node| self.timers(node).map(move |(due, slot)| (due, node, slot)));
         let named = timers.filter(|&(_, node, slot)| self.timer_name(node, slot) == name);
         let elapsed = named.map(|(due, ..)| due.since(self.simulation.now)).max().unwrap_or_default();
+        self.advance_clocks(elapsed);
+    }
 
+    /// Advances the clocks together, as leases require.
+    fn advance_clocks(&mut self, elapsed: VirtualDuration) {
         for process in &mut self.simulation.processes {
             process.clock.advance(elapsed);
+        }
+        if let Some(obligations) = &mut self.simulation.obligations {
+            obligations.skip(elapsed);
         }
     }
 }

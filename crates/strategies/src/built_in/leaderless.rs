@@ -156,6 +156,7 @@ const OPTIONS: &[OptionRow] = &[
     )
     .if_unset("never")
     .drawn_since(1, Millis(200, 800)),
+    rows::LAMPORT_RULE,
 ];
 
 /// The options that do not depend on the versioning scheme.
@@ -429,6 +430,7 @@ const VERSION_PREREQUISITES: &[Rule] = &[
         &["context", "siblings=all", "siblings=one", "siblings-concurrent-dropped", "vv-actor-reuse"],
         &[VECTORS],
     ),
+    (&["lamport_rule"], &[Is("versions", &["lamport"])]),
     (&["leaderless-context-ignored"], &[VECTORS]),
     (&["leaderless-duplicate-reply-counted"], &[READ_QUORUM]),
     (
@@ -599,6 +601,7 @@ fn common_config(options: &Options<'_>) -> Result<Config, OptionError> {
         tombstone_grace: options.optional_duration("tombstone_grace")?,
         resend_interval: options.value("resend_interval")?,
         request_timeout: options.optional_duration("request_timeout")?,
+        receive_rule: rows::receive_rule(options)?,
         initial_value: options.initial(),
         own_initial: options.initial_values().own,
         weakenings: options.injected_bugs().filter_map(InjectedBug::from_name).collect(),

@@ -67,6 +67,7 @@ const OPTIONS: &[OptionRow] = &[
     rows::resend_interval(
         "how long a leader waits for an acknowledgement before it resends updates to a neighbour",
     ),
+    rows::LAMPORT_RULE,
 ];
 
 static DESCRIPTION: Description = Description::new(ENTRY, OPTIONS, promises)
@@ -136,6 +137,7 @@ fn base_mode(subject: Subject<'_>) -> &'static str {
 }
 
 const PREREQUISITES: &[Rule] = &[
+    (&["lamport_rule"], &[Is("conflicts", &["lamport"])]),
     (&["hub"], &[Is("topology", &["star"])]),
     (
         &["siblings=all", "siblings=one", "siblings-concurrent-dropped"],
@@ -210,6 +212,7 @@ fn configure(options: &Options<'_>) -> Result<Box<dyn Strategy>, OptionError> {
         conflicts: if is_undetected { Conflicts::LastApplied } else { Conflicts::Resolved },
         reading: options.select("siblings", &read_policies)?,
         resend_interval: options.value("resend_interval")?,
+        receive_rule: rows::receive_rule(options)?,
         initial_value: options.initial(),
         own_initial: options.initial_values().own,
         weakenings: options.injected_bugs().filter_map(InjectedBug::from_name).collect(),

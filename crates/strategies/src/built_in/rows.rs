@@ -1,6 +1,9 @@
 //! Options that several strategies have, with the same type, default and range.
 
+use anachron_replication::common::ReceiveRule;
+
 use super::strategy::description::{OptionRow, Purpose, ValueType};
+use super::strategy::{OptionError, Options};
 use super::{BATCH_SIZE, ELECTION_TIMEOUT, FLAG, HEARTBEAT, RANDOMIZED_TIMEOUT, RESEND, SUSPICION_TIMEOUT};
 
 pub(super) const ENTRIES_PER_MESSAGE: OptionRow = OptionRow::new(
@@ -35,4 +38,19 @@ pub(super) const fn suspicion_timeout(name: &'static str, help: &'static str) ->
     let row = OptionRow::new(name, ValueType::Duration, help)
         .values("a duration longer than the heartbeat interval");
     row.default("300ms").drawn_since(1, SUSPICION_TIMEOUT).purpose(Purpose::SuspicionTimeout)
+}
+
+/// The rule by which a Lamport clock treats a higher counter.
+pub(super) const LAMPORT_RULE: OptionRow = OptionRow::new(
+    "lamport_rule",
+    ValueType::Choice(&["max", "max-plus-one"]),
+    "what a Lamport clock becomes when its node receives a higher counter: that maximum, or the maximum plus one as in the \
+     lecture; this can change which of two concurrent writes wins",
+)
+.default("max");
+
+/// Reads [`LAMPORT_RULE`].
+pub(super) fn receive_rule(options: &Options<'_>) -> Result<ReceiveRule, OptionError> {
+    let rules = [("max", ReceiveRule::Maximum), ("max-plus-one", ReceiveRule::MaximumPlusOne)];
+    options.select(LAMPORT_RULE.name, &rules)
 }

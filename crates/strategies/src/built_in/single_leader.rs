@@ -4,7 +4,8 @@ use anachron_checker::explain::AnomalyKind;
 use anachron_node::OperatorCommand;
 use anachron_replication::common::Extended;
 use anachron_replication::single_leader::{
-    Config, Durability, Failover, Fencing, InjectedBug, Reads, Rejoin, Replication, SingleLeader,
+    AfterPromotion, Config, Durability, Failover, Fencing, InjectedBug, Reads, Rejoin, Replication,
+    SingleLeader,
 };
 use anachron_vocabulary::{NodeId, VirtualDuration};
 
@@ -38,6 +39,8 @@ const OPTIONS: &[OptionRow] = &[
         OptionRow::new("durability", ValueType::Choice(&["sync-then-acknowledge", "acknowledge-then-sync"]), "whether a node acknowledges a write after syncing it to disk, or as soon as it is in memory").default("sync-then-acknowledge").drawn_since(1, DURABILITY),
         OptionRow::new("reads", ValueType::Choice(&["leader", "any"]), "whether reads are served only by the leader or by any node").default("leader"),
         OptionRow::new("failover", ValueType::Choice(&["manual", "automatic"]), "whether an operator promotes the new leader or the nodes elect it").default("manual").purpose(Purpose::Failover),
+        OptionRow::new("after_promotion", ValueType::Choice(&["wait", "serve-alone"]), "whether a node that an operator has promoted waits for its followers before it responds, or \
+         serves alone until they have caught up, as in the usual failover of a primary and one synchronous standby").default("wait"),
         OptionRow::new("heartbeat_interval", ValueType::Duration, "how often the leader sends heartbeats under automatic failover").default("50ms").drawn_since(1, HEARTBEAT).drawn_after("rejoin").purpose(Purpose::Heartbeat),
         OptionRow::new("suspicion_timeout", ValueType::Duration, "how long a node waits for a heartbeat before it considers the leader failed, under automatic failover").default("150ms").drawn_since(1, Millis(150, 200)).drawn_after("heartbeat_interval").purpose(Purpose::SuspicionTimeout),
         OptionRow::new("fencing", ValueType::Flag, "whether a newer epoch fences off the old leader; under automatic failover, a leader \
@@ -62,7 +65,11 @@ static DESCRIPTION: Description = Description::new(ENTRY, OPTIONS, promises)
 
 fn promises(subject: Subject<'_>) -> Promises {
     let nodes = subject.nodes();
+    let serves_alone = subject.is("after_promotion", "serve-alone")
+        && !AUTOMATIC.is_met(subject)
+        && NEW_LEADER.is_met(subject);
     let copies = match subject.choice("replication") {
+        _ if serves_alone => 1,
         Some("synchronous") => nodes,
         Some("semi-synchronous") => subject.count("followers").unwrap_or(1) + 1,
         _ => 1,
@@ -162,6 +169,7 @@ fn rules(subject: Subject<'_>) -> Rules {
 const PREREQUISITES: &[Rule] = &[
     (&["followers"], &[Is("replication", &["semi-synchronous"])]),
     (&["heartbeat_interval", "suspicion_timeout", "sl-promote-any"], &[AUTOMATIC]),
+    (&["after_promotion=serve-alone"], &[Is("failover", &["manual"]), WAITS_FOR_FOLLOWERS, NEW_LEADER]),
     (&["fencing=false", "rejoin=merge", "sl-old-primary-not-fenced"], &[FAILOVER]),
     (&["sl-old-primary-not-fenced"], &[Is("fencing", &["true"])]),
     (&["fallback_timeout"], &[Bug("sl-semisync-timeout-fallback")]),
@@ -258,6 +266,10 @@ fn configure(options: &Options<'_>) -> Result<Box<dyn Strategy>, OptionError> {
         durability: options.select("durability", &durabilities)?,
         reads: options.select("reads", &[("leader", Reads::Leader), ("any", Reads::Any)])?,
         failover: options.select("failover", &[("manual", Failover::Manual), ("automatic", automatic)])?,
+        after_promotion: options.select(
+            "after_promotion",
+            &[("wait", AfterPromotion::Wait), ("serve-alone", AfterPromotion::ServeAlone)],
+        )?,
         fencing: if options.value("fencing")? { Fencing::ByEpoch } else { Fencing::Off },
         rejoin: options.select("rejoin", &[("truncate", Rejoin::Truncate), ("merge", Rejoin::Merge)])?,
         initial_leader: options.node("initial_leader")?.unwrap_or(defaults.initial_leader),

@@ -10,10 +10,13 @@
 
 use anachron_report::Style;
 use anachron_report::text::sanitize;
-use anachron_scenario::Script;
+use anachron_scenario::{SAVED_SCRIPT, Script};
 
 fn comment(line: &str) -> Option<&str> {
     let line = line.trim();
+    if line == SAVED_SCRIPT {
+        return None;
+    }
     Some(line.strip_prefix('#').or(line.strip_prefix("//"))?.trim_start_matches('#').trim())
 }
 

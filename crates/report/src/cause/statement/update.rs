@@ -62,6 +62,10 @@ pub(in crate::cause) enum Receipt {
     Mentioned,
     Hinted,
     HeldBack,
+    /// The node has stated that the message is from an earlier term.
+    Outdated,
+    /// The node has stated that the message does not continue its log.
+    Mismatched,
     Unapplied,
     Unshown,
 }
@@ -134,6 +138,12 @@ impl Chain<'_> {
                 return format!(
                     "{name} received a message about {label}, but had not shown its value by {until}"
                 );
+            }
+            Receipt::Outdated => {
+                return format!("{name} rejected {label}, because its message was from an older term");
+            }
+            Receipt::Mismatched => {
+                return format!("{name} rejected {label}, because its log lacked an earlier entry");
             }
             Receipt::Hinted => "kept it only as a hint for another node".to_owned(),
             Receipt::HeldBack => "held it back until the updates before it had arrived".to_owned(),

@@ -82,7 +82,9 @@ impl<'a> Interval<'a> {
             (Decision::Granted(Some(ballot)), Phase::Promise) => {
                 Predicate::regular("promise", &self.term(ballot))
             }
-            (Decision::Granted(None), Phase::Promise) => Predicate::regular("promise", "their support"),
+            (Decision::Granted(None), Phase::Promise) => {
+                Predicate::regular("promise", &format!("to support {name}"))
+            }
             (Decision::Refused(reason), _) => {
                 let action = if *phase == Phase::PreVote { "a pre-vote to" } else { "to vote for" };
                 let refusal = Predicate::regular("refuse", &format!("{action} {name}"));

@@ -34,7 +34,7 @@ impl Interval<'_> {
             Attempt::Refused { response, reason } => {
                 let server = self.phrases.endpoint(response.from);
                 "is refused".clone_into(&mut account.result);
-                account.obstacle = Some(format!("{server} says that {reason}"));
+                account.obstacle = Some(format!("{server} answers \"{reason}\""));
                 format!("{server} refuses: {reason}")
             }
             Attempt::Open { request, obstacle } => {

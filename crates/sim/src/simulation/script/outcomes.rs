@@ -11,13 +11,14 @@ use anachron_node::{Clock, Command, Datum, Property, Request, State, Writer};
 use anachron_trace::{Endpoint, StepFinding, StepProblem};
 use anachron_vocabulary::{ClientId, Key, NodeId, Operation, Outcome, Reply, Value};
 
-use super::Driver;
+use super::{Driver, SimEvent};
 
 /// The state before a step, from which its effect shows.
 pub(super) struct Baseline {
     leaders: Vec<(NodeId, u64)>,
     sent: u64,
-    has_messages: bool,
+    /// Whether there is no message, sync or timer for the step to act on.
+    lacks_target: bool,
 }
 
 /// What a step has done.
@@ -48,18 +49,18 @@ impl Driver<'_, '_> {
     }
 
     pub(super) fn baseline(&self, step: &ScriptStep) -> Baseline {
-        let has_messages = match &step.action {
+        let is_between_nodes =
+            |&position: &usize| matches!(self.in_flight[position], SimEvent::Message { .. });
+        let lacks_target = match &step.action {
             StepAction::Deliver(links) | StepAction::Drop(links) => {
-                let mut all = self.in_flight.iter().filter_map(|message| self.link(message));
-                let is_reached = |to| match (to, &step.reach.nodes) {
-                    (Endpoint::Node(node), Some(nodes)) => nodes.contains(&node) || links.to.contains(&to),
-                    _ => true,
-                };
-                all.any(|(from, to)| links.contains(from, to) && is_reached(to))
+                self.select(links, &step.reach).is_empty()
             }
+            StepAction::Duplicate(links) => !self.select(links, &step.reach).iter().any(is_between_nodes),
+            StepAction::Sync(node) => !self.has_pending_sync(*node),
+            StepAction::Fire(node, name) => self.named_timer(*node, name).is_none(),
             _ => false,
         };
-        Baseline { leaders: self.leaders(), sent: self.simulation.statistics.sent, has_messages }
+        Baseline { leaders: self.leaders(), sent: self.simulation.statistics.sent, lacks_target }
     }
 
     /// Records what a step has just done.
@@ -100,8 +101,7 @@ impl Driver<'_, '_> {
                 result.outcome = Some(outcome);
             }
             _ => {
-                let moves_messages = matches!(step.action, StepAction::Deliver(_) | StepAction::Drop(_));
-                result.outcome = (moves_messages && !before.has_messages).then_some(StepOutcome::NoEffect);
+                result.outcome = before.lacks_target.then_some(StepOutcome::NoEffect);
                 if !new_leaders.is_empty() {
                     for index in self.outcomes.undecided.drain(..) {
                         self.outcomes.steps[index].is_accounted_for = true;
@@ -159,8 +159,10 @@ impl Driver<'_, '_> {
     pub(super) fn check_state(&mut self, script: &Script) {
         for expectation in script.expectations_after(self.outcomes.steps.len()) {
             let found = match &expectation.claim {
-                Claim::Outcome(_) => None,
-                Claim::Operation(client, stated) => self.operation_difference(script, *client, stated),
+                Claim::Outcome(_) | Claim::Violated(_) | Claim::Guarantee(_) => None,
+                Claim::Operation(client, stated) => {
+                    self.operation_difference(script, expectation, *client, stated)
+                }
                 Claim::Leader(node) => self.leader_difference(script, *node),
                 Claim::Down(node) => {
                     self.simulation.processes[node.index()].is_up.then(|| "it is up".to_owned())
@@ -177,15 +179,17 @@ impl Driver<'_, '_> {
     fn operation_difference(
         &mut self,
         script: &Script,
+        expectation: &Expectation,
         client: ClientId,
         stated: &StepOutcome,
     ) -> Option<String> {
         let Some(index) = self.latest_attempt(script, client) else {
             return Some("it has sent no request".to_owned());
         };
-        self.outcomes.steps[index].is_accounted_for = true;
         let found = self.outcome_of(self.outcomes.steps[index].operation?);
-        (!is_met(stated, &found, script)).then(|| format!("it {found}"))
+        let holds = is_met(stated, &found, script);
+        self.outcomes.steps[index].is_accounted_for |= holds || !is_superseded(expectation, script);
+        (!holds).then(|| format!("it {found}"))
     }
 
     fn leader_difference(&self, script: &Script, stated: Option<NodeId>) -> Option<String> {
@@ -335,30 +339,37 @@ impl Driver<'_, '_> {
     }
 
     /// Returns the findings of the run. Only its end shows whether a fault has acted, and whether an operation is left open.
-    pub(super) fn conclude(&mut self, script: &Script) -> Vec<StepFinding> {
+    ///
+    /// Also returns the outcome of each step that has run.
+    pub(super) fn conclude(&mut self, script: &Script) -> (Vec<StepFinding>, Vec<Option<StepOutcome>>) {
         let performed = self.outcomes.steps.len();
         let is_complete = performed == script.steps.len();
         for (index, step) in script.steps[..performed].iter().enumerate() {
             if is_complete && step.action == StepAction::Fault && !self.has_fault_acted(step) {
                 self.outcomes.steps[index].outcome = Some(StepOutcome::NoEffect);
             }
-            let finding = match script.stated_outcome(index + 1) {
-                Some((expectation, stated)) => match &self.outcomes.steps[index].outcome {
+            let mut is_stated = false;
+            if let Some((expectation, stated)) = script.stated_outcome(index + 1) {
+                let found = match &self.outcomes.steps[index].outcome {
                     Some(found) if is_met(stated, found, script) => None,
-                    Some(found) => Some(difference(expectation, format!("it {found}"))),
-                    None => Some(difference(expectation, "it has an effect".to_owned())),
-                },
-                None if is_complete => self.unstated_problem(index, step),
-                None => None,
-            };
-            self.outcomes.findings.extend(finding);
+                    Some(found) => Some(format!("it {found}")),
+                    None => Some("it has an effect".to_owned()),
+                };
+                is_stated = found.is_none() || !is_superseded(expectation, script);
+                self.outcomes.findings.extend(found.map(|found| difference(expectation, found)));
+            }
+            if is_complete && !is_stated {
+                let finding = self.unstated_problem(index, step);
+                self.outcomes.findings.extend(finding);
+            }
         }
 
         if let Some(step) = script.steps.get(performed) {
             let stop = StepFinding { step: performed + 1, line: step.line, problem: StepProblem::Stopped };
             self.outcomes.findings.push(stop);
         }
-        std::mem::take(&mut self.outcomes.findings)
+        let outcomes = self.outcomes.steps.drain(..).map(|result| result.outcome).collect();
+        (std::mem::take(&mut self.outcomes.findings), outcomes)
     }
 
     /// Returns whether a step has ended a fault, or has started one that made a difference.
@@ -393,6 +404,11 @@ impl Driver<'_, '_> {
 fn request_in(datum: &Datum) -> Option<&Request> {
     let Datum::Entry(entry) = datum else { return None };
     if let Command::Request(request) = &entry.command { Some(request) } else { None }
+}
+
+/// Returns whether a statement is about the script's own strategy, in a run for which the script has other statements.
+fn is_superseded(expectation: &Expectation, script: &Script) -> bool {
+    script.is_alternative && !expectation.is_alternative
 }
 
 fn difference(expectation: &Expectation, found: String) -> StepFinding {
