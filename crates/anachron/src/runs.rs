@@ -23,6 +23,8 @@
 
 pub use anachron_run::{
     Advice, Coverage, CoverageWarning, CustomMetric, Error, Fingerprint, Html, Layout, MAX_OTHER_VARIANTS,
-    Reduction, Report, Runner, Severity, ShrinkError, ShrinkOptions, Shrunk, Size, failures_json,
-    invariant_title, strategy_line,
+    Reduction, Report, Runner, ScriptError, Severity, ShrinkError, ShrinkOptions, Shrunk, Size,
+    StrategyChange, Suggestion, WrittenScript, failures_json, invariant_title, strategy_line,
 };
+#[doc(hidden)] // only for the command line
+pub use anachron_scenario::SAVED_SCRIPT;

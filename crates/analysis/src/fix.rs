@@ -10,12 +10,9 @@ use anachron_history::{History, Record, Timestamp};
 use anachron_report::script::StepAccount;
 use anachron_scenario::Script;
 use anachron_trace::Idle;
-use anachron_vocabulary::Outcome;
+use anachron_vocabulary::{Outcome, VirtualTime};
 
 use crate::{ScenarioRun, node_names};
-
-/// The strategies that are tried as fixes for a script, in order of preference.
-pub const SUGGESTED_STRATEGIES: [&str; 3] = ["raft", "abd", "total-order"];
 
 /// Returns whether `other`, the history of another run of the same script, has the results that the script asks for: the operation
 /// that went wrong in `run` succeeds, and no read fails. If no single operation is at fault, all that succeeded in `run` must succeed.
@@ -34,10 +31,12 @@ pub fn is_answered_in(run: &ScenarioRun<'_>, other: &History) -> bool {
 }
 
 /// Returns whether another run passes, and has the results that the script asks for.
-pub fn is_fixed_by(run: &ScenarioRun<'_>, other: &RunResult) -> bool {
-    other.verdict_kind() == VerdictKind::Linearizable
-        && other.failures().is_empty()
-        && is_answered_in(run, &other.run.history)
+pub(crate) fn is_fixed_by(run: &ScenarioRun<'_>, other: &RunResult) -> bool {
+    has_passed(other) && is_answered_in(run, &other.run.history)
+}
+
+pub(crate) fn has_passed(run: &RunResult) -> bool {
+    run.verdict_kind() == VerdictKind::Linearizable && run.failures().is_empty()
 }
 
 /// What a fix changes, as far as the two runs show it.
@@ -131,13 +130,13 @@ fn steps_with_unread_clocks(run: &AssessedRun, script: &Script) -> Vec<usize> {
 }
 
 /// Returns the operation of another run that the same step has called. A step has the same time in every run.
-fn counterpart<'a>(history: &'a History, record: &Record) -> Option<&'a Record> {
+pub(crate) fn counterpart<'a>(history: &'a History, record: &Record) -> Option<&'a Record> {
     history.records.iter().find(|other| (other.client, other.call) == (record.client, record.call))
 }
 
 /// Returns the number of the step that is in progress at a time. The first step has the number 1.
 fn step_at(script: &Script, time: Timestamp) -> usize {
-    script.steps.partition_point(|step| step.at.0 <= time.0.unsigned_abs())
+    script.step_at(VirtualTime(time.0.unsigned_abs()))
 }
 
 /// Returns a sentence about an operation that its client gives up in order to start the next one, or `None` for any other operation.

@@ -15,6 +15,7 @@ pub mod fix;
 pub mod investigation;
 mod replays;
 mod scenario_run;
+pub mod suggestion;
 pub mod views;
 
 pub use causes::{Replayer, SHORT_TRACE_EVENTS};

@@ -4,10 +4,14 @@
 //! {"do":"script","text":"A writes X=5\n…","strategy":"raft"}  ─▶  {"verdict":"✓ LINEARIZABLE","text":"1  A writes X=5 …","figure":"…"}
 //! ```
 
-use anachron_analysis::fix::{Fix, SUGGESTED_STRATEGIES, is_fixed_by};
+use std::sync::atomic::AtomicBool;
+
+use anachron_analysis::fix::Fix;
+use anachron_analysis::suggestion::Suggester;
 use anachron_analysis::views::{self, MAX_NODES, MAX_STEPS};
 use anachron_analysis::{ScenarioRun, node_names, tested_cause};
 use anachron_checker::VerdictKind;
+use anachron_experiment::check::Limits;
 use anachron_experiment::{Coverage, Experiment};
 use anachron_page::data::violation_headline;
 use anachron_page::{Page, View};
@@ -43,13 +47,15 @@ pub(crate) struct OffersParams {
     step: usize,
 }
 
-/// Runs the script that `text` contains under the named strategy, or under its own if the name is empty.
+/// Runs the script that `text` contains under the strategy of a `strategy` line, or under its own if that is empty.
 fn run_under(strategy: &str, scenario: &Scenario, text: &str) -> Result<FinishedRun, String> {
     let own = &scenario.variants[0];
     let mut variant = if strategy.is_empty() { own.clone() } else { variant_named(strategy) };
-    let has_own_strategy = variant.strategy == own.strategy;
-    if let Some(resolved) = Experiment::resolve_strategy(built_in_strategies(), &variant.strategy, scenario) {
-        variant.strategy = resolved;
+    let mut own = own.strategy.clone();
+    for written in [&mut variant.strategy, &mut own] {
+        if let Some(resolved) = Experiment::resolve_strategy(built_in_strategies(), written, scenario) {
+            *written = resolved;
+        }
     }
     let mut experiment = Experiment::new(scenario, &variant).map_err(|error| {
         let at_step = Declared::locate_string_list(scenario, text).filter(|_| error.fields().is_empty());
@@ -58,9 +64,7 @@ fn run_under(strategy: &str, scenario: &Scenario, text: &str) -> Result<Finished
         )
     })?;
     experiment.world.step_limit = MAX_STEPS;
-    if !has_own_strategy {
-        experiment.waive_stated_outcomes();
-    }
+    experiment.select_statements(built_in_strategies(), scenario, [&variant.strategy, &own]);
     PreparedRun { scenario: scenario.clone(), seed: variant.seed, variant, experiment }.finish(Detail::Trace)
 }
 
@@ -69,7 +73,8 @@ fn describe(error: &ScenarioError) -> String {
 }
 
 fn variant_named(strategy: &str) -> Variant {
-    Variant::new(strategy, Strategy::named(strategy))
+    let strategy = Strategy::from_line(strategy).unwrap_or_else(|| Strategy::named(strategy));
+    Variant::new(&strategy.name.clone(), strategy)
 }
 
 fn parse(text: &str) -> Result<(Scenario, Script), String> {
@@ -103,11 +108,11 @@ fn has_effect(text: &str, strategy: &str, step: usize) -> Result<bool, String> {
 }
 
 /// Returns a strategy under which a replay of a failing run passes.
-fn find_fix(run: &ScenarioRun<'_>, text: &str) -> Option<&'static str> {
+fn find_fix(run: &ScenarioRun<'_>) -> Option<String> {
     run.explanation?;
-    SUGGESTED_STRATEGIES.into_iter().find(|name| {
-        run_under(name, run.scenario, text).is_ok_and(|other| is_fixed_by(run, &other.assessed.result))
-    })
+    let (strategies, interrupted) = (built_in_strategies(), &AtomicBool::new(false));
+    let fix = Suggester { run, strategies, limits: Limits::default(), interrupted }.fix()?;
+    Some(anachron_analysis::strategy_line(&fix.strategy))
 }
 
 /// Returns the built-in strategies that accept the script's nodes and operations.
@@ -125,6 +130,7 @@ pub(crate) fn run(ScriptParams { text, strategy, width }: &ScriptParams) -> Resu
 
     let run = shown.scenario_run();
     let experiment = &shown.prepared.experiment;
+    let script = experiment.simulation_settings().script.as_ref().unwrap_or(script);
     let observed = &shown.assessed.observed.account;
     let nodes = node_names(&scenario.cluster);
     let style = Style { width: width.unwrap_or(80).clamp(Style::MIN_WIDTH, 100), ..Style::default() };
@@ -192,7 +198,7 @@ pub(crate) fn run(ScriptParams { text, strategy, width }: &ScriptParams) -> Resu
         "verdict": verdict,
         "text": sections.join("\n"),
         "figure": String::from_utf8_lossy(&figure),
-        "fix": find_fix(&run, text),
+        "fix": find_fix(&run),
         "strategies": usable_strategies(scenario),
     }))
 }

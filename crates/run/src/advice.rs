@@ -2,10 +2,11 @@
 
 use std::time::Duration;
 
-use anachron_analysis::fix::{SUGGESTED_STRATEGIES, is_answered_in};
+use anachron_analysis::fix::is_answered_in;
+use anachron_analysis::suggestion::Suggester;
 use anachron_experiment::catalogue::check_expectations;
 use anachron_history_check::check::{Limits, VerdictKind};
-use anachron_scenario::{ExpectedVerdict, Strategy, Variant};
+use anachron_scenario::{ExpectedVerdict, Variant};
 
 use super::{Report, Runner, Severity};
 
@@ -61,14 +62,17 @@ pub(super) fn advice<'a>(report: &Report<'a>, seed: Option<u64>) -> Option<Advic
     (!variants.is_empty()).then_some(Advice { variants, purpose })
 }
 
-/// Implements [`Report::strategy_to_try`].
-pub(super) fn strategy_to_try(report: &Report<'_>) -> Option<&'static str> {
-    SUGGESTED_STRATEGIES.into_iter().find(|name| {
-        let variant = Variant::new(name, Strategy::named(name));
-        let other = run_variant(report, &variant, variant.seed);
-        other.is_some_and(|other| {
-            other.status() == Severity::Pass && is_answered_in(&report.scenario_run(), other.run.history())
-        })
+/// Calls a function that runs a script under other strategies, unless its run is too long for that.
+pub(super) fn suggest<T: Default>(report: &Report<'_>, find: impl FnOnce(Suggester<'_>) -> T) -> T {
+    if report.run.trial.run.statistics.steps > MAX_STEPS || !report.source().scenario.has_steps() {
+        return T::default();
+    }
+    let time = report.runner.limits.time.map_or(MAX_CHECK_TIME, |time| time.min(MAX_CHECK_TIME));
+    find(Suggester {
+        run: &report.scenario_run(),
+        strategies: report.source().strategies,
+        limits: Limits { time: Some(time), ..report.runner.limits },
+        interrupted: report.interrupt,
     })
 }
 

@@ -1,4 +1,6 @@
 //! Shows a long failing run as a small example, with the command that saves it.
+//!
+//! The example is a script. A failure that does not become one quickly is described in sentences.
 
 use std::num::NonZeroUsize;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -10,7 +12,7 @@ use anachron_history_check::check::{Limits, VerdictKind};
 use anachron_loader::{Source, quote};
 use anachron_report::Style;
 use anachron_report::number::count;
-use anachron_report::text::paragraph;
+use anachron_report::text::{paragraph, sanitize};
 use anachron_vocabulary::VirtualTime;
 
 use super::{Layout, Reduction, Report, Runner, Severity, ShrinkOptions, analysis};
@@ -23,6 +25,9 @@ const SHORT_RUN_OPERATIONS: usize = 16;
 
 /// The maximum number of operations and faults in an example.
 const MAX_EXAMPLE_SIZE: usize = 10;
+
+/// The maximum number of steps in an example that is a script.
+const MAX_EXAMPLE_STEPS: usize = 12;
 
 /// The time limit for checking one history, which only a pathological one reaches.
 const MAX_CHECK_TIME: Duration = Duration::from_secs(1);
@@ -58,11 +63,11 @@ pub(super) fn labelled_example(report: &Report<'_>, label: &str, style: Style) -
         return Example::default();
     }
     if report.run.trial.run.statistics.steps > TOTAL_STEPS / 10 {
-        return Example::unfinished(&report.runner.shrink_command(style));
+        return Example::unfinished(&report.runner.shrink_command("json", style));
     }
     match shrunk_example(report, label, style) {
         Some(example) => example,
-        None if is_violation => Example::unfinished(&report.runner.shrink_command(style)),
+        None if is_violation => Example::unfinished(&report.runner.shrink_command("json", style)),
         None => Example::default(),
     }
 }
@@ -82,7 +87,7 @@ fn drill_example(report: &Report<'_>, style: Style) -> Option<Example> {
     drill.run.trial.assessment.cause().filter(|cause| cause.at > VirtualTime::ZERO)?;
 
     let text = drill.text(Layout::default(), Wording { style, ..Wording::default() });
-    let command = format!("Save: {}\n", report.runner.shrink_command(style));
+    let command = format!("Save: {}\n", report.runner.shrink_command("json", style));
     Some(Example { description: format!("The drill's own run:\n{text}"), command })
 }
 
@@ -93,13 +98,24 @@ fn shrunk_example(report: &Report<'_>, label: &str, style: Style) -> Option<Exam
     let runner = Runner::new(source, variant).ok()?.seed(seed).limits(limits);
     let options = ShrinkOptions { total_steps: Some(TOTAL_STEPS), ..ShrinkOptions::default() };
     let reduction = runner.shrink_with(options, report.interrupt, &|_| {}).ok()?;
-    let command = runner.shrink_command(style);
+    let command = runner.shrink_command("json", style);
     let size = reduction.shrunk.after;
     if size.operations + size.faults > MAX_EXAMPLE_SIZE || report.interrupt.load(Ordering::Relaxed) {
         return Some(Example::unfinished(&command));
     }
     // The command takes the same steps, but goes on where this search has stopped.
     let action = if reduction.shrunk.is_cut_short { "Shrink" } else { "Save" };
+
+    let script = runner.write_example(&reduction, report.interrupt);
+    if let Some(script) = script.filter(|script| script.steps <= MAX_EXAMPLE_STEPS) {
+        let change = reduction.change.map(|change| format!(" {change}")).unwrap_or_default();
+        let heading = paragraph("Example: ", &format!("{label}, as a script.{change}"), style);
+        let lines = script.lines.iter().map(|line| format!("  {}\n", sanitize(line, style)));
+        return Some(Example {
+            description: heading + &lines.collect::<String>(),
+            command: format!("{action}: {}\n", runner.shrink_command("steps", style)),
+        });
+    }
     let text = runner.describe(reduction, label, style)?;
     Some(Example {
         description: paragraph("Example: ", &text, style),
@@ -108,14 +124,19 @@ fn shrunk_example(report: &Report<'_>, label: &str, style: Style) -> Option<Exam
 }
 
 impl Runner<'_> {
-    fn shrink_command(&self, style: Style) -> String {
+    fn shrink_command(&self, extension: &str, style: Style) -> String {
         let Source { executable, name, options, .. } = self.source;
         let variant = quote(self.variant.name.as_ref(), style);
-        let file = quote(format!("small-{}-{}.json", self.variant.name, self.seed).as_ref(), style);
+        let file = quote(format!("small-{}-{}.{extension}", self.variant.name, self.seed).as_ref(), style);
         format!("{executable} shrink {name} --variant {variant}{options} --seed {} --out {file}", self.seed)
     }
 
-    fn describe(&self, Reduction { shrunk, change }: Reduction, label: &str, style: Style) -> Option<String> {
+    fn describe(
+        &self,
+        Reduction { shrunk, change, .. }: Reduction,
+        label: &str,
+        style: Style,
+    ) -> Option<String> {
         let mut source = Source::of_scenario(shrunk.scenario);
         source.strategies = self.source.strategies;
         let interrupt = AtomicBool::new(false);

@@ -14,6 +14,7 @@
 //! | Notices | `account.rs` |
 //! | JSON and HTML | `json.rs`, `records.rs`, `html.rs` |
 //! | Shrinking | `shrink.rs` |
+//! | A failure as a script | `script/` |
 //! | The functions at the root of `anachron` | `simulation.rs` |
 
 mod account;
@@ -30,6 +31,7 @@ mod notes;
 mod promise;
 mod report;
 pub mod rules;
+mod script;
 mod shrink;
 pub mod simulation;
 
@@ -40,6 +42,7 @@ pub use account::warning_notices;
 pub use advice::{Advice, MAX_OTHER_VARIANTS};
 use anachron_analysis::SHORT_TRACE_EVENTS;
 pub use anachron_analysis::strategy_line;
+pub use anachron_analysis::suggestion::{StrategyChange, Suggestion};
 use anachron_experiment::assess::{Assessor, Recording, Variants};
 pub use anachron_experiment::metrics::CustomMetric;
 use anachron_experiment::shrink::{Settings, Shrinker};
@@ -60,6 +63,7 @@ use anachron_vocabulary::{CaptionSegment, OperationFact, Placeholder};
 pub use coverage::differs;
 pub use html::Html;
 pub use report::Report;
+pub use script::{ScriptError, WrittenScript};
 pub use shrink::{Reduction, ShrinkOptions};
 
 pub use anachron_findings::records::failures_json;

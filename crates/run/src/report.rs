@@ -5,6 +5,7 @@ use std::io::{self, Write};
 use std::ops::RangeInclusive;
 use std::sync::atomic::AtomicBool;
 
+use anachron_analysis::suggestion::Suggestion;
 use anachron_analysis::{ScenarioRun, node_names, views};
 use anachron_experiment::assess::{AssessedRun, Expectation, Kind, Policy, Severity, Unanswered, judge_run};
 use anachron_experiment::{Coverage, CoverageWarning, Experiment};
@@ -317,9 +318,15 @@ impl<'a> Report<'a> {
         advice::advice(self, seed)
     }
 
-    /// Suggests a strategy that has been seen to prevent a script's violation.
-    pub fn strategy_to_try(&self) -> Option<&'static str> {
-        advice::strategy_to_try(self)
+    /// Returns a strategy that has been seen to prevent a script's violation without skipping a step.
+    pub fn strategy_to_try(&self) -> Option<Suggestion> {
+        advice::suggest(self, |suggester| suggester.fix())
+    }
+
+    /// Returns the injected bugs and changed options that each make all statements of a script true, if one is false.
+    pub fn ways_to_hold(&self) -> Vec<Suggestion> {
+        let is_false = !self.coverage.false_statements().is_empty();
+        advice::suggest(self, |suggester| if is_false { suggester.ways_to_hold() } else { Vec::new() })
     }
 
     /// Runs another variant of this scenario, with the same overrides. Returns `None` if it cannot run, if this run

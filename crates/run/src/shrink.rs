@@ -29,6 +29,8 @@ pub struct Reduction {
     pub shrunk: Shrunk,
     /// Sentences that say how the cause has changed, if it has.
     pub change: Option<String>,
+    /// The cause that a script of the run must have, unless any will do.
+    pub(super) cause: Option<Cause>,
 }
 
 impl Runner<'_> {
@@ -87,6 +89,7 @@ impl Runner<'_> {
             declare_results(self.source.strategies, small, self.limits);
         }
         let mut change = None;
+        let mut kept = is_known.then(|| original.clone());
         // A second variant shows that the injected bug is still the cause.
         if let [variant] = &small.variants[..]
             && is_known
@@ -99,8 +102,9 @@ impl Runner<'_> {
             let text = format!("The cause has changed: it was {}, and is now {now}.", original.mechanism());
             small.source = format!("{} {text}", small.source);
             change = Some(text);
+            kept = Some(cause).filter(|cause| !cause.mechanism().is_empty());
         }
-        Ok(Reduction { shrunk, change })
+        Ok(Reduction { shrunk, change, cause: kept.filter(|_| !options.any_cause) })
     }
 
     /// Describes the run's failure if it only has one that shrinking cannot keep.

@@ -7,7 +7,7 @@ use anachron_report::number::count;
 use anachron_report::{Style, jsonl, text};
 use anachron_run_output::notices;
 use anachron_scenario::{Scenario, Variant};
-use anachron_vocabulary::VirtualDuration;
+use anachron_vocabulary::{NodeId, VirtualDuration};
 use serde_json::json;
 
 use crate::{Render, Status, mark};
@@ -17,6 +17,8 @@ use crate::{Render, Status, mark};
 pub struct Exploration<'s> {
     /// A scenario that replays a shortest counterexample, if there is one and the simulator can reproduce its exact steps.
     pub counterexample: Option<Scenario>,
+    /// The lines of a script that shows the violation, or the reason why there is none. `None` without a violation.
+    pub script: Option<Result<Vec<String>, String>>,
     /// The bound on timeouts that was used.
     pub timeouts: u8,
     scenario: &'s Scenario,
@@ -26,6 +28,7 @@ pub struct Exploration<'s> {
 }
 
 /// The bounds and assumptions of a search.
+#[derive(Default)]
 #[allow(clippy::struct_excessive_bools)] // independent switches
 pub struct Scope {
     /// The bound on timeouts.
@@ -46,9 +49,31 @@ pub struct Scope {
     pub clock_offsets: Vec<Vec<i64>>,
     /// The sentences about invariants that the search could not check.
     pub unchecked_invariants: Vec<String>,
+    /// What the steps have allowed, if the scenario is a script.
+    pub steps: Option<Steps>,
+}
+
+/// What a search of a script has covered, apart from the operations and their messages.
+#[derive(Default)]
+pub struct Steps {
+    /// Whether the script fails as it is written, so that no other order was tried.
+    pub is_written_order: bool,
+    /// The number of `promote` steps.
+    pub promotions: usize,
+    /// The number of `timeout` steps.
+    pub elections: usize,
+    /// The number of crashes that end with a restart.
+    pub restarts: usize,
+    /// The operations that any node could get, because they complete in no order where the script sends them.
+    pub rerouted: Vec<String>,
+    /// The leader that the script crashes, if nothing in the search can replace it.
+    pub irreplaceable_leader: Option<NodeId>,
+    /// Whether no operation returns a value.
+    pub observes_nothing: bool,
 }
 
 /// What a search has found, and how far it got.
+#[derive(Default)]
 pub struct Search {
     /// How the search ended.
     pub outcome: Outcome,
@@ -81,7 +106,7 @@ pub struct Search {
 }
 
 /// How a search ended.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub enum Outcome {
     /// No state within the bounds has a violation.
     Sound,
@@ -93,6 +118,7 @@ pub enum Outcome {
         invariant: Option<&'static str>,
     },
     /// The search reached a limit or was interrupted.
+    #[default]
     Stopped,
 }
 
@@ -106,7 +132,7 @@ impl<'s> Exploration<'s> {
         search: Search,
         counterexample: Option<Scenario>,
     ) -> Self {
-        Self { counterexample, timeouts: scope.timeouts, scenario, variant, scope, search }
+        Self { counterexample, script: None, timeouts: scope.timeouts, scenario, variant, scope, search }
     }
 }
 
@@ -173,7 +199,9 @@ impl Exploration<'_> {
             let text = format!("Clock offsets: {}.", nodes.collect::<Vec<_>>().join(", "));
             remarks.push(Notice::note("clock-offsets", text));
         }
-        if !is_violation {
+        if let Some(steps) = self.scope.steps.as_ref().filter(|_| !is_violation) {
+            remarks.extend(self.limits_of(steps).into_iter().map(|text| Notice::note("assumption", text)));
+        } else if !is_violation {
             remarks.push(Notice::note(
                 "ignored-settings",
                 format!("Ignored in the scenario: {}.", ignored.join(", ")),
@@ -183,6 +211,42 @@ impl Exploration<'_> {
             remarks.extend(self.assumptions().map(|text| Notice::note("assumption", text)));
         }
         remarks
+    }
+
+    /// Returns the sentences about what the steps of a script have kept the search from trying.
+    fn limits_of(&self, steps: &Steps) -> Vec<String> {
+        let mut sentences = Vec::new();
+        if !steps.rerouted.is_empty() {
+            sentences.push(format!(
+                "Also sent to every other node, because the script's node never serves it: {}.",
+                steps.rerouted.join(", ")
+            ));
+        }
+        sentences.extend(steps.irreplaceable_leader.map(|node| {
+            let name = &self.scenario.cluster.nodes[node.index()];
+            format!(
+                "No order replaces the leader {name}; add a `promote` or `timeout` step to test a failover."
+            )
+        }));
+        if steps.observes_nothing {
+            sentences.push("The script reads nothing, so no order could show a lost write.".to_owned());
+        }
+        sentences
+    }
+
+    /// Names what a search of a script has tried in every order.
+    fn contents(&self, steps: &Steps) -> String {
+        let counts = [
+            (self.search.operations, "operation"),
+            (steps.promotions, "promotion"),
+            (steps.elections, "`timeout` step"),
+            (steps.restarts, "restart"),
+        ];
+        let parts = counts
+            .into_iter()
+            .filter(|&(number, _)| number > 0)
+            .map(|(number, noun)| count(number as u64, noun));
+        format!("{} and their messages", parts.collect::<Vec<_>>().join(", "))
     }
 
     /// Returns what the search has assumed about the network and the clocks, and what it has not checked.
@@ -208,13 +272,23 @@ impl Exploration<'_> {
     fn summary(&self) -> String {
         let search = &self.search;
         let states = count(self.states(), "state");
-        let bounds =
-            [at_most(self.timeouts, "timeout", "timeouts"), at_most(self.scope.crashes, "crash", "crashes")]
-                .join(", ");
+        let steps = self.scope.steps.as_ref();
+        let other = |has_own: bool| if has_own { "other " } else { "" };
+        let timeout =
+            format!("{}timeout", other(steps.is_some_and(|steps| steps.promotions + steps.elections > 0)));
+        let crash = format!("{}crash", other(steps.is_some_and(|steps| steps.restarts > 0)));
+        let bounds = [
+            at_most(self.timeouts, &timeout, &format!("{timeout}s")),
+            at_most(self.scope.crashes, &crash, &format!("{crash}es")),
+        ]
+        .join(", ");
         match &search.outcome {
-            Outcome::Sound if self.status() == Status::Pass => {
-                format!("no violation after exploring all {states} ({bounds})")
-            }
+            Outcome::Sound if self.status() == Status::Pass => match steps {
+                Some(steps) => {
+                    format!("no violation in any order of {} ({states}, {bounds})", self.contents(steps))
+                }
+                None => format!("no violation after exploring all {states} ({bounds})"),
+            },
             Outcome::Sound if search.answered => {
                 let operations = count(self.search.incomplete.len() as u64, "operation");
                 format!("inconclusive: {operations} never completed in {states} ({bounds})")
@@ -231,7 +305,11 @@ impl Exploration<'_> {
                     (None, None) => "linearizability violation".to_owned(),
                     (None, Some(name)) => format!("violation of {}", invariant_title(name)),
                 };
-                format!("{violation} after {} ({bounds})", count(*length as u64, "step"))
+                match steps {
+                    Some(Steps { is_written_order: true, .. }) => format!("{violation} in the written order"),
+                    Some(_) => format!("{violation} in another order than the written one ({bounds})"),
+                    None => format!("{violation} after {} ({bounds})", count(*length as u64, "step")),
+                }
             }
         }
     }
@@ -258,19 +336,22 @@ impl Render for Exploration<'_> {
             }
             _ => "",
         };
-        let verdict = format!("{sign} {}{remark}", self.summary());
+        let verdict = if self.scope.steps.is_some() {
+            text::paragraph(&format!("{sign} "), &self.summary(), style).trim_end().to_owned() + remark
+        } else {
+            format!("{sign} {}{remark}", self.summary())
+        };
         let mut lines = vec![
             text::sanitize(&format!("{}{separator}{}", variant.name, variant.title), style),
             sizes.join(", "),
             verdict,
         ];
-        lines.extend(
-            search
-                .path
-                .iter()
-                .zip(1..)
-                .map(|(step, number)| format!("{number:>4}. {}", text::sanitize(step, style))),
-        );
+        if let Some(Ok(script)) = &self.script {
+            lines.extend(script.iter().map(|line| format!("  {}", text::sanitize(line, style))));
+        } else {
+            let steps = search.path.iter().zip(1..);
+            lines.extend(steps.map(|(step, number)| format!("{number:>4}. {}", text::sanitize(step, style))));
+        }
         let remarks: String =
             self.remarks().iter().map(|remark| text::paragraph("  ", &remark.text, style)).collect();
         lines.join("\n") + "\n" + &remarks
@@ -297,6 +378,7 @@ impl Render for Exploration<'_> {
             "states": states, "depth": depth, "ends": ends, "steps": steps,
             "node_states": node_states, "messages": messages, "answered": answered,
             "length": length, "anomaly": anomaly, "breaks": invariant, "way": self.search.path, "story": counterexample,
+            "script": self.script.as_ref().and_then(|script| script.as_ref().ok()),
             "bounds": {
                 "timeouts": self.timeouts, "crashes": self.scope.crashes,
                 "clocks": if self.scope.has_shared_clocks { "shared" } else { "own" },

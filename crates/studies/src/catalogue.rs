@@ -84,8 +84,9 @@ struct VariantResult<'s> {
 }
 
 impl Selection {
-    /// Adds every variant of a scenario, unless the same file is already selected with the same content.
-    pub fn push(&mut self, source: Source) {
+    /// Adds every variant of a scenario, and every strategy about which a script makes statements, unless the same file is already selected with the same content.
+    pub fn push(&mut self, mut source: Source) {
+        source.add_alternatives();
         let real_path = |source: &Source| source.path.as_ref()?.canonicalize().ok();
         let is_same = |other: &Source| {
             other.scenario == source.scenario

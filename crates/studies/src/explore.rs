@@ -2,9 +2,10 @@
 
 use std::time::Instant;
 
-use anachron_experiment::explore::{self, Outcome, Progress, Start, Violation};
+use anachron_experiment::explore::{self, ExploreError, Outcome, Progress, Start, Violation};
 use anachron_loader::Source;
 use anachron_report::number::count;
+use anachron_run::{Runner, ScriptError, WrittenScript};
 use anachron_scenario::Variant;
 use anachron_studies_output::explore::{self as output, Exploration};
 
@@ -13,7 +14,8 @@ use super::{ClockModel, Error, Evaluator, Event, ExploreSettings};
 impl Evaluator<'_> {
     /// Explores every interleaving of a variant's operations, messages, timeouts and crashes, within the bounds in `settings`.
     ///
-    /// The evaluator's time and memory limits apply to the entire search.
+    /// The evaluator's time and memory limits apply to the entire search. A script first runs as it is written, and then its
+    /// operations, promotions, timeouts and restarts are tried in every other order.
     ///
     /// # Errors
     /// Fails if the variant is invalid or has a random or transactional workload, or if its strategy does not support model
@@ -48,8 +50,10 @@ impl Evaluator<'_> {
         settings: ExploreSettings,
         origin: Start,
     ) -> Result<Exploration<'s>, Error> {
-        source.refuse_steps("`explore`", "it chooses the order of events itself")?;
-        source.experiment(variant)?;
+        let runner = Runner::new(source, variant)?;
+        if let Some(exploration) = self.failure_in_written_order(source, variant, settings)? {
+            return Ok(exploration);
+        }
         let (scenario, start) = (&source.scenario, Instant::now());
         let should_continue = &mut |Progress { states, depth, bytes }| {
             self.emit(Event::Message(&format!(
@@ -70,24 +74,96 @@ impl Evaluator<'_> {
             )
         };
         let (search, scope) =
-            self.task(&format!("exploring {}", scenario.id), None, search).map_err(|error| {
-                Error::NotExplorable { scenario: source.name.clone(), reason: error.to_string() }
+            self.task(&format!("exploring {}", scenario.id), None, search).map_err(|error| match error {
+                ExploreError::Step { line: Some(line), .. } => {
+                    let errors = vec![source.locate_line(line, error.to_string())];
+                    anachron_loader::Error::Invalid { name: source.name.clone(), errors }.into()
+                }
+                _ => Error::NotExplorable { scenario: source.name.clone(), reason: error.to_string() },
             })?;
 
-        let summary = summarize(&search, &scope, self.is_interrupted());
+        let mut summary = summarize(&search, &scope, self.is_interrupted());
+        let script = match summary.outcome {
+            output::Outcome::Wrong { invariant, .. } => {
+                let offsets = scope.clock_offsets.last().cloned().unwrap_or_default();
+                let anomaly = summary.anomaly.filter(|_| invariant.is_none());
+                Some(runner.write_path(&search.events, offsets, (invariant, anomaly), self.interrupted))
+            }
+            _ => None,
+        };
+        if let Some(Ok(WrittenScript { anomaly: Some(anomaly), .. })) = script
+            && summary.failure.is_none()
+            && matches!(summary.outcome, output::Outcome::Wrong { invariant: None, .. })
+        {
+            (summary.anomaly, summary.failure) = (Some(anomaly), Some(anomaly.title().to_lowercase()));
+        }
         let scope = output::Scope {
             timeouts: search.timeouts,
             crashes: settings.crashes,
             has_shared_clocks: search.clocks == ClockModel::Shared,
-            links_keep_order: settings.links_keep_order,
+            links_keep_order: settings.links_keep_order
+                || scenario.has_steps() && scenario.cluster.network.between_nodes.fifo,
             only_clients: settings.only_clients,
-            is_elected: origin == Start::Elected,
+            is_elected: origin == Start::Elected && !scenario.has_steps(),
             unchecked_invariants: scope.unchecked_invariants(),
+            steps: scope.script.map(|steps| output::Steps {
+                is_written_order: false,
+                promotions: steps.promotions,
+                elections: steps.elections,
+                restarts: steps.restarts,
+                rerouted: steps.rerouted,
+                irreplaceable_leader: steps.irreplaceable_leader,
+                observes_nothing: steps.observes_nothing,
+            }),
             ignored: scope.ignored,
             clock_offsets: scope.clock_offsets,
         };
-        Ok(Exploration::new(scenario, variant, scope, summary, search.story))
+        Ok(with_script(Exploration::new(scenario, variant, scope, summary, search.story), script))
     }
+
+    /// Runs a script as it is written, and returns the result if that already fails.
+    fn failure_in_written_order<'s>(
+        &self,
+        source: &'s Source,
+        variant: &'s Variant,
+        settings: ExploreSettings,
+    ) -> Result<Option<Exploration<'s>>, Error> {
+        let Some(script) = source.scenario.script() else { return Ok(None) };
+        let experiment = source.experiment(variant)?;
+        let result = experiment.run(variant.seed, self.limits, self.interrupted);
+        let anomaly = experiment.explain(&result).map(|explanation| explanation.kind);
+        let violation = result.invariant_violations().next().filter(|_| !settings.only_clients);
+        if anomaly.is_none() && violation.is_none() {
+            return Ok(None);
+        }
+
+        let invariant = violation.filter(|_| anomaly.is_none()).map(|violation| violation.invariant);
+        let search = output::Search {
+            outcome: output::Outcome::Wrong { length: script.steps.len(), invariant },
+            answered: true,
+            operations: result.run.history.records.len(),
+            path: script.steps.iter().map(|step| step.text.clone()).collect(),
+            anomaly,
+            failure: anomaly.map(|kind| kind.title().to_lowercase()),
+            ..output::Search::default()
+        };
+        let scope = output::Scope {
+            only_clients: settings.only_clients,
+            steps: Some(output::Steps { is_written_order: true, ..output::Steps::default() }),
+            ..output::Scope::default()
+        };
+        let written = Runner::with_experiment(source, variant, experiment).write_own_run(self.interrupted);
+        Ok(Some(with_script(Exploration::new(&source.scenario, variant, scope, search, None), Some(written))))
+    }
+}
+
+fn with_script(
+    mut exploration: Exploration<'_>,
+    script: Option<Result<WrittenScript, ScriptError>>,
+) -> Exploration<'_> {
+    exploration.script =
+        script.map(|script| script.map(|script| script.lines).map_err(|error| error.to_string()));
+    exploration
 }
 
 fn summarize(search: &explore::Exploration, scope: &explore::Scope, was_interrupted: bool) -> output::Search {

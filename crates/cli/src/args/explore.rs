@@ -12,6 +12,7 @@ use super::values::{parse_size, parse_time};
 pub(super) const HELP: &str = "\
 Examples:
   anachron explore new-old-inversion-strict-quorum
+  anachron explore lecture-7-failover --strategy raft
   anachron explore my-scenario.json --variant raft --timeouts 2 --crashes 1
   anachron explore my-scenario.json --inject-bug abd-async-write-back --out found.json
   anachron run found.json
@@ -22,12 +23,15 @@ input, 3 search incomplete, 5 an operation never completes, 6 invariant violated
 /// Arguments of `explore`.
 #[derive(Args, Debug)]
 pub(crate) struct ExploreArgs {
-    /// Built-in scenario (see `anachron list`) or scenario file
+    /// Built-in scenario (see `anachron list`), scenario file or script
     #[arg(value_name = "SCENARIO")]
     pub scenario: OsString,
     /// Scenario variant to explore [default: the first]
     #[arg(long, value_name = "NAME")]
     pub variant: Option<String>,
+    /// Strategy or mode that replaces the scenario's own
+    #[arg(long, value_name = "NAME", conflicts_with = "variant")]
+    pub strategy: Option<String>,
     /// Changes to the scenario.
     #[command(flatten)]
     pub overrides: OverrideArgs,
@@ -37,7 +41,9 @@ pub(crate) struct ExploreArgs {
     /// Ignore invariant violations and report only client-visible anomalies
     #[arg(long)]
     pub only_clients: bool,
-    /// Write the counterexample as a scenario [default: SCENARIO-found.json]
+    /// Write the counterexample as a scenario (.json) or a script (.steps)
+    ///
+    /// The default is SCENARIO-found.json or, for a script, SCENARIO-found.steps.
     #[arg(short, long, value_name = "FILE")]
     pub out: Option<PathBuf>,
 

@@ -15,10 +15,11 @@ pub(super) const SHRINK_HELP: &str = "\
 Examples:
   anachron shrink campaign-raft-log+raft-no-uptodate-check --seed 0
   anachron shrink my-scenario.json --variant async --seed 42 --out small.json
-  anachron run small.json
+  anachron shrink my-scenario.json --variant async --seed 42 --out bug.steps
+  anachron run bug.steps
 
-Exit codes: 0 success, 2 invalid input, 3 undecided, 4 replay differs,
-5 the run does not fail";
+Exit codes: 0 success, 2 invalid input, 3 undecided or no script found,
+4 replay differs, 5 the run does not fail";
 
 /// Arguments of `shrink`.
 #[derive(Args, Debug)]
@@ -49,7 +50,7 @@ pub(crate) struct ShrinkArgs {
     /// If any argument starts with a dash, or if there is no scenario, put `--` before the arguments.
     #[arg(value_name = "ARGS")]
     pub(super) arguments: Vec<OsString>,
-    /// Write the reduced scenario to a file [default: standard output]
+    /// Write a scenario (.json) or a script (.steps) [default: standard output]
     #[arg(short, long, value_name = "FILE")]
     pub out: Option<PathBuf>,
     /// Accept a smaller run in which the anomaly has another cause

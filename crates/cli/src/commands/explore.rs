@@ -2,10 +2,13 @@
 
 use std::time::Instant;
 
-use anachron::scenarios::{name_after_file, quote_path};
+use anachron::output::write_numbered;
+use anachron::scenarios::{Flags, name_after_file, quote_path};
 use anachron::studies::{ClockModel, Exploration, ExploreSettings, Status};
+
 use anachron_report::notice::Notice;
 
+use super::shrink::{is_script_path, script_file};
 use crate::args::{Budget, Clocks, ExploreArgs};
 use crate::exit::{CliError, Exit};
 use crate::output::Output;
@@ -23,14 +26,22 @@ pub(crate) fn explore(args: &ExploreArgs, output: &mut Output) -> Result<Exit, C
     if !args.bin.is_empty() {
         return Err(refusal());
     }
-    let source =
-        source::open(&args.scenario, output)?.with_changes(&args.overrides.set, &args.overrides.bugs)?;
+    let mut source = source::open(&args.scenario, output)?;
+    if let Some(strategy) = &args.strategy {
+        let mut flags = Flags::default();
+        flags.strategies = vec![strategy.clone()];
+        source = source.with_flags(&flags, &args.overrides.set)?.with_changes(&[], &args.overrides.bugs)?;
+    } else {
+        source = source.with_changes(&args.overrides.set, &args.overrides.bugs)?;
+    }
     let variant = source.variant(args.variant.as_deref())?;
     if variant.strategy.name == crate::program::NAME {
         return Err(refusal());
     }
     output.notify_all(source::option_notice(variant));
-    let target = Outputs::new(&source.input_files()).open_requested(args.out.as_deref(), Kind::Scenario)?;
+    let saves_script = source.scenario.has_steps() || args.out.as_deref().is_some_and(is_script_path);
+    let (kind, extension) = if saves_script { (Kind::Script, "steps") } else { (Kind::Scenario, "json") };
+    let target = Outputs::new(&source.input_files()).open_requested(args.out.as_deref(), kind)?;
     let settings = ExploreSettings {
         timeouts: args.timeouts,
         crashes: args.crashes,
@@ -51,7 +62,7 @@ pub(crate) fn explore(args: &ExploreArgs, output: &mut Output) -> Result<Exit, C
             evaluator.explore(&source, variant, settings)
         }
     })?;
-    let path = args.out.clone().unwrap_or_else(|| format!("{}-found.json", source.scenario.id).into());
+    let path = args.out.clone().unwrap_or_else(|| format!("{}-found.{extension}", source.scenario.id).into());
     if let Some(scenario) = &mut result.counterexample {
         name_after_file(scenario, &path);
     }
@@ -63,7 +74,29 @@ pub(crate) fn explore(args: &ExploreArgs, output: &mut Output) -> Result<Exit, C
     output.add(account);
     output.print_result(None, &result)?;
     hint.lines().try_for_each(|line| output.line(&format!("hint: {line}")))?;
-    if let Some(scenario) = &result.counterexample {
+    let script = result
+        .script
+        .as_ref()
+        .filter(|_| saves_script || result.counterexample.is_none() && target.is_none());
+    if let Some(Ok(lines)) = script {
+        let path = if target.is_some() {
+            study::save(target, || script_file(lines))?;
+            path
+        } else {
+            write_numbered(&path.with_extension("steps"), |_| Ok(script_file(lines)))?
+        };
+        output.line(&format!("Replay: {} run {}", source.executable, quote_path(&path, output.style)))?;
+    } else if let Some(Err(reason)) = script.filter(|_| saves_script) {
+        output.flush()?;
+        let mut note = Notice::note("no-replay", format!("no script was written: {reason}"));
+        if result.counterexample.is_some() {
+            note.hint = format!(
+                "save a timed scenario with `--out {}`",
+                quote_path(&path.with_extension("json"), output.style)
+            );
+        }
+        output.notify(note);
+    } else if let Some(scenario) = &result.counterexample {
         let path = if target.is_some() {
             let json = scenario.to_json().map_err(CliError::internal)?;
             study::save(target, || json)?;

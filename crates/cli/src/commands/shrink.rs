@@ -1,11 +1,11 @@
-//! `anachron shrink`: reduces a failing run to a small scenario.
+//! `anachron shrink`: reduces a failing run to a small scenario or script.
 
 use std::io::Write as _;
 use std::path::Path;
 use std::time::Instant;
 
 use anachron::check::AnomalyKind;
-use anachron::runs::{Runner, ShrinkError, ShrinkOptions, Shrunk, Size};
+use anachron::runs::{Runner, ScriptError, ShrinkError, ShrinkOptions, Shrunk, Size, WrittenScript};
 use anachron::scenarios::{name_after_file, quote_path};
 use anachron_report::jsonl;
 use anachron_report::notice::Notice;
@@ -44,7 +44,9 @@ pub(crate) fn shrink(args: &ShrinkArgs, output: &mut Output) -> Result<Exit, Cli
         }
     }
     let mut outputs = Outputs::new(&request.input_files(&source));
-    let target = outputs.open_requested(args.out.as_deref(), Kind::Scenario)?;
+    let is_script = args.out.as_deref().is_some_and(is_script_path);
+    let target =
+        outputs.open_requested(args.out.as_deref(), if is_script { Kind::Script } else { Kind::Scenario })?;
     let options = program
         .map(|program| program.with_values_of(variant).command_line(output.style).concat())
         .unwrap_or_default();
@@ -63,11 +65,12 @@ pub(crate) fn shrink(args: &ShrinkArgs, output: &mut Output) -> Result<Exit, Cli
             .with_hint("a response is required only by comparison with the scenario's other variants or `expect.available`, which shrinking drops; `anachron run` shows the run"));
     }
     let mut change = None;
-    let exit = job.run(
+    let exit = job.run_with_script(
         |progress| {
             let reduction = runner.shrink_with(options, &INTERRUPTED, progress)?;
+            let script = is_script.then(|| runner.write_script(&reduction, &INTERRUPTED));
             change = reduction.change;
-            Ok(reduction.shrunk)
+            Ok((reduction.shrunk, script))
         },
         args.out.as_deref().zip(target),
         output,
@@ -75,6 +78,34 @@ pub(crate) fn shrink(args: &ShrinkArgs, output: &mut Output) -> Result<Exit, Cli
     output.notify_all(change.map(|text| Notice::note("changed-failure", text)));
     Ok(exit)
 }
+
+/// Returns whether the name of an output file asks for a script.
+pub(super) fn is_script_path(path: &Path) -> bool {
+    path.extension().is_some_and(|extension| extension.eq_ignore_ascii_case("steps"))
+}
+
+/// Returns the contents of a script's file, whose last line allows a later command to replace it.
+pub(super) fn script_file(lines: &[String]) -> String {
+    format!("{}\n{}\n", lines.join("\n"), anachron::runs::SAVED_SCRIPT)
+}
+
+/// Returns the error for a failure that has not become the script at `path`.
+fn script_error(error: &ScriptError, path: &Path, output: &Output) -> CliError {
+    let message = format!("cannot write {}: {error}", quote_path(path, output.style));
+    let json = format!(
+        "save it as a timed scenario with `--out {}`",
+        quote_path(&path.with_extension("json"), output.style)
+    );
+    match error {
+        ScriptError::Interrupted => CliError::Message(Exit::Interrupted, error.to_string().into()),
+        ScriptError::OtherCause(_) => CliError::Message(Exit::Undecided, message.into())
+            .with_hint(format!("{json}, or add `--any-cause`")),
+        _ => CliError::Message(Exit::Undecided, message.into()).with_hint(json),
+    }
+}
+
+/// A shrunk run, with the attempt to write it as a script if the user has asked for one.
+type Reduced = (Shrunk, Option<Result<WrittenScript, ScriptError>>);
 
 /// The run to shrink, and how to replay the result.
 pub(super) struct ShrinkJob<'a> {
@@ -95,11 +126,20 @@ impl ShrinkJob<'_> {
         out: Option<(&Path, OutputTarget)>,
         output: &mut Output,
     ) -> Result<Exit, CliError> {
+        self.run_with_script(|progress| Ok((search(progress)?, None)), out, output)
+    }
+
+    fn run_with_script(
+        &self,
+        search: impl FnOnce(&(dyn Fn(Size) + Sync)) -> Result<Reduced, ShrinkError>,
+        out: Option<(&Path, OutputTarget)>,
+        output: &mut Output,
+    ) -> Result<Exit, CliError> {
         let Self { scenario_id: id, variant, seed, command, options } = self;
         let (start, progress) = (Instant::now(), Progress::start(&format!("shrinking {id}"), output.style));
         let result = search(&|size| progress.set_message(&size.to_string()));
         drop(progress);
-        let mut shrunk = result.map_err(|error| match error {
+        let (mut shrunk, script) = result.map_err(|error| match error {
             ShrinkError::Sound => CliError::Message(Exit::Empty, format!("seed {seed}: {error}").into())
                 .with_hint("find a failing seed with `anachron sweep`, and pass it with `--seed`"),
             ShrinkError::Undecided => {
@@ -109,8 +149,10 @@ impl ShrinkJob<'_> {
             ShrinkError::Interrupted => CliError::Message(Exit::Interrupted, error.to_string().into()),
             ShrinkError::Experiment(error) => CliError::usage(error.diagnostic()),
         })?;
+        let mut written = None;
         if let Some((path, _)) = &out {
             name_after_file(&mut shrunk.scenario, path);
+            written = script.transpose().map_err(|error| script_error(&error, path, output))?;
         }
         let text = shrunk.scenario.to_json().map_err(CliError::internal)?;
         let Shrunk { failure, before, after, runs, is_cut_short, .. } = shrunk;
@@ -123,6 +165,7 @@ impl ShrinkJob<'_> {
                 "scenario": id, "variant": variant, "seed": seed,
                 "anomaly": failure.anomaly.map(AnomalyKind::name), "breaks": failure.breaks, "trouble": failure.trouble,
                 "before": size(before), "after": size(after), "runs": runs, "cut_short": is_cut_short, "story": scenario,
+                "script": written.as_ref().map(|script| &script.lines),
             });
             jsonl::line("shrunk", record)
         });
@@ -132,15 +175,18 @@ impl ShrinkJob<'_> {
             failure.describe_for(&shrunk.scenario),
             shrunk.size_text()
         ));
-        if is_cut_short {
+        if let Some(script) = &written {
+            status(&format!("Script:  {}", count(script.steps as u64, "step")));
+        } else if is_cut_short {
             output.notify(Notice::note(
                 "shrinking-stopped",
                 "shrinking stopped early, so a smaller scenario may exist",
             ));
         }
-        if !interrupted() {
+        if !interrupted() && written.is_none() {
             output.notify_all(crate::program::explain_size(&shrunk.scenario));
         }
+        let text = written.map_or(text, |script| script_file(&script.lines));
         match out {
             None => output.verbatim(&text)?,
             Some((path, target)) => {

@@ -134,13 +134,17 @@ impl VariantResult<'_> {
         {
             return String::new();
         }
-        let place = if self.source.scenario.has_steps() {
-            " in a JSON scenario that has the script as its `steps`"
-        } else {
-            ""
-        };
+        if self.source.scenario.has_steps() && self.source.variant_index(self.variant) == 0 {
+            let lines: Vec<String> =
+                unlisted.iter().map(|title| format!("`expect {title} violated`")).collect();
+            return format!("if this is intended, add {}", lines.join(" and "));
+        }
+        if self.source.alternative(self.variant).is_some() {
+            return "if this is intended, state it in a line such as `expect NAME violated under STRATEGY`"
+                .to_owned();
+        }
         format!(
-            "if this is intended, add {} to `expect.violates`{place}",
+            "if this is intended, add {} to `expect.violates`",
             serde_json::json!(Vec::from_iter(unlisted))
         )
     }

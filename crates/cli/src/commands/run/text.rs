@@ -1,7 +1,9 @@
 //! The argument-dependent parts of the output of `anachron run`: the header and suggested commands.
 
 use anachron::check::VerdictKind;
-use anachron::runs::{Advice, MAX_OTHER_VARIANTS, Report, Severity, strategy_line};
+use anachron::runs::{
+    Advice, MAX_OTHER_VARIANTS, Report, Severity, StrategyChange, Suggestion, strategy_line,
+};
 use anachron::scenarios::{changeable_fields, quote, quote_path};
 use anachron::{ClientPlan, Scenario, Value, Variant};
 use anachron_report::notice::Notice;
@@ -125,20 +127,37 @@ pub(super) fn missing_anomaly(report: &Report<'_>, args: &RunArgs) -> Option<Not
         .then_some(note)
 }
 
-/// Suggests a strategy that has been seen to prevent a script's violation.
+/// Suggests a change of the strategy that has been seen to make a script's statements true, or to prevent its violation.
 fn script_suggestion(report: &Report<'_>, args: &RunArgs, style: Style) -> String {
+    if !is_as_written(args) || report.source().alternative(report.variant()).is_some() {
+        return String::new();
+    }
+    let edit = |way: &Suggestion| match &way.change {
+        StrategyChange::Option(name, value) => Some(format!("the option `{name}={value}`")),
+        StrategyChange::Bug(name) => Some(format!("the line `inject {name}`")),
+        _ => None,
+    };
+    let edits: Vec<String> = report.ways_to_hold().iter().filter_map(edit).take(3).collect();
+    if !edits.is_empty() {
+        return paragraph("", &format!("The script's statements hold with {}.", edits.join(" or ")), style);
+    }
+
     // Another strategy does not fix the user's own, nor a false statement.
-    if !is_as_written(args)
-        || report.status() != Severity::Violation
+    if report.status() != Severity::Violation
         || report.run().is_linearizable()
         || report.experiment().strategy.declared().built_in_name().is_none()
     {
         return String::new();
     }
 
-    let Some(name) = report.strategy_to_try() else { return String::new() };
+    let Some(Suggestion { strategy, change, .. }) = report.strategy_to_try() else { return String::new() };
+    let flag = match change {
+        StrategyChange::Option(name, value) => format!("--set strategy.options.{name}={value}"),
+        StrategyChange::Variant(name) => format!("--variant {name}"),
+        _ => format!("--strategy {}", strategy.name),
+    };
     let details = if args.verbose { "" } else { ", or `-v` for details" };
-    paragraph("", &format!("Try `--strategy {name}` for a fix{details}."), style)
+    paragraph("", &format!("Try `{flag}` for a fix{details}."), style)
 }
 
 /// Suggests the variants to try next, as many as fit on one line.

@@ -192,7 +192,11 @@ fn add_statements(
     if let Some(mode) = campaign_mode {
         lines.add_text("checks", &format!("the guarantees of {mode}"));
     }
-    if source.scenario.has_steps() && variant.strategy != source.first_strategy {
+    if let Some(alternative) = source.alternative(variant) {
+        for stated in alternative.script.expectations.iter().filter(|stated| stated.is_alternative) {
+            lines.add_text("statement", &format!("{} after step {}", stated.text, stated.step));
+        }
+    } else if source.scenario.has_steps() && variant.strategy != source.first_strategy {
         lines.add_text("stated outcomes", "not checked under this strategy");
     }
 
