@@ -11,7 +11,7 @@ use anachron_vocabulary::{Outcome, VirtualDuration};
 use serde_json::Value as Json;
 
 use crate::ScenarioRun;
-use crate::fix::{counterpart, has_passed, is_fixed_by};
+use crate::fix::{counterpart, has_passed, is_answered_in, is_fixed_by};
 
 /// The other strategies that are tried as fixes, in order of preference.
 const STRATEGIES: [&str; 3] = ["raft", "abd", "total-order"];
@@ -66,7 +66,7 @@ impl Suggester<'_> {
             alternatives.filter(|other| other.variant.expect.verdict == ExpectedVerdict::Linearizable);
         let mut stated = stated.map(|other| self.stated(other.variant));
         if let Some(fix) =
-            stated.find(|fix| self.simulate(&fix.strategy, false).is_some_and(|other| self.passes(&other)))
+            stated.find(|fix| self.simulate(&fix.strategy).is_some_and(|other| self.passes(&other)))
         {
             return Some(fix);
         }
@@ -154,12 +154,8 @@ impl Suggester<'_> {
         self.prepare(strategy).and_then(promise) == Some(true)
     }
 
-    fn simulate(self, strategy: &Strategy, heals: bool) -> Option<RunResult> {
-        let mut experiment = self.prepare(strategy)?;
-        if heals {
-            experiment.world.extend_script_to_heal(VirtualDuration::secs(1));
-        }
-        Some(experiment.run(self.run.trial.seed, self.limits, self.interrupted))
+    fn simulate(self, strategy: &Strategy) -> Option<RunResult> {
+        Some(self.prepare(strategy)?.run(self.run.trial.seed, self.limits, self.interrupted))
     }
 
     /// Returns whether another run passes, and skips no step. A strategy that ignores a clock is the intended fix for its skew.
@@ -180,20 +176,27 @@ impl Suggester<'_> {
     }
 
     fn is_fix(self, strategy: &Strategy) -> bool {
-        self.simulate(strategy, false)
-            .is_some_and(|other| self.passes(&other) && is_fixed_by(self.run, &other))
+        self.simulate(strategy).is_some_and(|other| self.passes(&other) && is_fixed_by(self.run, &other))
     }
 
     /// Returns whether a strategy passes, and gives its results once the messages in flight have arrived.
     fn is_slow_fix(self, strategy: &Strategy) -> bool {
-        self.simulate(strategy, false).is_some_and(|other| self.passes(&other))
-            && self.simulate(strategy, true).is_some_and(|healed| is_fixed_by(self.run, &healed))
+        let Some(mut experiment) = self.prepare(strategy) else { return false };
+        // The faults go on, because a fix must not depend on their end.
+        let faults = experiment.world.faults.clone();
+        experiment.world.extend_script_to_heal(VirtualDuration::ZERO);
+        experiment.world.faults = faults;
+        self.simulate(strategy).is_some_and(|other| self.passes(&other))
+            && is_answered_in(
+                self.run,
+                &experiment.run_unobserved(self.run.trial.seed, self.interrupted).history,
+            )
     }
 
     /// Returns whether a strategy passes, and every operation that has succeeded still does.
     fn is_free_fix(self, strategy: &Strategy) -> bool {
         let is_ok = |outcome: &Outcome| matches!(outcome, Outcome::Ok(_));
-        self.simulate(strategy, false).is_some_and(|other| {
+        self.simulate(strategy).is_some_and(|other| {
             let mut successes =
                 self.run.trial.run.history.records.iter().filter(|record| is_ok(&record.outcome));
             self.passes(&other)

@@ -24,6 +24,6 @@ pub use input::{
 };
 pub use json::json_details;
 pub use operations::{messages_text, unsuccessful_operations, unsuccessful_summary};
-pub use script::script_cause_text;
+pub use script::{script_cause_text, script_listing};
 pub use statistics::{AfterHealing, Statistics, statistics_text};
 pub use text::{summary, text};

@@ -65,3 +65,13 @@ fn qualified(verdict: String, doubtful_steps: &[usize]) -> String {
         None => verdict,
     }
 }
+
+/// Returns the lines of a script, indented. A long title is cut, because the rest of it would be read as a step.
+pub fn script_listing(lines: &[String], style: Style) -> String {
+    let listed = lines.iter().map(|line| {
+        let line = anachron_report::text::sanitize(line, style);
+        let width = if line.starts_with('#') { style.width - 2 } else { usize::MAX };
+        format!("  {}\n", anachron_report::text::truncate(&line, width, style))
+    });
+    listed.collect()
+}

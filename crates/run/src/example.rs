@@ -12,7 +12,8 @@ use anachron_history_check::check::{Limits, VerdictKind};
 use anachron_loader::{Source, quote};
 use anachron_report::Style;
 use anachron_report::number::count;
-use anachron_report::text::{paragraph, sanitize};
+use anachron_report::text::paragraph;
+use anachron_run_output::script_listing;
 use anachron_vocabulary::VirtualTime;
 
 use super::{Layout, Reduction, Report, Runner, Severity, ShrinkOptions, analysis};
@@ -110,9 +111,8 @@ fn shrunk_example(report: &Report<'_>, label: &str, style: Style) -> Option<Exam
     if let Some(script) = script.filter(|script| script.steps <= MAX_EXAMPLE_STEPS) {
         let change = reduction.change.map(|change| format!(" {change}")).unwrap_or_default();
         let heading = paragraph("Example: ", &format!("{label}, as a script.{change}"), style);
-        let lines = script.lines.iter().map(|line| format!("  {}\n", sanitize(line, style)));
         return Some(Example {
-            description: heading + &lines.collect::<String>(),
+            description: heading + &script_listing(&script.lines, style),
             command: format!("{action}: {}\n", runner.shrink_command("steps", style)),
         });
     }

@@ -5,7 +5,7 @@ use anachron_monitor::invariant_title;
 use anachron_report::notice::{Account, Notice, Shown, Subject};
 use anachron_report::number::count;
 use anachron_report::{Style, jsonl, text};
-use anachron_run_output::notices;
+use anachron_run_output::{notices, script_listing};
 use anachron_scenario::{Scenario, Variant};
 use anachron_vocabulary::{NodeId, VirtualDuration};
 use serde_json::json;
@@ -318,7 +318,8 @@ impl Exploration<'_> {
 impl Render for Exploration<'_> {
     fn text(&self, style: Style) -> String {
         let Self { scenario, variant, search, .. } = self;
-        let separator = if variant.title.is_empty() { "" } else { ": " };
+        let title = if variant.title == variant.name { "" } else { &variant.title };
+        let separator = if title.is_empty() { "" } else { ": " };
         let sizes = [
             count(scenario.clients_for(variant).len() as u64, "client"),
             count(search.operations as u64, "operation"),
@@ -342,12 +343,12 @@ impl Render for Exploration<'_> {
             format!("{sign} {}{remark}", self.summary())
         };
         let mut lines = vec![
-            text::sanitize(&format!("{}{separator}{}", variant.name, variant.title), style),
+            text::sanitize(&format!("{}{separator}{title}", variant.name), style),
             sizes.join(", "),
             verdict,
         ];
         if let Some(Ok(script)) = &self.script {
-            lines.extend(script.iter().map(|line| format!("  {}", text::sanitize(line, style))));
+            lines.extend(script_listing(script, style).lines().map(str::to_owned));
         } else {
             let steps = search.path.iter().zip(1..);
             lines.extend(steps.map(|(step, number)| format!("{number:>4}. {}", text::sanitize(step, style))));

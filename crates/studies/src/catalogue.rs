@@ -189,6 +189,7 @@ impl Evaluator<'_> {
         selection.scope.has_all_built_in = filters.is_empty();
         for mut source in built_in_sources_matching(self.strategies, filters)? {
             self.executable.clone_into(&mut source.executable);
+            source.add_alternatives();
             let variants = &source.scenario.variants;
             let is_selected = |&index: &usize| {
                 filters.is_empty() || filters.iter().any(|filter| matches(&source, &variants[index], filter))

@@ -112,7 +112,9 @@ pub(crate) fn explore(args: &ExploreArgs, output: &mut Output) -> Result<Exit, C
             "no scenario was written: the simulator cannot replay these exact steps",
         ));
     }
-    study::print_duration(result.states(), "state", start, output)?;
+    if result.states() > 0 {
+        study::print_duration(result.states(), "state", start, output)?;
+    }
     let exit = output.finish(None)?;
     Ok(if result.status() == Status::Interrupted { Exit::Interrupted } else { exit })
 }

@@ -2,12 +2,15 @@
 
 mod comparison;
 mod custom;
+mod explored;
 mod mutations;
 mod notation;
 mod outcomes;
 mod random;
 mod reasons;
+mod statements;
 mod teaching;
+mod written;
 
 use std::fs;
 use std::path::Path;
@@ -44,7 +47,7 @@ fn catalogue_verifies_the_shipped_scripts() {
         .arg(SCRIPTS)
         .run()
         .assert_code(0)
-        .assert_stdout_has("18 scenarios, 18 variants: all passed");
+        .assert_stdout_has("18 scenarios, 29 variants: all passed");
 
     let dir = TestDir::new();
     dir.write("wrong.steps", format!("{FAILOVER}expect linearizable"))
@@ -219,7 +222,6 @@ fn commands_that_cannot_use_steps_say_why() {
     let dir = TestDir::new();
     dir.write("s.steps", FAILOVER);
     for (command, reason) in [
-        ("explore s.steps", "chooses the order of events itself"),
         ("shrink s.steps", "edits times and faults"),
         ("run s.steps --chaos", "draws its own clients and faults"),
         ("sweep s.steps --chaos", "draws its own clients and faults"),

@@ -158,8 +158,8 @@ impl Draft {
     /// Returns a measure of length, in which a step outweighs any of its details.
     pub(super) fn weight(&self) -> usize {
         let lines = [self.model.is_some(), !self.initial.is_empty(), self.is_fifo, self.skips_election];
-        let strategy = self.strategy.options.len() + self.strategy.weakenings.len();
-        let header = 4 * lines.into_iter().filter(|&has_line| has_line).count() + strategy;
+        let header =
+            4 * lines.into_iter().filter(|&has_line| has_line).count() + self.strategy.weakenings.len();
         header + 2 * self.nodes.abs_diff(3) + self.steps.iter().map(Step::weight).sum::<usize>()
     }
 

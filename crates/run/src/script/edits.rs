@@ -32,13 +32,10 @@ impl Draft {
     /// Returns the drafts with a simpler start.
     pub(super) fn simpler_starts(&self) -> Vec<Self> {
         let mut drafts = vec![
-            self.edited(|draft| draft.strategy.options.clear()),
             self.edited(|draft| draft.model = None),
             self.edited(|draft| draft.initial.clear()),
             self.edited(|draft| draft.is_fifo = false),
         ];
-        let options = self.strategy.options.keys();
-        drafts.extend(options.map(|name| self.edited(|draft| _ = draft.strategy.options.remove(name))));
         let bugs = 0..self.strategy.weakenings.len();
         drafts.extend(bugs.map(|index| self.edited(|draft| _ = draft.strategy.weakenings.remove(index))));
 

@@ -14,6 +14,7 @@ use super::wording::Names;
 
 /// Returns the whole script. Returns `None` unless all that it states is true, and none of its runs gets a warning.
 pub(super) fn complete(judge: &mut Judge<'_>, draft: &Draft, names: &Names) -> Option<WrittenScript> {
+    let draft = &without_idle_options(judge, draft, names);
     let (header, steps) = draft.lines(names)?;
     let mut verdicts: Vec<String> = judge.target.invariant.map(violation_line).into_iter().collect();
     let trial = judge.run(&[&header[..], &steps, &verdicts].concat(), false)?;
@@ -52,6 +53,26 @@ pub(super) fn complete(judge: &mut Judge<'_>, draft: &Draft, names: &Names) -> O
     };
     let is_verified = runs.into_iter().all(|is_control| judge.run(&lines, is_control).is_some_and(is_sound));
     is_verified.then(|| WrittenScript { lines, steps: draft.steps.len(), anomaly: trial.run.anomaly })
+}
+
+/// Removes the options without which the runs are the same. Any other option may be the reason why the user has chosen the strategy,
+/// even if a weaker one fails too.
+fn without_idle_options(judge: &mut Judge<'_>, draft: &Draft, names: &Names) -> Draft {
+    let mut fingerprints = |draft: &Draft| {
+        let (header, steps) = draft.lines(names)?;
+        let control = judge.target.needs_bugs.then(|| judge.control_line());
+        let lines = [&header, &steps, control.as_slice()].concat();
+        let mut of_run = |is_control| Some(judge.run(&lines, is_control)?.run.result.run.fingerprint);
+        Some((of_run(false)?, of_run(control.is_some())?))
+    };
+    let (original, mut best) = (fingerprints(draft), draft.clone());
+    for name in draft.strategy.options.keys() {
+        let candidate = best.edited(|draft| _ = draft.strategy.options.shift_remove(name));
+        if fingerprints(&candidate) == original {
+            best = candidate;
+        }
+    }
+    best
 }
 
 fn outcome_text(outcome: &StepOutcome) -> Option<String> {

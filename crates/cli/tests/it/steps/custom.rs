@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 use std::sync::atomic::AtomicBool;
 
-use anachron::runs::{Runner, Severity};
-use anachron::scenarios::Source;
+use anachron::runs::{Runner, Severity, ShrinkOptions};
+use anachron::scenarios::{Flags, Source};
 use anachron::strategy::{
     Answer, Configured, Context, Disk, Key, NodeId, Operation, Replica, Reply, Request, StrategyEntry, Value,
     View,
@@ -80,9 +80,32 @@ fn custom_strategy_is_compared_by_its_results_and_gets_a_fix() {
     let run = |variant| {
         Runner::new(&source, variant).expect("a known strategy").run(&interrupt).expect("no interrupt")
     };
-    assert_eq!(run(&source.scenario.variants[0]).strategy_to_try(), Some("abd"));
+    assert_eq!(run(&source.scenario.variants[0]).strategy_to_try().expect("a fix").strategy.name, "abd");
 
     let abd = anachron::Variant::new("abd", anachron::Strategy::named("abd"));
     let text = run(&abd).to_string().split_whitespace().collect::<Vec<_>>().join(" ");
     assert!(text.contains("Step 2 returns 1; under broadcast, it returns nothing."), "{text}");
+}
+
+#[test]
+fn failure_of_a_custom_strategy_becomes_a_script() {
+    let strategies = anachron::studies::strategy_table(&STRATEGIES).expect("a new name").leak();
+    let mut flags = Flags::default();
+    (flags.strategies, flags.operations) = (vec!["broadcast".into()], Some(10));
+    let source = flags.to_source(strategies).expect("valid flags");
+    let interrupt = AtomicBool::new(false);
+    let runner =
+        |seed| Runner::new(&source, &source.scenario.variants[0]).expect("a known strategy").seed(seed);
+
+    let shrink = |seed| runner(seed).shrink_with(ShrinkOptions::default(), &interrupt, &|_| {}).ok();
+    let reduction = (0..100).find_map(shrink).expect("some seed has a stale read");
+    let script = runner(0).write_script(&reduction, &interrupt).expect("a script");
+    assert!(script.steps <= 6, "{:?}", script.lines);
+
+    let mut written = Source::parse(script.lines.join("\n")).expect("a valid script");
+    written.strategies = strategies;
+    let runner = Runner::new(&written, &written.scenario.variants[0]).expect("a known strategy");
+    let report = runner.run(&interrupt).expect("nothing interrupts the run");
+    assert_eq!(report.anomaly(), reduction.shrunk.failure.anomaly);
+    assert_eq!(report.warnings().len(), 0, "{report}");
 }

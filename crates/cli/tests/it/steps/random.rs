@@ -29,7 +29,9 @@ pub(super) const LINEARIZABLE: [&str; 15] = [
     "raft reads=log",
 ];
 
-pub(super) const WEAKER: [&str; 8] = [
+pub(super) const WEAKER: [&str; 10] = [
+    "single-leader replication=synchronous after_promotion=serve-alone reads=any",
+    "lamport lamport_rule=max-plus-one",
     "single-leader reads=any",
     "single-leader failover=automatic replication_delay=5ms",
     "in-sync-replicas",
@@ -90,7 +92,8 @@ pub(super) fn script(strategy: &str, random: &mut Random) -> String {
             .choose(&["", "", &format!(" reaching {other}"), &format!(" reaching {other} n1")])
             .to_owned();
         let route = random.choose(&["", &format!(" at {node}")]).to_owned() + &reach;
-        let route = route + random.choose(&["", "", "", " without reply"]);
+        let route =
+            route + random.choose(&["", "", "", "", "", " without reply", " without reply", " without sync"]);
         let (client, key) = (random.choose(&["A", "B", "C"]), random.choose(&["X", "X", "\"Y\""]));
 
         let step = match (random.below(20), states[index]) {
@@ -109,7 +112,18 @@ pub(super) fn script(strategy: &str, random: &mut Random) -> String {
                 random.choose(&["", " until elected"])
             ),
             (12 | 13, _) => format!("deliver {node} to {other}{}", random.choose(&["", " once"])),
-            (14, _) => random.choose(&["deliver all", "deliver all", "drop all", "show"]).to_owned(),
+            (14, _) => random
+                .choose(&[
+                    "deliver all",
+                    "deliver all",
+                    "drop all",
+                    "show",
+                    "duplicate all",
+                    &format!("deliver message 2 from {node} to {other}"),
+                    &format!("sync {node}"),
+                    &format!("fire Heartbeat at {node}"),
+                ])
+                .to_owned(),
             (15, _) => random
                 .choose(&[
                     "heal",
@@ -120,6 +134,8 @@ pub(super) fn script(strategy: &str, random: &mut Random) -> String {
                     &format!("cut {node} to n{}", (index + 1) % nodes + 1),
                     "pause A\ndeliver all\nresume A",
                     "crash A\nrestart A",
+                    // No time passes, so a lease remains safe.
+                    &format!("clock {node} freeze\nclock {node} resume"),
                 ])
                 .to_owned(),
             (16, _) => format!("wait {}{reach}", random.choose(&["3ms", "120ms", "700ms"])),

@@ -33,6 +33,10 @@ const NOTATION: [string[], string][] = [
     ["B reads X: returns 5", "A writes X=1 reaching n1: stays open", "expect n2 leads"],
     "A step states its outcome, or a line states what holds after it. The result marks any difference.",
   ],
+  [
+    ["expect stale-read", "expect linearizable under raft"],
+    "The anomaly of the whole run, and the strategy that fixes it.",
+  ],
 ];
 
 export function renderNotation(): HTMLElement {
