@@ -37,7 +37,7 @@ use self::wording::{Names, operation_text};
 use super::{Reduction, Runner};
 
 /// The work for a script that the user has asked for.
-const FULL_BUDGET: Budget = Budget { total: 8_000_000, per_extra_step: 100_000 };
+const FULL_BUDGET: Budget = Budget { total: 4_000_000, per_extra_step: 100_000 };
 
 /// The work for a counterexample of the model checker, which needs little because it has no times.
 const PATH_BUDGET: Budget = Budget { total: 1_000_000, per_extra_step: 50_000 };

@@ -1,7 +1,7 @@
 //! Words the names, operations and settings of a run as a script has them.
 
 use anachron_scenario::{Cluster, Scenario, Strategy, script_value};
-use anachron_vocabulary::{NodeId, Operation, Step, Value};
+use anachron_vocabulary::{Clause, Interactive, NodeId, Operation, Step, Value};
 use serde_json::Value as Json;
 
 /// The names of the first keys.
@@ -94,13 +94,14 @@ fn position_in<T: PartialEq + Clone>(items: &mut Vec<T>, item: &T) -> usize {
 
 /// Returns the words after a client's name, or `None` if scripts lack the operation.
 pub(super) fn operation_text(operation: &Operation, key: &str, names: &mut Names) -> Option<String> {
-    if let Operation::Transaction(steps) = operation {
-        let text = |step: &Step| match step {
-            Step::Read(key) => Some(format!("read {}", names.key(key))),
-            Step::Write(key, value) => Some(format!("write {}={}", names.key(key), script_value(value)?)),
-            Step::Append(..) => None,
-        };
-        return Some(format!("transacts {}", steps.iter().map(text).collect::<Option<Vec<_>>>()?.join(", ")));
+    match operation {
+        Operation::Transaction(steps) => return transaction_text(steps.iter().map(Some), names),
+        Operation::Interactive(Interactive::Plan(clauses)) => {
+            let steps =
+                clauses.iter().map(|clause| if let Clause::Take(step) = clause { Some(step) } else { None });
+            return transaction_text(steps, names);
+        }
+        _ => {}
     }
 
     let key = names.key(key);
@@ -125,6 +126,16 @@ pub(super) fn operation_text(operation: &Operation, key: &str, names: &mut Names
         Operation::Resign(value) => format!("resigns {key}={}", script_value(value)?),
         _ => return None,
     })
+}
+
+/// Words a transaction. `None` stands for a clause that is not a plain step.
+fn transaction_text<'a>(steps: impl Iterator<Item = Option<&'a Step>>, names: &mut Names) -> Option<String> {
+    let text = |step: Option<&Step>| match step? {
+        Step::Read(key) => Some(format!("read {}", names.key(key))),
+        Step::Write(key, value) => Some(format!("write {}={}", names.key(key), script_value(value)?)),
+        Step::Append(..) => None,
+    };
+    Some(format!("transacts {}", steps.map(text).collect::<Option<Vec<_>>>()?.join(", ")))
 }
 
 /// Returns the `strategy` line, and the `inject` line if there are bugs.
