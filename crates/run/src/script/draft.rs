@@ -46,6 +46,8 @@ pub(super) enum Action {
     Fire(NodeId, String),
     Sync(NodeId),
     Deliver(Messages),
+    /// A node's response to a client arrives.
+    Respond(NodeId, usize),
     Drop(Messages),
     Duplicate(Messages),
     Wait(VirtualDuration),
@@ -94,6 +96,7 @@ impl Action {
             | Self::Timeout(node)
             | Self::Fire(node, _)
             | Self::Sync(node)
+            | Self::Respond(node, _)
             | Self::Begin(_, node)
             | Self::End(_, node)
             | Self::Clock(node, _) => vec![node],
@@ -191,7 +194,9 @@ impl Draft {
             let kind = |outage| if outage == Outage::Wipe { Outage::Crash } else { outage };
             match step.action {
                 Action::Call { client, .. } => callers.push(client),
-                Action::Retry { client, .. } => return callers.contains(&client),
+                Action::Retry { client, .. } | Action::Respond(_, client) => {
+                    return callers.contains(&client);
+                }
                 Action::Begin(outage, node) => {
                     let is_down = outages.contains(&(Outage::Crash, node)) && outage != Outage::Freeze;
                     if is_down || outages.contains(&(outage, node)) {
@@ -244,6 +249,10 @@ fn action_text(action: &Action, names: &mut Names) -> Option<String> {
         Action::Fire(node, timer) => format!("fire {} at {}", script_word(timer), names.node(*node)),
         Action::Sync(node) => format!("sync {}", names.node(*node)),
         Action::Deliver(messages) => format!("deliver {}", messages_text(messages, names)),
+        Action::Respond(node, client) => {
+            let client = names.client(*client);
+            format!("deliver {} to {client}", names.node(*node))
+        }
         Action::Drop(messages) => format!("drop {}", messages_text(messages, names)),
         Action::Duplicate(messages) => format!("duplicate {}", messages_text(messages, names)),
         Action::Wait(duration) => format!("wait {}", duration_text(duration.0)),

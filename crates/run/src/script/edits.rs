@@ -82,7 +82,8 @@ impl Draft {
             simpler_actions(action).into_iter().map(|action| Step { action, reach: reach.clone() });
         let steps: Vec<Step> = with_reach.chain(with_action).collect();
 
-        let is_delivery = |step: &&Step| matches!(step.action, Action::Deliver(_) | Action::Sync(_));
+        let is_delivery =
+            |step: &&Step| matches!(step.action, Action::Deliver(_) | Action::Respond(..) | Action::Sync(_));
         let deliveries = self.steps[index + 1..].iter().take_while(is_delivery).count();
         let mut drafts = Vec::new();
         for merged in [deliveries, deliveries.min(2), deliveries.min(1), 0] {

@@ -19,8 +19,8 @@ use anachron_strategies::obligations::is_same_invariant;
 const MAX_STEPS: u64 = 20_000;
 
 /// The work of preparing a run and of reading one line, in the time of one simulation step.
-const WORK_PER_RUN: u64 = 100;
-const WORK_PER_LINE: u64 = 20;
+const WORK_PER_RUN: u64 = 200;
+const WORK_PER_LINE: u64 = 40;
 
 /// The number of runs that finding a cause takes about as long as.
 const RUNS_PER_CAUSE: u64 = 4;
@@ -109,7 +109,9 @@ impl Judge<'_> {
         };
 
         let mut experiment = Experiment::with_strategies(self.strategies, &scenario, &variant).ok()?;
-        experiment.select_statements(self.strategies, &scenario, [&variant.strategy, &own.strategy]);
+        if is_control {
+            experiment.select_statements(self.strategies, &scenario, [&variant.strategy, &own.strategy]);
+        }
         experiment.world.step_limit = MAX_STEPS;
         let limits = Limits { threads: NonZeroUsize::MIN, ..self.limits };
         let run =

@@ -37,13 +37,13 @@ use self::wording::{Names, operation_text};
 use super::{Reduction, Runner};
 
 /// The work for a script that the user has asked for.
-const FULL_BUDGET: Budget = Budget { total: 4_000_000, per_extra_step: 100_000 };
+const FULL_BUDGET: Budget = Budget { total: 10_000_000, per_extra_step: 150_000 };
 
 /// The work for a counterexample of the model checker, which needs little because it has no times.
-const PATH_BUDGET: Budget = Budget { total: 1_000_000, per_extra_step: 50_000 };
+const PATH_BUDGET: Budget = Budget { total: 2_000_000, per_extra_step: 50_000 };
 
 /// The work for a script that is shown unasked.
-const SMALL_BUDGET: Budget = Budget { total: 200_000, per_extra_step: 10_000 };
+const SMALL_BUDGET: Budget = Budget { total: 150_000, per_extra_step: 10_000 };
 
 /// A script that has been seen to fail as it states.
 #[derive(Clone, PartialEq, Eq, Debug)]

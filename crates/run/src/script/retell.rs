@@ -64,6 +64,8 @@ struct Teller<'a> {
     in_flight: Vec<usize>,
     /// The operations that have a step, each with its client.
     called: Vec<(OperationId, usize)>,
+    /// The operations whose responses are in flight, each with the node that has sent it.
+    responses: Vec<(OperationId, NodeId)>,
     /// The moments of the network faults that have not ended.
     cuts: Vec<usize>,
     time: VirtualTime,
@@ -81,6 +83,7 @@ impl Transcript {
             covered_by: vec![None; self.moments.len()],
             in_flight: Vec::new(),
             called: Vec::new(),
+            responses: Vec::new(),
             cuts: Vec::new(),
             time: VirtualTime::ZERO,
             has_had_leader: !detail.is_elected,
@@ -88,6 +91,7 @@ impl Transcript {
         for (index, moment) in self.moments.iter().enumerate().filter(|&(index, _)| kept[index]) {
             teller.tell(index, moment);
         }
+        teller.deliver_responses(&|_| true);
         teller.steps
     }
 
@@ -133,6 +137,11 @@ impl Teller<'_> {
             self.transcript.messages[message].from != self.transcript.messages[message].to
         };
         self.in_flight.extend(moment.sends.iter().filter(is_between_nodes));
+        if self.detail.messages == Messages::Exact && self.would_end_early(index) {
+            self.steps[step].reach.without_reply = true;
+            self.responses
+                .extend(moment.responses.iter().filter_map(|&operation| Some((operation, moment.node?))));
+        }
         let reach = &mut self.steps[step].reach;
         reach.without_sync |= self.detail.holds_syncs && moment.appends;
         reach.without_reply |= moment.loses_response && self.detail.messages != Messages::Unlimited;
@@ -155,15 +164,43 @@ impl Teller<'_> {
         moments.filter(|(_, is_kept)| **is_kept).map(|(moment, _)| &moment.input)
     }
 
+    /// Returns whether an immediate response would put an operation before one that is concurrent with it in the run. That could
+    /// change the kind of anomaly.
+    fn would_end_early(&self, index: usize) -> bool {
+        let calls = &self.transcript.calls;
+        let mut ends =
+            self.transcript.moments[index].responses.iter().filter_map(|operation| calls.get(operation)?.end);
+        ends.any(|end| {
+            self.after(index).any(|input| {
+                matches!(input, Input::Request(other) if calls.get(other).is_some_and(|call| call.start < end)
+                    && self.called.iter().all(|(called, _)| called != other))
+            })
+        })
+    }
+
+    /// Delivers the responses in flight to the operations whose ends are selected.
+    fn deliver_responses(&mut self, is_due: &dyn Fn(VirtualTime) -> bool) {
+        let calls = &self.transcript.calls;
+        let is_due = |(operation, _): &mut (OperationId, NodeId)| {
+            calls.get(operation).and_then(|call| call.end).is_some_and(is_due)
+        };
+        for (operation, node) in self.responses.extract_if(.., is_due) {
+            let client = self.called.iter().find(|(called, _)| *called == operation);
+            self.steps.extend(client.map(|&(_, client)| Action::Respond(node, client).into()));
+        }
+    }
+
     fn request(&mut self, index: usize, operation: OperationId) -> Option<usize> {
         let (moment, call) = (&self.transcript.moments[index], self.transcript.calls.get(&operation)?);
         let is_repeated =
             self.after(index).any(|input| matches!(input, Input::Request(other) if *other == operation));
-        let is_refused = moment.responds && !moment.loses_response && (is_repeated || call.has_failed);
+        let is_refused =
+            !moment.responses.is_empty() && !moment.loses_response && (is_repeated || call.has_failed);
         if is_refused && moment.sends.is_empty() && !moment.appends {
             return None;
         }
 
+        self.deliver_responses(&|end| end <= call.start);
         let node = moment.node;
         let earlier = self.called.iter().find(|(other, _)| *other == operation).map(|&(_, client)| client);
         let has_moved_on =

@@ -18,7 +18,6 @@ pub(super) struct Transcript {
 }
 
 /// One input of a node or one fault, with all that the node does at once.
-#[allow(clippy::struct_excessive_bools)] // independent facts
 pub(super) struct Moment {
     pub(super) time: VirtualTime,
     pub(super) input: Input,
@@ -28,9 +27,9 @@ pub(super) struct Moment {
     pub(super) parent: Option<usize>,
     /// The indices of the messages that the node sends.
     pub(super) sends: Vec<usize>,
-    /// Whether it responds to a client.
-    pub(super) responds: bool,
-    /// Whether that client never gets the response.
+    /// The operations to which it responds.
+    pub(super) responses: Vec<OperationId>,
+    /// Whether a client never gets its response.
     pub(super) loses_response: bool,
     /// Whether it appends to its journal.
     pub(super) appends: bool,
@@ -65,6 +64,9 @@ pub(super) struct Call {
     pub(super) key: String,
     pub(super) operation: Operation,
     pub(super) has_failed: bool,
+    /// The times at which the client calls the operation, and learns its result.
+    pub(super) start: VirtualTime,
+    pub(super) end: Option<VirtualTime>,
 }
 
 /// The meaning of a message's ID.
@@ -83,8 +85,8 @@ struct Reader<'a> {
     packets: BTreeMap<MessageId, Packet>,
     /// The latest moment of each node.
     latest: Vec<Option<usize>>,
-    /// The first moment of each node whose records are not yet synced.
-    unsynced: Vec<Option<usize>>,
+    /// The latest moment at which each node has appended a record since it booted.
+    appender: Vec<Option<usize>>,
     /// The term in which each node leads.
     terms: Vec<Option<u64>>,
     /// The moments at which the current outages began.
@@ -109,7 +111,7 @@ impl Transcript {
             faults,
             packets: BTreeMap::new(),
             latest: vec![None; nodes],
-            unsynced: vec![None; nodes],
+            appender: vec![None; nodes],
             terms: vec![None; nodes],
             outages: Vec::new(),
             begun: Vec::new(),
@@ -169,7 +171,7 @@ impl Reader<'_> {
             node,
             parent,
             sends: Vec::new(),
-            responds: false,
+            responses: Vec::new(),
             loses_response: false,
             appends: false,
             is_elected: false,
@@ -185,12 +187,22 @@ impl Reader<'_> {
         match *event {
             EventKind::Call { client, id, key, ref operation } => {
                 let key = self.keys.get(key.index()).cloned().unwrap_or_default();
-                let call =
-                    Call { client: client.index(), key, operation: operation.clone(), has_failed: false };
+                let call = Call {
+                    client: client.index(),
+                    key,
+                    operation: operation.clone(),
+                    has_failed: false,
+                    start: self.time,
+                    end: None,
+                };
                 self.transcript.calls.insert(id, call);
             }
-            EventKind::Return { id, outcome: Outcome::Failed, .. } => {
-                self.transcript.calls.entry(id).and_modify(|call| call.has_failed = true);
+            EventKind::Return { id, ref outcome, .. } => {
+                if let Some(call) =
+                    self.transcript.calls.get_mut(&id).filter(|_| *outcome != Outcome::Unknown)
+                {
+                    (call.has_failed, call.end) = (*outcome == Outcome::Failed, Some(self.time));
+                }
             }
             EventKind::Sent { message, from, to, ref summary, ref operations, .. } => {
                 let packet = self.send((from, to), &summary.kind, operations);
@@ -202,17 +214,17 @@ impl Reader<'_> {
                 _ = self.add(Input::Timer(label.clone()), Some(node), None)
             }
             EventKind::Appended { node, .. } => {
-                self.unsynced[node.index()] = self.unsynced[node.index()].or(self.latest[node.index()]);
+                self.appender[node.index()] = self.latest[node.index()];
                 self.current(node).into_iter().for_each(|moment| moment.appends = true);
             }
             EventKind::Synced { node, .. } => {
-                let parent = self.unsynced[node.index()].take();
+                let parent = self.appender[node.index()].or(self.latest[node.index()]);
                 self.add(Input::Sync, Some(node), parent);
             }
             EventKind::Crashed { node, .. } => {
                 let wipes = |fault: &Fault| matches!(*fault, Fault::Crash { node: own, wipe: true, .. } if own == node);
                 let is_wiped = self.faults.iter().any(|it| it.at == self.time && it.fault.any_part(&wipes));
-                (self.unsynced[node.index()], self.terms[node.index()]) = (None, None);
+                (self.appender[node.index()], self.terms[node.index()]) = (None, None);
                 self.begin(if is_wiped { Outage::Wipe } else { Outage::Crash }, node);
             }
             EventKind::Booted { node, boot: 1 } => _ = self.add(Input::Boot, Some(node), None),
@@ -253,7 +265,8 @@ impl Reader<'_> {
             }
             (Endpoint::Node(node), Endpoint::Client(_)) => {
                 let moment = self.current(node)?;
-                (moment.responds, moment.loses_response) = (true, true);
+                moment.responses.extend(operations);
+                moment.loses_response = true;
                 self.latest[node.index()].map(Packet::Response)
             }
             (Endpoint::Client(_), Endpoint::Client(_)) => None,
