@@ -75,13 +75,18 @@ impl Suggester<'_> {
         let options = if own.weakenings.is_empty() { self.other_options() } else { Vec::new() };
         let (sure, unsure): (Vec<_>, Vec<_>) =
             options.into_iter().partition(|it| self.is_promised(&it.strategy));
-        // Any other option may pass by luck, unless the script has chosen it in order to fail.
-        let is_chosen = |it: &Suggestion| matches!(it.change, StrategyChange::Option(name, _) if own.options.contains_key(name));
+        // Any other value may pass by luck, except the default of an option that the script has changed in order to fail.
+        let defaults = self.entry().map(|entry| entry.options).unwrap_or_default();
+        let is_default = |it: &Suggestion| {
+            defaults
+                .iter()
+                .any(|option| it.change == StrategyChange::Option(option.name, option.default.to_owned()))
+        };
         let others = STRATEGIES
             .map(|name| Suggestion { strategy: Strategy::named(name), change: StrategyChange::Name });
 
         (sure.into_iter().find(|it| self.is_fix(&it.strategy) || self.is_slow_fix(&it.strategy)))
-            .or_else(|| unsure.into_iter().filter(is_chosen).find(|it| self.is_free_fix(&it.strategy)))
+            .or_else(|| unsure.into_iter().filter(is_default).find(|it| self.is_free_fix(&it.strategy)))
             .or_else(|| others.into_iter().find(|it| self.is_fix(&it.strategy)))
     }
 

@@ -177,7 +177,7 @@ fn a_search_can_start_from_an_elected_cluster() {
     dir.anachron(&format!("{search} --out found.json"))
         .run()
         .assert_code(1)
-        .assert_stdout_has("the timer `Election");
+        .assert_stdout_has("  expect stale-read");
     dir.anachron("run found.json").run().assert_code(1);
     dir.anachron(&format!("{search} --set strategy.options.reads=log"))
         .run()

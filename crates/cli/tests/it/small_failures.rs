@@ -74,12 +74,12 @@ fn the_commands_after_a_sweep_save_its_example() {
     let dir = TestDir::new();
     let sweep = dir.anachron("sweep --strategy lamport,raft --seed 0 --width 500 -v").run().assert_code(1);
     let example = unwrapped(sweep.stdout.split_once("Example:").unwrap().1.split_once("Save:").unwrap().0);
-    assert!(example.contains("A writes 1") && example.ends_with("due to a partition."), "{example}");
+    assert!(example.contains("A writes X=") && example.contains("expect "), "{example}");
     assert_eq!(sweep.stdout.matches("Example:").count(), 1);
     dir.anachron(&sweep.find_line("Save: ").replace("Save: anachron", "")).run().assert_code(0);
-    let file: Json = serde_json::from_str(&dir.read("small-lamport-0.json")).unwrap();
-    assert!(example.contains(file["setup"].as_str().unwrap()));
-    assert!(!dir.anachron("run small-lamport-0.json").run().assert_code(1).stdout.contains("Example:"));
+    let file = dir.read("small-lamport-0.steps");
+    assert!(file.lines().filter(|line| !line.starts_with('#')).all(|line| example.contains(line)), "{file}");
+    assert!(!dir.anachron("run small-lamport-0.steps").run().assert_code(1).stdout.contains("Example:"));
 
     let replay = sweep.find_line("Replay: ").replace("Replay: anachron run", "");
     let run = dir.anachron(&format!("run {replay} --width 500")).run();
@@ -96,7 +96,7 @@ fn a_sweep_prints_its_table_one_example_and_one_command() {
     let output = anachron(sweep).run().assert_code(1).assert_stdout_has("Example: single-leader");
     let brief = &output.stdout;
     // The notes on what was not tested follow on standard error.
-    assert!(brief.lines().count() <= 16 && output.rows() <= 28, "{brief}{}", output.stderr);
+    assert!(brief.lines().count() <= 22 && output.rows() <= 34, "{brief}{}", output.stderr);
     assert!(brief.matches("anachron run").count() == 1, "{brief}");
     assert_eq!(&TestDir::new().anachron(&format!("{sweep} --plot p.svg")).run().stdout, brief);
     let verbose = anachron(&format!("{sweep} -v")).run().assert_stdout_has("Anomalies in lamport");

@@ -133,8 +133,11 @@ impl StepChecklist {
 
         let Some(read) = records.iter().rfind(|record| record.operation.is_read()) else {
             let shows_state = self.script.steps.iter().any(|step| step.action == StepAction::Show);
+            let changes_leader =
+                |step: &ScriptStep| matches!(step.action, StepAction::Promote(_) | StepAction::Timeout(_));
+            let has_failover = self.script.steps.iter().any(changes_leader);
             let text = "the script reads nothing and states nothing, so its verdict cannot show a lost write";
-            return (self.states_no_outcome() && !shows_state).then(|| {
+            return (has_failover && self.states_no_outcome() && !shows_state).then(|| {
                 let hint = "add a read, or a line such as `expect X=1 at all`";
                 self.remark(self.script.steps.len(), text.to_owned(), hint.to_owned())
             });

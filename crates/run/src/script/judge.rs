@@ -154,7 +154,8 @@ impl Judge<'_> {
         Some((if has_cause { Grade::SameCause } else { Grade::SameFinding }, trial.idle_steps()))
     }
 
-    fn passes_control(&mut self, lines: &[String]) -> bool {
+    /// Returns whether a script that ends with the [control line](Self::control_line) passes without its bugs.
+    pub(super) fn passes_control(&mut self, lines: &[String]) -> bool {
         self.run(lines, true).is_some_and(|control| {
             let result = &control.run.result;
             (self.target.guarantee.is_some() || result.verdict_kind() == VerdictKind::Linearizable)

@@ -157,7 +157,7 @@ impl Runner<'_> {
             invariant,
             ..Target::default()
         };
-        self.write_with_any_cause(&recorded, target, PATH_BUDGET, interrupt)
+        self.write(&recorded, target, PATH_BUDGET, interrupt)
     }
 
     fn write_run(
@@ -222,31 +222,8 @@ impl Runner<'_> {
         // The second variant of a shrunk scenario shows that the bug is the cause.
         let is_bug_proven =
             scenario.variants.get(1).is_some_and(|other| other.strategy.weakenings.is_empty());
-        if is_bug_proven && !variant.strategy.weakenings.is_empty() {
-            return self.write(&recorded, Target { needs_bugs: true, ..target }, budget, interrupt);
-        }
-        self.write_with_any_cause(&recorded, target, budget, interrupt)
-    }
-
-    /// Prefers a script that passes without its injected bugs, although the run may not.
-    fn write_with_any_cause(
-        &self,
-        recorded: &Recorded<'_>,
-        target: Target,
-        budget: Budget,
-        interrupt: &AtomicBool,
-    ) -> Result<WrittenScript, ScriptError> {
-        if !recorded.strategy.weakenings.is_empty()
-            && let Ok(script) = self.write(
-                recorded,
-                Target { needs_bugs: true, ..target.clone() },
-                Budget { total: budget.total / 8, ..budget },
-                interrupt,
-            )
-        {
-            return Ok(script);
-        }
-        self.write(recorded, target, budget, interrupt)
+        let needs_bugs = is_bug_proven && !variant.strategy.weakenings.is_empty();
+        self.write(&recorded, Target { needs_bugs, ..target }, budget, interrupt)
     }
 
     fn write(

@@ -14,6 +14,18 @@ use super::wording::Names;
 
 /// Returns the whole script. Returns `None` unless all that it states is true, and none of its runs gets a warning.
 pub(super) fn complete(judge: &mut Judge<'_>, draft: &Draft, names: &Names) -> Option<WrittenScript> {
+    // The script may pass without its bugs even if that is not known of its run.
+    if !judge.target.needs_bugs && !draft.strategy.weakenings.is_empty() {
+        judge.target.needs_bugs = true;
+        let (header, steps) = draft.lines(names)?;
+        let passes = judge.passes_control(&[header, steps, vec![judge.control_line()]].concat());
+        let script = if passes { complete(judge, draft, names) } else { None };
+        judge.target.needs_bugs = false;
+        if script.is_some() {
+            return script;
+        }
+    }
+
     let draft = &without_idle_options(judge, draft, names);
     let (header, steps) = draft.lines(names)?;
     let mut verdicts: Vec<String> = judge.target.invariant.map(violation_line).into_iter().collect();

@@ -12,7 +12,7 @@ fn comparison_gives_only_the_reason_of_the_node() {
         (
             follower_read,
             "raft",
-            "Step 2 is refused, because n2 says that it is not the leader; under single-leader, it returns 1.",
+            "Step 2 is refused, because n2 answers \"it is not the leader\"; under single-leader, it returns 1.",
         ),
         (
             "strategy raft\nA writes X=1 reaching n1",

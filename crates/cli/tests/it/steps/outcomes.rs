@@ -64,7 +64,7 @@ fn difference_is_marked_and_fails_only_under_the_own_strategy() {
     let output = run(script, "").assert_code(1).assert_stdout_has("✗ FAILED: for step 2");
     assert_has(&output, "✓ n1 leads ✗ the script states `returns 2`, but it returns 1");
     assert_eq!(fingerprint(&output), fingerprint(&run("A writes X=1\nB reads X", "")));
-    run(script, "--strict").assert_code(1).assert_stderr_has("`step-2`");
+    run(script, "--strict").assert_code(1).assert_stderr_has("`--set allow_idle.step-2=REASON`");
     run(script, "--strict --set allow_idle.step-2=intended").assert_code(0);
 
     let output = run(shipped("lecture-7-failover"), "--strategy raft --strict").assert_code(0);
@@ -87,9 +87,12 @@ fn unstated_problem_qualifies_the_verdict_and_fails_strict() {
         ("", "A retries", "has no effect", ""),
         ("", "partition n1 | n2 n3", "has no effect", "heal\nB reads X"),
     ] {
-        let without_outcomes = run(format!("A writes X=1\n{start}\n{step}\n{end}"), "--strict");
+        let without_outcomes = run(format!("A writes X=1\n{start}\n{step}\n{end}\nshow"), "--strict");
         let is_idle = ["has no effect", "cannot happen"].contains(&outcome);
-        without_outcomes.assert_code(if is_idle { 5 } else { 0 }).assert_stdout_has("BUT SEE STEP");
+        let is_only_read = step.contains("reads");
+        without_outcomes
+            .assert_code(if is_idle || is_only_read { 5 } else { 0 })
+            .assert_stdout_has("BUT SEE STEP");
 
         let start = format!("A writes X=1: is acknowledged\n{start}\n");
         let script = format!("{start}{step}\n{end}");
@@ -214,8 +217,11 @@ fn shipped_script_fails_without_any_step_that_its_title_needs() {
     }
 
     let results = dir.anachron("catalogue . --strict --output jsonl").run().json_objects();
-    let has_passed =
-        |file: &str| results.iter().any(|result| result["scenario"] == file && result["result"] == "met");
+    let has_passed = |file: &str| {
+        let is_own =
+            |result: &&serde_json::Value| result["scenario"] == file && result["variant"] == "default";
+        results.iter().filter(is_own).any(|result| result["result"] == "met")
+    };
     let wrong: Vec<_> = expected.iter().filter(|(file, passes)| has_passed(file) != *passes).collect();
     assert!(wrong.is_empty() && expected.len() > 75, "{wrong:?} of {}", expected.len());
 }

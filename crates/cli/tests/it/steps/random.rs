@@ -29,9 +29,7 @@ pub(super) const LINEARIZABLE: [&str; 15] = [
     "raft reads=log",
 ];
 
-pub(super) const WEAKER: [&str; 10] = [
-    "single-leader replication=synchronous after_promotion=serve-alone reads=any",
-    "lamport lamport_rule=max-plus-one",
+pub(super) const WEAKER: [&str; 8] = [
     "single-leader reads=any",
     "single-leader failover=automatic replication_delay=5ms",
     "in-sync-replicas",
@@ -92,8 +90,7 @@ pub(super) fn script(strategy: &str, random: &mut Random) -> String {
             .choose(&["", "", &format!(" reaching {other}"), &format!(" reaching {other} n1")])
             .to_owned();
         let route = random.choose(&["", &format!(" at {node}")]).to_owned() + &reach;
-        let route =
-            route + random.choose(&["", "", "", "", "", " without reply", " without reply", " without sync"]);
+        let route = route + random.choose(&["", "", "", " without reply"]);
         let (client, key) = (random.choose(&["A", "B", "C"]), random.choose(&["X", "X", "\"Y\""]));
 
         let step = match (random.below(20), states[index]) {
@@ -112,18 +109,7 @@ pub(super) fn script(strategy: &str, random: &mut Random) -> String {
                 random.choose(&["", " until elected"])
             ),
             (12 | 13, _) => format!("deliver {node} to {other}{}", random.choose(&["", " once"])),
-            (14, _) => random
-                .choose(&[
-                    "deliver all",
-                    "deliver all",
-                    "drop all",
-                    "show",
-                    "duplicate all",
-                    &format!("deliver message 2 from {node} to {other}"),
-                    &format!("sync {node}"),
-                    &format!("fire Heartbeat at {node}"),
-                ])
-                .to_owned(),
+            (14, _) => random.choose(&["deliver all", "deliver all", "drop all", "show"]).to_owned(),
             (15, _) => random
                 .choose(&[
                     "heal",
@@ -134,8 +120,6 @@ pub(super) fn script(strategy: &str, random: &mut Random) -> String {
                     &format!("cut {node} to n{}", (index + 1) % nodes + 1),
                     "pause A\ndeliver all\nresume A",
                     "crash A\nrestart A",
-                    // No time passes, so a lease remains safe.
-                    &format!("clock {node} freeze\nclock {node} resume"),
                 ])
                 .to_owned(),
             (16, _) => format!("wait {}{reach}", random.choose(&["3ms", "120ms", "700ms"])),
@@ -161,13 +145,36 @@ pub(super) fn script(strategy: &str, random: &mut Random) -> String {
     text
 }
 
+/// Inserts steps about pending syncs, single messages, copies, single timers and frozen clocks after the first operation.
+fn with_fine_steps(script: &str, random: &mut Random) -> String {
+    let (start, steps) = script.split_once("A writes X=0\n").expect("a first operation");
+    let mut text = format!("{start}A writes X=0\n");
+    for (step, value) in steps.lines().zip(100..) {
+        let (node, other) = (random.below(3) + 1, random.below(3) + 1);
+        let added = match random.below(16) {
+            0 => format!("D writes X={value} at n{node} without sync\n"),
+            1 | 2 => format!("sync n{node}\n"),
+            3 => "duplicate all\n".to_owned(),
+            4 => format!("deliver message 2 from n{node} to n{other}\n"),
+            5 => format!("fire Heartbeat at n{node}\n"),
+            // No time passes, so a lease remains safe.
+            6 => format!("clock n{node} freeze\nclock n{node} resume\n"),
+            _ => String::new(),
+        };
+        writeln!(text, "{added}{step}").expect("a string grows");
+    }
+    text
+}
+
 /// Runs random scripts, checks that each ends and replays exactly, and returns each script with its status and its output.
 fn run_scripts(strategy: &str) -> Vec<(String, Severity, String)> {
     let count = std::env::var("ANACHRON_SCRIPTS")
         .map_or(if runs_all_cases() { 100 } else { 10 }, |count| count.parse().expect("a number"));
     let interrupt = AtomicBool::new(false);
     let run = |seed| {
-        let text = script(strategy, &mut Random(seed + strategy.bytes().map(u64::from).sum::<u64>() * 1_000));
+        let random = &mut Random(seed + strategy.bytes().map(u64::from).sum::<u64>() * 1_000);
+        let text = script(strategy, random);
+        let text = if seed % 2 == 0 { text } else { with_fine_steps(&text, random) };
         let source = Source::parse(&*text).and_then(|source| source.with_changes(&[], &[]));
         let source = source.unwrap_or_else(|error| panic!("{error}\n{text}"));
         let runner = Runner::new(&source, &source.scenario.variants[0])
@@ -197,7 +204,11 @@ fn random_scripts_never_accuse_a_linearizable_strategy() {
 
 #[test]
 fn random_scripts_expose_weaker_strategies() {
-    let runs: Vec<_> = WEAKER.into_iter().flat_map(run_scripts).collect();
+    let options = [
+        "single-leader replication=synchronous after_promotion=serve-alone reads=any",
+        "lamport lamport_rule=max-plus-one",
+    ];
+    let runs: Vec<_> = WEAKER.into_iter().chain(options).flat_map(run_scripts).collect();
     let violations = runs.iter().filter(|(_, status, _)| *status == Severity::Violation).count();
     assert!(10 * violations > runs.len(), "only {violations} of {} scripts had a violation", runs.len());
 }

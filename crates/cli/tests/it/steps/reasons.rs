@@ -149,7 +149,7 @@ fn replay(case: &Case, obstacle: &str) -> Result<&'static str, String> {
         let mut treatment = healthy.clone();
         treatment.steps.extend(holders.map(|holder| format!("crash {holder}")));
         (case.clone(), treatment.and(&["wait 5s"]))
-    } else if predicate == "says that it is not the leader" {
+    } else if predicate == "answers \"it is not the leader\"" {
         return replay_at_leader(case);
     } else {
         return Ok("not replayed");

@@ -78,13 +78,14 @@ fn printed_example_is_a_script_that_passes_catalogue() {
 #[test]
 fn failure_that_no_script_can_have_is_offered_as_json() {
     let dir = TestDir::new();
-    // Without repair, the replica that misses the write never gets it.
-    dir.write(
-        "diverges.json",
-        r#"{"strategy": "lamport", "faults": [{"at": "0ms", "until": "100ms", "isolate": "n3"}],
-            "clients": [{"name": "A", "node": "n1", "operations": [{"at": "10ms", "write": 1}]}]}"#,
+    let case = concat!(
+        env!("CARGO_MANIFEST_DIR"),
+        "/../../scenarios/weakenings/chain-sent-list-not-resent-in-craq.json"
     );
-    let output = dir.anachron("shrink diverges.json --out bug.steps").run();
-    output.assert_code(3).assert_stderr_has("liveness or convergence").assert_stderr_has("--out bug.json");
-    dir.anachron("shrink diverges.json --out bug.json").run().assert_code(0);
+    let shrink = |file: &str| dir.anachron(&format!("shrink --max-runs 3 --out {file}")).arg(case).run();
+    shrink("bug.steps")
+        .assert_code(3)
+        .assert_stderr_has("liveness or convergence")
+        .assert_stderr_has("--out bug.json");
+    shrink("bug.json").assert_code(0);
 }
