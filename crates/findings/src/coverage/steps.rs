@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use anachron_environment::script::{Expectation, StepAction};
+use anachron_environment::script::{Expectation, ScriptStep, StepAction};
 use anachron_history::Record;
 use anachron_scenario::{Claim, Scenario, Script, StepOutcome};
 use anachron_trace::{StepFinding, StepProblem};
