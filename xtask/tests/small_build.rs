@@ -67,5 +67,12 @@ fn only_the_default_build_has_the_optional_packages() {
 fn tests_reuse_the_dependencies_of_the_small_build() {
     let (small, tests) = (packages(SMALL_BUILD), packages("--workspace"));
     let rebuilt: Vec<&str> = small.difference(&tests).map(|package| name(package)).collect();
-    assert_eq!(rebuilt, ["anachron", "anachron-cli"], "align the features in crates/cli/Cargo.toml");
+    assert_eq!(rebuilt, ["anachron", "anachron-cli", "nix"], "align the features in crates/cli/Cargo.toml");
+}
+
+#[test]
+fn the_small_build_has_no_zerocopy() {
+    // It would take 2% of the build's time, and only replaces a few casts.
+    let has_zerocopy = packages(SMALL_BUILD).iter().any(|package| name(package) == "zerocopy");
+    assert!(!has_zerocopy, "run `cargo update --package ppv-lite86 --precise 0.2.17`");
 }

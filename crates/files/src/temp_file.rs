@@ -122,23 +122,22 @@ fn with_unique_name<T>(
 
 #[cfg(target_os = "linux")]
 mod unnamed {
-    use std::fs::{File, OpenOptions};
+    use std::fs::File;
     use std::io;
     use std::os::fd::AsRawFd as _;
-    use std::os::unix::fs::OpenOptionsExt as _;
     use std::path::{Path, PathBuf};
 
-    use nix::fcntl::{AT_FDCWD, AtFlags, OFlag};
+    use rustix::fs::{AtFlags, CWD, Mode, OFlags};
 
     /// Returns `None` unless the file can be created and linked later, which requires `/proc`.
     pub(super) fn create(directory: &Path) -> Option<File> {
-        let file =
-            OpenOptions::new().write(true).custom_flags(OFlag::O_TMPFILE.bits()).open(directory).ok()?;
+        let flags = OFlags::TMPFILE | OFlags::WRONLY | OFlags::CLOEXEC;
+        let file = File::from(rustix::fs::open(directory, flags, Mode::from_raw_mode(0o666)).ok()?);
         proc_path(&file).exists().then_some(file)
     }
 
     pub(super) fn link(file: &File, name: &Path) -> io::Result<()> {
-        Ok(nix::unistd::linkat(AT_FDCWD, &proc_path(file), AT_FDCWD, name, AtFlags::AT_SYMLINK_FOLLOW)?)
+        Ok(rustix::fs::linkat(CWD, proc_path(file), CWD, name, AtFlags::SYMLINK_FOLLOW)?)
     }
 
     fn proc_path(file: &File) -> PathBuf {

@@ -53,7 +53,7 @@ fn split_budget(budget: Duration) -> (Duration, Duration) {
 /// deadline merely because it was not scheduled.
 fn cpu_time() -> Option<Duration> {
     #[cfg(unix)]
-    return nix::time::ClockId::CLOCK_PROCESS_CPUTIME_ID.now().ok().map(Duration::from);
+    return rustix::time::clock_gettime(rustix::time::ClockId::ProcessCPUTime).try_into().ok();
     #[cfg(not(unix))]
     None
 }
