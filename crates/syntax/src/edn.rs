@@ -8,7 +8,7 @@
 //!   have the same text. Nested lists are written as vectors, sets and maps are sorted, floats use the
 //!   shortest text of their 64-bit value, ratios are reduced (`4/2` is the integer 2), and large integers
 //!   lose their `N`. Decimals (`1.50M`) and symbols keep their text. A tagged value is its tag, a space and
-//!   the value.
+//!   the value. An `#inst` is written in UTC, as Clojure prints it, and `#:a{:b 1}` is `{:a/b 1}`.
 //!
 //! White space, commas, comments (`;`) and discarded forms (`#_`) are skipped. Collections and tags may be
 //! nested up to `NESTING_LIMIT` levels.
@@ -29,6 +29,7 @@ use super::canonical::{self, Entry, NESTING_LIMIT, emit};
 use super::edn_atom;
 use super::error::{ParseResult, RawError};
 use super::json::Json;
+use super::timestamp::canonical_instant;
 pub use pool::Pool;
 
 /// A cursor over EDN text.
@@ -67,6 +68,20 @@ impl Bracket {
             Self::Map => "{",
             Self::Set => "#{",
         }
+    }
+}
+
+/// Puts the key at `out[start..]` in a namespace, if it is a keyword or a symbol that has none. The namespace `_` means none.
+fn qualify_key(out: &mut String, start: usize, namespace: &str) {
+    let key = &out[start..];
+    let is_keyword = key.starts_with(':');
+    let is_symbol =
+        key.starts_with(|c: char| c.is_alphabetic() || c == '_') && !matches!(key, "nil" | "true" | "false");
+    let name = start + usize::from(is_keyword);
+    if out[name..].starts_with("_/") {
+        out.replace_range(name..name + 2, "");
+    } else if (is_keyword || is_symbol) && !key.contains('/') {
+        out.insert_str(name, &format!("{namespace}/"));
     }
 }
 
@@ -292,10 +307,10 @@ impl<'a> Edn<'a> {
             Ok(depth + 1)
         };
         match self.peek() {
-            Some(b'(') => self.collection(out, Bracket::List, deeper()?),
-            Some(b'[') => self.collection(out, Bracket::Vector, deeper()?),
-            Some(b'{') => self.collection(out, Bracket::Map, deeper()?),
-            Some(b'#') if self.looking_at("#{") => self.collection(out, Bracket::Set, deeper()?),
+            Some(b'(') => self.collection(out, Bracket::List, None, deeper()?),
+            Some(b'[') => self.collection(out, Bracket::Vector, None, deeper()?),
+            Some(b'{') => self.collection(out, Bracket::Map, None, deeper()?),
+            Some(b'#') if self.looking_at("#{") => self.collection(out, Bracket::Set, None, deeper()?),
             Some(b'#') => self.dispatch(out, deeper()?),
             Some(b'"') => {
                 let text = self.string()?;
@@ -356,9 +371,19 @@ impl<'a> Edn<'a> {
         if !tag.starts_with(|c: char| c.is_alphabetic() || c == ':') {
             return Err(RawError::expected(at, "`#{`, `#_` or a tag such as `#inst`"));
         }
-        emit(out.as_deref_mut(), &self.text[at..self.at]);
-        emit(out.as_deref_mut(), " ");
+        let prefix = &self.text[at..self.at];
         self.skip_blank_at_depth(depth)?;
+        if let (Some(namespace), Some(b'{')) = (tag.strip_prefix(':'), self.peek()) {
+            return self.collection(out, Bracket::Map, Some(namespace), depth);
+        }
+
+        emit(out.as_deref_mut(), prefix);
+        emit(out.as_deref_mut(), " ");
+        if let ("inst", Some(b'"'), Some(out)) = (tag, self.peek(), out.as_deref_mut()) {
+            let date = self.string()?;
+            canonical::quote(canonical_instant(&date).as_deref().unwrap_or(&date), out);
+            return Ok(());
+        }
         self.form(out, depth)
     }
 
@@ -399,11 +424,12 @@ impl<'a> Edn<'a> {
         Ok(())
     }
 
-    /// Reads a collection, and appends its canonical text to `out` if one is given.
+    /// Reads a collection, and appends its canonical text to `out` if one is given. A map may have a `namespace` for its keys.
     fn collection(
         &mut self,
         mut out: Option<&mut String>,
         bracket: Bracket,
+        namespace: Option<&str>,
         depth: usize,
     ) -> ParseResult<()> {
         let open = self.at;
@@ -424,6 +450,9 @@ impl<'a> Edn<'a> {
                 out.len()
             });
             self.form(out.as_deref_mut(), depth)?;
+            if let (Some(namespace), Some(start), Some(out)) = (namespace, start, out.as_deref_mut()) {
+                qualify_key(out, start, namespace);
+            }
             let key_end = out.as_deref().map(String::len);
             if matches!(bracket, Bracket::Map) {
                 if !self.has_more(bracket, open, depth)? {

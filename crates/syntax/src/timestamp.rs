@@ -233,6 +233,21 @@ fn parse_date(text: &str) -> Option<i64> {
     seconds.checked_mul(NANOS_PER_SECOND)?.checked_add(parse_fraction(fraction, 9)?)
 }
 
+/// Formats an RFC 3339 date as Clojure prints it: in UTC, with three decimal places, or nine if it needs more.
+pub(super) fn canonical_instant(text: &str) -> Option<String> {
+    let time = parse_date(text)?;
+    let (seconds, nanos) = (time.div_euclid(NANOS_PER_SECOND), time.rem_euclid(NANOS_PER_SECOND));
+    let (days, second) = (seconds.div_euclid(86_400), seconds.rem_euclid(86_400));
+    let year = (0..=1971 + days / 365).rfind(|&year| days_since_epoch(year, 1, 1) <= days)?;
+    let month = (1..=12).rfind(|&month| days_since_epoch(year, month, 1) <= days)?;
+    let day = days - days_since_epoch(year, month, 1) + 1;
+
+    let fraction = format!("{nanos:09}");
+    let fraction = fraction.strip_suffix("000000").unwrap_or(&fraction);
+    let clock = format!("{:02}:{:02}:{:02}", second / 3_600, second / 60 % 60, second % 60);
+    Some(format!("{year}-{month:02}-{day:02}T{clock}.{fraction}-00:00"))
+}
+
 /// Parses a time zone as its offset in minutes.
 fn parse_offset(zone: &str) -> Option<i64> {
     let (sign, digits) = match zone.trim_start().as_bytes() {
