@@ -275,8 +275,10 @@ fn working_directory_and_line_ends_do_not_matter() {
         .assert_code(0);
     assert_eq!(dir.read(BASELINE), text);
 
-    dir.write(BASELINE, text.replace('\n', " \r\n"));
-    dir.anachron(COMPARE).run().assert_code(0);
+    for line_end in [" \r\n", "\r"] {
+        dir.write(BASELINE, text.replace('\n', line_end));
+        dir.anachron(COMPARE).run().assert_code(0);
+    }
 }
 
 #[test]

@@ -58,9 +58,14 @@ pub(super) fn write(mut entries: Vec<&Entry>) -> String {
     format!("{}\n\n{END}\n", lines.join("\n"))
 }
 
+/// Splits a text at LF, CRLF and CR.
+fn lines(text: &str) -> impl Iterator<Item = &str> {
+    text.lines().flat_map(|line| line.split('\r'))
+}
+
 /// Returns whether a text is a baseline, even if a damaged one.
 pub(super) fn has_header(text: &str) -> bool {
-    text.lines().any(|line| line.strip_prefix(HEADER).is_some_and(|rest| rest.trim().parse::<u32>().is_ok()))
+    lines(text).any(|line| line.strip_prefix(HEADER).is_some_and(|rest| rest.trim().parse::<u32>().is_ok()))
 }
 
 /// Returns the entries that can be read, and the first problem of the text.
@@ -71,7 +76,7 @@ pub(super) fn parse(text: &str) -> (Vec<Entry>, Option<Problem>) {
     let (mut ours, mut theirs) = (Vec::new(), Vec::new());
     let (mut is_ours, mut is_theirs) = (true, true);
     let mut conflict = None;
-    for (number, line) in (1..).zip(text.lines().map(str::trim)) {
+    for (number, line) in (1..).zip(lines(text).map(str::trim)) {
         if let Some(&marker) = CONFLICT_MARKERS.iter().find(|(marker, ..)| line.starts_with(marker)) {
             conflict.get_or_insert(Problem::Conflict(number));
             (_, is_ours, is_theirs) = marker;
