@@ -62,7 +62,7 @@ pub fn check_large_file<T: Read + Send>(
     memory: usize,
     interrupted: &AtomicBool,
 ) -> io::Result<Option<(LargeFileVerdict, Option<Note>)>> {
-    let mut reader = CompactReader::default();
+    let mut reader = CompactReader::separating_calls();
     let bulk = reader
         .encode_value(&options.initial)
         .and_then(|initial| BulkChecker::new(options.model, initial, memory));
@@ -104,7 +104,7 @@ impl LineIndex {
         interrupted: &AtomicBool,
         mut visit: impl FnMut(&CompactOperation),
     ) -> io::Result<Option<Self>> {
-        let (mut reader, mut chunks, mut offset) = (CompactReader::default(), Vec::new(), 0);
+        let (mut reader, mut chunks, mut offset) = (CompactReader::separating_calls(), Vec::new(), 0);
         let is_complete = for_each_chunk(input, |lines| {
             let Some(operations) = reader.read(lines) else { return false };
             operations.iter().for_each(&mut visit);
@@ -142,7 +142,7 @@ impl LineIndex {
     }
 }
 
-/// Adds all operations to `bulk`. Returns `None` if a line is unsupported or no operation succeeded, or after
+/// Adds all operations to `bulk`. Returns `None` if a line is unsupported or the history is empty, or after
 /// an interrupt.
 fn read_all(
     input: impl Read + Send,
@@ -171,7 +171,9 @@ fn read_all(
         drop(chunks);
         let reader = parser_thread.join().expect("reading does not panic")?;
         // After an interrupt, the reader may have reached the end although the last chunks were not checked.
-        let reader = reader.filter(|reader| reader.has_success() && !interrupted.load(Ordering::Relaxed));
+        let is_empty =
+            |reader: &CompactReader| !reader.has_success() || reader.successes().lacks_observation();
+        let reader = reader.filter(|reader| !is_empty(reader) && !interrupted.load(Ordering::Relaxed));
         Ok(reader.map(|reader| (bulk, reader)))
     })
 }
@@ -205,7 +207,7 @@ fn extract_lines(
 /// The violation depends only on each value's write, earliest return and latest call. Those lines are kept, as
 /// are the first [`EXCERPT_OPERATIONS`] operations with each effect.
 fn compact_excerpt(excerpt: &[u8]) -> Option<Vec<u8>> {
-    let mut reader = CompactReader::default();
+    let mut reader = CompactReader::separating_calls();
     let operations = reader.read(excerpt)?;
     let mut effects: Vec<CompactEffect> = Vec::new();
     let mut is_kept = vec![false; operations.len()];

@@ -4,13 +4,13 @@
 //! {"op":"get","value":"","ok":false}      the read timed out, or it found no value
 //! ```
 //!
-//! A reader assumes one meaning, and records the other in an [`Ambiguity`]. The caller reads the file again with
-//! [`Ambiguities::options`] to find out whether the verdict depends on the assumption.
+//! A reader does not decide which meaning is right. It reads the file with one, and proposes the rules of a mapping for both in an
+//! [`Ambiguity`]. The caller reads the file again with the other rules, and has a verdict only if the two agree.
 
 use anachron_syntax::error::quoted;
 
 use super::guesses::Meaning;
-use super::naming::{names_option, quote_path};
+use super::naming::quote_path;
 use super::verb::Verb;
 use super::{Note, ReadOptions};
 
@@ -23,8 +23,8 @@ pub struct Interpretation {
     /// A clause that states the meaning.
     pub premise: String,
     /// The rules of a mapping that declare the meaning.
-    pub(super) rules: String,
-    /// What the reader needs for the same result without a mapping, which would be several times slower.
+    pub rules: String,
+    /// For a settled field, what gives the reader the same result as the rules, which would be several times slower.
     pub(super) meanings: Vec<Meaning>,
 }
 
@@ -39,6 +39,12 @@ impl Interpretation {
             format!("`{verb}` leaves {} unset", quoted(path)),
             format!("{verb}.ignore={}", quote_path(path)),
         )
+    }
+
+    /// Returns the options that read a file with this interpretation.
+    pub fn options(&self, original: &ReadOptions) -> ReadOptions {
+        let names = original.names.clone().merge(&self.rules.parse().unwrap_or_default());
+        ReadOptions { names, strict: false, ..original.clone() }
     }
 
     pub(super) fn with(mut self, meanings: impl IntoIterator<Item = Meaning>) -> Self {
@@ -71,30 +77,6 @@ pub struct Ambiguity {
     pub effect: Effect,
 }
 
-impl Ambiguity {
-    /// Returns the ambiguity in which the other interpretation is assumed.
-    pub(super) fn reversed(self) -> Self {
-        let effect = match self.effect {
-            Effect::Stricter => Effect::Weaker,
-            Effect::Weaker => Effect::Stricter,
-            Effect::Either => Effect::Either,
-        };
-        Self { field: self.field, assumed: self.other, other: self.assumed, effect }
-    }
-
-    /// Returns the note for a stream, which cannot be read again.
-    pub(super) fn stream_note(&self) -> Note {
-        let Self { assumed, other, .. } = self;
-        Note::UntestedReading(format!(
-            "assumed that {} ({}), and a stream cannot also be checked for the case that {} ({})",
-            assumed.premise,
-            names_option(&assumed.rules),
-            other.premise,
-            names_option(&other.rules)
-        ))
-    }
-}
-
 /// What an entire file says about the fields that one record leaves in doubt.
 #[derive(Clone, Default, Debug)]
 pub struct Ambiguities {
@@ -110,14 +92,8 @@ impl Ambiguities {
         self.open.append(&mut other.open);
     }
 
-    /// Iterates over one interpretation of each open field: the other one if its index is in `switched`.
-    fn choose<'a>(&'a self, switched: &'a [usize]) -> impl Iterator<Item = &'a Interpretation> {
-        let open = self.open.iter().enumerate();
-        open.map(|(index, field)| if switched.contains(&index) { &field.other } else { &field.assumed })
-    }
-
-    pub(super) fn meanings(&self, switched: &[usize]) -> Vec<Meaning> {
-        self.settled.iter().chain(self.choose(switched)).flat_map(|chosen| chosen.meanings.clone()).collect()
+    pub(super) fn meanings(&self) -> Vec<Meaning> {
+        self.settled.iter().flat_map(|settled| settled.meanings.clone()).collect()
     }
 
     /// Iterates over the rules that declare what the file establishes.
@@ -135,24 +111,5 @@ impl Ambiguities {
 
     pub(super) fn notes(&self) -> impl Iterator<Item = Note> {
         self.settled.iter().map(|settled| Note::Settled(settled.premise.clone()))
-    }
-
-    /// Formats the option that declares every open field, with the other interpretation for those in `switched`.
-    pub fn names_option(&self, switched: &[usize]) -> String {
-        let rules = self.choose(switched).map(|chosen| &*chosen.rules).filter(|rules| !rules.is_empty());
-        names_option(&rules.collect::<Vec<_>>().join(","))
-    }
-
-    /// Returns the options that read the file with the other interpretation of the open fields in `switched`.
-    pub fn options(&self, original: &ReadOptions, switched: &[usize]) -> ReadOptions {
-        let mut options =
-            ReadOptions { strict: false, meanings: Some(self.meanings(switched)), ..original.clone() };
-        for Ambiguity { assumed, other, .. } in switched.iter().map(|&index| &self.open[index]) {
-            let needs_mapping = assumed.meanings.is_empty() && other.meanings.is_empty();
-            if needs_mapping && let Ok(rules) = other.rules.parse() {
-                options.names = options.names.merge(&rules);
-            }
-        }
-        options
     }
 }

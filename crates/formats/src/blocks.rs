@@ -82,13 +82,13 @@ fn has_line_records(source: Source<'_>, options: &ReadOptions) -> bool {
 /// Reads a history whose records are on lines of their own. `refill` exchanges each block for the next.
 ///
 /// Returns `None` if the input must be given to [`read`](super::read) instead: it has an error or another layout,
-/// or the options have a mapping. Otherwise, the result is the same.
+/// or a mapping renames something. Otherwise, the result is the same.
 pub fn read_in_blocks(
     refill: &mut dyn FnMut(Block) -> Option<Block>,
     trie: &SharedTrie,
     options: &ReadOptions,
 ) -> Option<Reading> {
-    if options.raw || !options.names.is_empty() {
+    if options.raw || options.names.renames() {
         return None;
     }
     let first = refill(Block::default())?.text;

@@ -15,7 +15,7 @@ use anachron_history::{History, Record, TimeUnit, Timestamp};
 use anachron_syntax::error::{ParseResult, RawError};
 use anachron_vocabulary::{ClientId, Key, Operation, Outcome, Reply, Step, Value};
 
-use super::{Note, Reading};
+use super::{Clock, Notation, Note, Reading};
 
 const NO_TIME: Timestamp = Timestamp(0);
 
@@ -68,10 +68,18 @@ impl TransactionBuilder {
 }
 
 /// Wraps a history whose records come from a [`TransactionBuilder`], and adds a note that it has no clock.
-pub(super) fn from_sessions(mut history: History, notes: Vec<Note>, initial_hint: Option<Value>) -> Reading {
+pub(super) fn from_sessions(
+    mut history: History,
+    notation: Notation,
+    notes: Vec<Note>,
+    initial_hint: Option<Value>,
+) -> Reading {
     history.keys.intern("");
     let notes = notes.into_iter().chain([Note::NoClock]).collect();
-    Reading::new(history, notes, initial_hint)
+    let mut reading = Reading::new(history, notes, initial_hint);
+    reading.parsed.facts.notation = notation;
+    reading.parsed.facts.clock = Clock::Sessions;
+    reading
 }
 
 /// Returns whether every timestamp is 0 although some client has several operations, as when a converter

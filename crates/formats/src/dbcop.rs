@@ -64,7 +64,7 @@ pub(super) fn parse(text: &str) -> ParseResult<Reading> {
         return Err(RawError::expected(json.at, "at least one transaction with an event"));
     }
     let initial = unify_initial_reads(&mut reader.history);
-    Ok(clockless::from_sessions(reader.history, vec![Note::Dbcop], initial))
+    Ok(clockless::from_sessions(reader.history, super::Notation::Dbcop, vec![Note::Dbcop], initial))
 }
 
 /// A read or write of a variable.

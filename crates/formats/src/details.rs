@@ -21,7 +21,6 @@ use anachron_syntax::edn::map_entries;
 use anachron_syntax::error::{RawError, quoted};
 pub(super) use anachron_syntax::literals::{boolean, is_zero_value};
 use anachron_vocabulary::Value;
-pub(super) use marks::TimeoutMark;
 pub(super) use role::{
     Flag, ROLES, Role, Side, is_error_detail, is_failure_word, is_typical_of_metadata, is_unfamiliar,
     names_index, names_origin, words,
@@ -35,7 +34,7 @@ use super::conditions::Condition;
 use super::error_words::{suggests_absence, suggests_trouble};
 use super::ignored::Usage;
 use super::keys::key_name;
-use super::naming::{Naming, advise};
+use super::naming::{Naming, advise, names_option, quote_path};
 use super::verb::Verb;
 
 /// The status with which gRPC reports a missing key.
@@ -80,6 +79,17 @@ impl Detail {
             (_, Verb::CompareAndSet) => vec![previous("cas.previous")],
             _ => Vec::new(),
         };
+        if self.role == Role::Other
+            && self.side == Side::Line
+            && (verb.is_lookup() || verb == Verb::CompareAndSet)
+        {
+            let rule = names_option(&format!("ret={} or null", quote_path(path)));
+            advice.push(format!("if it holds the results of all operations, pass {rule}"));
+        }
+        if role::names_status(path) && matches!(self.value, Value::Integer(_)) {
+            let rule = names_option(&format!("unknown if {} is {}", quote_path(path), self.value));
+            advice.push(format!("if {} marks an unknown outcome, pass {rule}", self.value));
+        }
         advice.push(advise("depends on neither the stored data nor the outcome", "ignore", path));
         RawError::expected(self.at, format!("a result of `{verb}` that can be checked"))
             .found(format!("{} in the field {}", quoted(&self.value.to_string()), quoted(path)))
@@ -220,8 +230,8 @@ pub(super) fn word(value: &Value) -> Option<&str> {
 /// Parses a boolean, which a table or a count may spell as a string or as 1 and 0.
 pub(super) fn as_bool(value: &Value) -> Option<bool> {
     match (value, word(value)) {
-        (Value::Integer(1), _) | (_, Some("true" | "True" | "TRUE" | "yes")) => Some(true),
-        (Value::Integer(0), _) | (_, Some("false" | "False" | "FALSE" | "no")) => Some(false),
+        (Value::Integer(1), _) | (_, Some("1" | "true" | "True" | "TRUE" | "yes")) => Some(true),
+        (Value::Integer(0), _) | (_, Some("0" | "false" | "False" | "FALSE" | "no")) => Some(false),
         _ => None,
     }
 }

@@ -41,6 +41,7 @@ use super::json_steps::StepReader;
 use super::naming::{Inferred, Naming};
 use super::note::Note;
 use super::second_results::SecondResults;
+use super::values::ResultField;
 use super::verb::Verb;
 
 /// The field that names the server that responded.
@@ -85,6 +86,11 @@ impl Scope {
     }
 }
 
+/// Returns whether an object with such a name, as `op` or `payload`, is the request if nothing else names the operation.
+pub(super) fn may_hold_request(ranks: &Ranks) -> bool {
+    ranks[Field::F as usize].is_some() || ranks[Field::Arg as usize].is_some_and(|rank| rank.is_weak)
+}
+
 /// The cached classification of a non-standard field name.
 #[derive(Debug, Default)]
 #[allow(clippy::struct_excessive_bools)] // the flags are independent
@@ -111,6 +117,8 @@ struct NameInfo {
     surveyed: usize,
     /// The standard field that the name was mapped to, for reporting in a note.
     mapped_to: Option<Field>,
+    /// Whether the field has held a result, whatever it has held since.
+    has_held_result: bool,
     was_ignored: bool,
     /// Whether the field has held the argument of an operation that takes none.
     has_lost_argument: bool,
@@ -176,7 +184,11 @@ pub(super) struct Dialect {
     name_info: Vec<NameInfo>,
     /// The format of the file's timestamps.
     pub(super) time_format: TimeFormat,
+    /// Whether a time did not fit in 64 bits with the decimal places of that format.
+    pub(super) has_time_overflow: bool,
     pub(super) timing: Timing,
+    /// Advice on the fields that may hold the times, if the first operation has none.
+    pub(super) time_advice: Option<String>,
     pub(super) step_reader: StepReader,
     /// Whether transactions have their results in their steps instead of in `ret`, or `None` before the first
     /// transaction that reads. Inferred only for histories without timestamps.
@@ -224,6 +236,11 @@ pub(super) struct Dialect {
     pub(super) omitted_answer: Option<ParseResult<()>>,
     /// The kind of operation that was rejected because it lacks the value that it returned.
     pub(super) omitted_value: Option<Verb>,
+    /// The advice on the first operation that has no field for its return time, once there has been one.
+    #[allow(clippy::option_option)] // the advice is computed once, and there may be none
+    pub(super) return_advice: Option<Option<String>>,
+    /// The kind of lookup that was rejected because it lacks the value that a flag announces.
+    pub(super) omitted_zero: Option<Verb>,
     /// Whether the survey has examined a field of the current line.
     pub(super) had_unfamiliar_fields: bool,
     /// The aliases on the current line, and the fields that they stand for.
@@ -246,7 +263,24 @@ impl Dialect {
 
     /// Returns whether the user specified any names.
     pub(super) fn has_naming(&self) -> bool {
-        !self.naming.is_empty()
+        self.naming.renames()
+    }
+
+    /// Returns whether the lines so far have only standard names, and there is no mapping.
+    pub(super) fn is_native(&self) -> bool {
+        self.naming.is_empty() && self.name_info.iter().all(|info| info.mapped_to.is_none())
+    }
+
+    /// Returns the field of the results of lookups, unless it is the native one.
+    pub(super) fn result_field(&self) -> Option<ResultField> {
+        let inferred = self.names.iter().zip(&self.name_info).find(|(_, info)| info.has_held_result);
+        let field = self.naming.result_field().or(inferred.map(|(name, _)| ResultField::new(name)))?;
+        Some(ResultField { has_flag: field.has_flag || self.guesses.has_found_field, ..field })
+    }
+
+    /// Returns whether a result of 0 or `""` means "no value" if nothing writes it.
+    pub(super) fn infers_zeros(&self) -> bool {
+        self.guesses.has_zero_lookup && !self.guesses.has_found_zero
     }
 
     /// Records a field with a non-standard name. Returns the field if it needs to be resolved, or `None` if
@@ -321,6 +355,7 @@ impl Dialect {
 
     fn map_name(&mut self, name: u32, field: Field) {
         self.name_info[name as usize].mapped_to = Some(field);
+        self.name_info[name as usize].has_held_result |= field == Field::Ret;
         self.aliases.push((name, field));
     }
 

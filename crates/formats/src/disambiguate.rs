@@ -14,10 +14,10 @@ use anachron_sorted::SortedSet;
 use anachron_syntax::error::{ParseResult, RawError};
 use anachron_vocabulary::{Operation, Outcome, Reply, Value};
 
-use super::Note;
 use super::aliases::normalize_name;
 use super::naming::Naming;
 use super::unmodelled::check_rejections;
+use super::{Facts, Note};
 
 /// Returns whether the meaning of this operation's result may depend on other results.
 #[inline]
@@ -85,24 +85,29 @@ fn resolve_echoes(records: &mut [Record], is_selected: fn(&Operation) -> bool) {
 }
 
 /// Interprets the ambiguous results of an entire history. With `has_tokens`, an acquire's 0 or 1 is never a boolean.
-pub(super) fn disambiguate_results(history: &mut History, naming: &Naming, has_tokens: bool) -> Vec<Note> {
+pub(super) fn disambiguate_results(
+    history: &mut History,
+    facts: &mut Facts,
+    naming: &Naming,
+    has_tokens: bool,
+) -> Vec<Note> {
     let records = &mut history.records;
     let mut notes = Vec::new();
-    let (mut rejected, mut has_numeric_booleans) = (Vec::new(), false);
+    let mut rejected = Vec::new();
     for (is_selected, has_tokens) in [is_acquire, is_release].into_iter().zip([has_tokens, false]) {
         resolve_echoes(records, is_selected);
         let mut convention = LockConvention::infer(records, is_selected);
         convention.numeric_booleans &= !has_tokens;
-        has_numeric_booleans |= convention.numeric_booleans;
+        facts.has_lock_booleans |= convention.numeric_booleans;
         rejected.extend(resolve_lock_results(records, is_selected, &convention));
     }
-    notes.extend(has_numeric_booleans.then_some(Note::OneAndZero));
+    notes.extend(facts.has_lock_booleans.then_some(Note::OneAndZero));
     notes.extend((!rejected.is_empty()).then_some(Note::Refused(rejected.len())));
     resolve_set_results(records);
     notes.extend(resolve_empty_markers(records));
     if !naming.ignores("rejections") {
         rejected.retain(|&index| is_acquire(&records[index].operation));
-        notes.extend(check_rejections(history, &rejected));
+        facts.unchecked = facts.unchecked.take().or_else(|| check_rejections(history, &rejected));
     }
     notes
 }

@@ -1,7 +1,7 @@
 //! Yields the records of EDN histories from Jepsen, Knossos and Porcupine's key-value test data.
 //!
-//! A file is either one vector or list of events, or a sequence of top-level events (Jepsen writes one per
-//! line). An event is a map:
+//! A file is either one vector or list of events, which may be in a map as in `{:history […]}`, or a sequence of top-level
+//! events (Jepsen writes one per line). An event is a map:
 //!
 //! ```clojure
 //! {:process 0, :type :invoke, :f :append, :key "0", :value "x"}
@@ -14,18 +14,23 @@
 //!
 //! If the last event is truncated, for example because the test was killed, it is dropped with a note.
 
+use std::ops::Range;
+
 use anachron_syntax::edn::{Bracket, Edn, Pool, unclosed};
 use anachron_syntax::error::{ParseResult, RawError, count_newlines};
 use anachron_syntax::node::{Data, Node, Notation, Row};
 
 use super::Note;
+use super::ignored::{WRAPPER, names_history};
 use super::pairing::EventType;
 use super::source::Visit;
 use super::steps::RawStep;
 
 /// Visits every record, and returns a note if the file is truncated.
 pub(super) fn for_each(text: &str, owner: Option<&str>, visit: Visit<'_>) -> ParseResult<Vec<Note>> {
-    let mut edn = Edn::new(text, 0);
+    let (events, others) = unwrap_history(text).unwrap_or((0..text.len(), Vec::new()));
+    let text = &text[..events.end];
+    let mut edn = Edn::new(text, events.start);
     let mut row = Row { notation: Notation::Edn, owner, text, pool: Pool::for_text(text), ..Row::default() };
     let mut has_events = false;
     edn.skip_blank()?;
@@ -68,7 +73,24 @@ pub(super) fn for_each(text: &str, owner: Option<&str>, visit: Visit<'_>) -> Par
         return Err(RawError::expected(edn.at, "the end of the file")
             .note_line("this text is outside the list of events that starts", open));
     }
-    Ok(Vec::new())
+    Ok(Vec::from_iter((!others.is_empty()).then_some(Note::NotRead(others))))
+}
+
+/// Returns the place of the events and the paths of the other members, if the file is one map that holds them.
+fn unwrap_history(text: &str) -> Option<(Range<usize>, Vec<String>)> {
+    let mut edn = Edn::new(text, 0);
+    let mut row = Row::default();
+    edn.skip_blank().ok().filter(|()| edn.peek() == Some(b'{'))?;
+    read_row(&mut edn, &mut row).and_then(|()| edn.skip_blank()).ok().filter(|()| edn.peek().is_none())?;
+    let events = row
+        .members
+        .iter()
+        .find(|member| names_history(&member.name) && member.source.starts_with(['[', '(']))?;
+    let others = row.members.iter().filter(|member| !member.is(Some(events)));
+    Some((
+        events.at..events.at + events.source.len(),
+        others.map(|member| format!("{WRAPPER}{}", member.name)).collect(),
+    ))
 }
 
 /// Returns whether the vector or list that starts here is a single event, as opposed to a list of events.

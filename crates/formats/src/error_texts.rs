@@ -7,8 +7,8 @@
 //! ```
 //!
 //! Many client libraries report a missing key as an error, and no list of their texts is complete. If such an error counted
-//! only as an unknown outcome, a lost write would pass. It is therefore an [`Ambiguity`]. So is an opaque error that
-//! [occurs where a missing key would](super::rereading). Every error is quoted in a note.
+//! only as an unknown outcome, a lost write would pass. It is therefore an [`Ambiguity`]. So is an opaque error, if the
+//! file has no other way to report a missing key. Every error is quoted in a note.
 
 use anachron_sorted::SortedMap;
 use anachron_syntax::node::Node;
@@ -21,6 +21,9 @@ use super::verb::{ResultShape, Verb};
 
 /// The number of distinct errors that are remembered. As many again are admitted if their words suggest a missing key.
 const MAX_ERRORS: usize = 128;
+
+/// Up to this many errors are separate ambiguities. More share one, because each takes a check of its own.
+const MAX_SEPARATE: usize = 3;
 
 /// The number of characters of an error that are examined.
 const MAX_LENGTH: usize = 200;
@@ -99,34 +102,36 @@ impl ErrorTexts {
         (!texts.is_empty()).then_some(Note::UnknownErrors(texts))
     }
 
-    pub(super) fn are_all_opaque(&self) -> bool {
-        self.0.iter().all(is_opaque)
-    }
-
-    /// Returns the rule that reads the opaque errors as a missing key, unless the words of another error suggest one.
-    pub(super) fn rule_for_opaque(&self) -> Option<String> {
-        let has_other_miss = self.0.iter().any(reads_like_a_miss);
-        Some(self.ambiguity(true, &Naming::default()).filter(|_| !has_other_miss)?.other.rules)
-    }
-
-    /// Returns the two readings of the errors whose words suggest a missing key, or of the opaque ones if they `have_pattern`.
-    pub(super) fn ambiguity(&self, have_pattern: bool, naming: &Naming) -> Option<Ambiguity> {
-        let is_suspect = if have_pattern { is_opaque } else { reads_like_a_miss };
-        let suspects: Vec<(&String, &Evidence)> = self.0.iter().filter(|&error| is_suspect(error)).collect();
+    /// Returns the readings of the errors whose words suggest a missing key, or else of the opaque ones, unless the file
+    /// `reports_misses` in another way.
+    pub(super) fn ambiguities(
+        &self,
+        reports_misses: impl FnOnce() -> bool,
+        naming: &Naming,
+    ) -> Vec<Ambiguity> {
         // With `unknown = *`, the user has declared every error.
-        let (_, first) = suspects.first().filter(|_| naming.other_outcome().is_none())?;
+        let errors = self.0.iter().filter(|_| naming.other_outcome().is_none());
+        let mut suspects: Vec<_> = errors.clone().filter(|&error| reads_like_a_miss(error)).collect();
+        if suspects.is_empty() && errors.clone().any(is_opaque) && !reports_misses() {
+            suspects.extend(errors.filter(|&error| is_opaque(error)));
+        }
 
-        let patterns: Vec<String> = suspects.iter().map(|(pattern, _)| quote_value(pattern)).collect();
-        let interpretation = |meaning: &str, target: &str| {
-            let premise = format!("the error {:?} means {meaning}", first.text);
-            Interpretation::new(premise, format!("{target}={}", patterns.join(" or ")))
+        let groups = suspects.chunks(if suspects.len() > MAX_SEPARATE { suspects.len() } else { 1 });
+        let describe = |group: &[(&String, &Evidence)]| {
+            let first = group[0].1;
+            let patterns: Vec<String> = group.iter().map(|(pattern, _)| quote_value(pattern)).collect();
+            let interpretation = |meaning: &str, target: &str| {
+                let premise = format!("the error {:?} means {meaning}", first.text);
+                Interpretation::new(premise, format!("{target}={}", patterns.join(" or ")))
+            };
+            Ambiguity {
+                field: first.field.clone(),
+                assumed: interpretation("an unknown outcome", "unknown"),
+                other: interpretation("that no value was found", NOT_FOUND),
+                effect: Effect::Stricter,
+            }
         };
-        Some(Ambiguity {
-            field: first.field.clone(),
-            assumed: interpretation("an unknown outcome", "unknown"),
-            other: interpretation("that no value was found", NOT_FOUND),
-            effect: Effect::Stricter,
-        })
+        groups.map(describe).collect()
     }
 }
 
@@ -135,7 +140,7 @@ fn reads_like_a_miss((pattern, evidence): (&String, &Evidence)) -> bool {
     evidence.may_need_key && suggests_absence(pattern)
 }
 
-/// Returns whether only the places where an error occurs can show what it means.
+/// Returns whether only lookups and deletes have an error, and its words say nothing.
 fn is_opaque((pattern, evidence): (&String, &Evidence)) -> bool {
     evidence.is_message && evidence.may_need_key && !evidence.may_be_on_write && !suggests_trouble(pattern)
 }
@@ -166,7 +171,7 @@ fn find_errors<'r>(members: &'r [Node<'r>], prefix: &str, errors: &mut Vec<(Stri
 }
 
 /// Replaces with `*` what differs between occurrences of one error: the key, and words such as addresses and request IDs.
-fn to_pattern(text: &str, key: &str) -> String {
+pub(super) fn to_pattern(text: &str, key: &str) -> String {
     const MAX_DIGITS: usize = 4;
     let mut pattern: String = text.chars().take(MAX_LENGTH).collect();
     pattern.extend((pattern.len() < text.len()).then_some('*'));

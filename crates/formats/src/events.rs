@@ -36,7 +36,9 @@ use super::error_texts::ErrorTexts;
 use super::json_argument::find_named_pair;
 use super::json_fields::{Field, ReportedOutcome};
 use super::keys::key_name;
-use super::naming::{Convention, Form, Inferred, Naming, option, suggest_process};
+use super::naming::{
+    Convention, Form, Inferred, Naming, candidates, option, quote_path, quote_value, suggest_process,
+};
 use super::order::order_ambiguity;
 use super::pairing::{Event, EventCollector, EventType, Extras, Process};
 use super::results::is_http_success;
@@ -44,8 +46,9 @@ use super::second_results::SecondResults;
 use super::source::{Source, Syntax};
 use super::steps::{RawStep, is_transaction};
 use super::table::is_null_word;
-use super::verb::{ResultShape, Verb};
-use super::zeros::read_zero_as_absent;
+use super::values::ResultField;
+use super::values::{read_zeros_as_absent, reports_misses};
+use super::verb::{ResultShape, Verb, is_auxiliary};
 use super::{ReadOptions, Reading};
 
 /// A field of an event.
@@ -170,6 +173,12 @@ pub(super) fn parse(source: Source<'_>, options: &ReadOptions) -> ParseResult<Re
         Ok(())
     })?;
     parser.second_results.require_unambiguous(true)?;
+    // Jepsen itself has `nil` for no value.
+    let is_edn = matches!(source.files[0].1, Syntax::Edn(_));
+    let infers_zeros = !is_edn && options.names.field("value").is_none();
+    let inferred = parser.name_of(EventField::Value).map(ResultField::new);
+    events.result_field = options.names.result_field().or(inferred).filter(|_| !is_edn);
+    events.settles_zeros = infers_zeros && events.has_invocations();
     let clock = parser.competing_clock();
     let unused = parser.info.into_iter().filter(|info| info.is_on_client && !info.is_used);
     let unused: Vec<String> = unused.map(|info| info.name).collect();
@@ -183,13 +192,10 @@ pub(super) fn parse(source: Source<'_>, options: &ReadOptions) -> ParseResult<Re
     })?;
     reading.parsed.notes.extend(parser.second_results.note().into_iter().chain(notes));
     reading.parsed.notes.extend(parser.errors.note());
-    reading.errors = parser.errors;
-    // Jepsen itself has `nil` for no value.
-    if !matches!(source.files[0].1, Syntax::Edn(_))
-        && options.names.field("value").is_none()
-        && !options.keeps_zeros
-    {
-        read_zero_as_absent(&mut reading.parsed);
+    let errors = parser.errors.ambiguities(|| reports_misses(reading.history()), &options.names);
+    reading.ambiguities.open.extend(errors);
+    if infers_zeros {
+        read_zeros_as_absent(&mut reading.parsed, options);
     }
     reading.inferred = parser.inferred;
     reading.event_times.format = parser.time_format;
@@ -577,7 +583,7 @@ impl<'n> EventParser<'n> {
     where
         'n: 'r,
     {
-        let is_standard = self.is_edn && self.naming.is_empty() && locate_standard_fields(row, fields);
+        let is_standard = self.is_edn && !self.naming.renames() && locate_standard_fields(row, fields);
         if !is_standard {
             *fields = Fields::default();
             self.locate_fields(row, fields)?;
@@ -633,10 +639,34 @@ impl<'n> EventParser<'n> {
                 .is_none();
         let (mut kind, mut found_nothing) =
             if is_neutral { self.completion_type(row, &fields)? } else { (kind, false) };
-        if f.is_empty() && kind == EventType::Invoke && !is_nemesis {
-            return Err(row.missing("f", ""));
-        }
         let verb = Verb::from_alias(&f);
+        let names_operation = |object: &Node<'_>| {
+            object.is_map()
+                && object
+                    .children()
+                    .iter()
+                    .filter_map(Node::text)
+                    .any(|word| Verb::from_alias(word).is_some())
+        };
+        match (verb, f_field) {
+            // The first record completes no call, so it is an entire operation whose request has an unfamiliar name.
+            (_, None)
+                if self.count <= 1 && kind == EventType::Ok && row.members.iter().any(names_operation) =>
+            {
+                return Err(candidates::for_operation(row.missing("f", ""), row, self.naming, false));
+            }
+            _ if is_nemesis || kind != EventType::Invoke || is_auxiliary(&f) => {}
+            (None, Some(node)) if !f.is_empty() => {
+                let error = Verb::unknown_name_error(
+                    node.at,
+                    &format!("{} is {}", quote_path(&node.name), quote_value(&f)),
+                );
+                return Err(candidates::for_operation(error, row, self.naming, true));
+            }
+            (None, _) => return Err(candidates::for_operation(row.missing("f", ""), row, self.naming, true)),
+            (Some(verb), _) if f != verb.name() => self.inferred.add(None, Form::Operation(verb), &f),
+            (Some(_), _) => {}
+        }
         // A completion need not name its operation.
         let has_error =
             kind == EventType::Info || kind == EventType::Fail && verb.is_none_or(Verb::is_lookup);

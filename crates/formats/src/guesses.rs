@@ -6,7 +6,7 @@
 //! ```
 //!
 //! A reader first gives each field its usual meaning, and records what it sees in [`Guesses`]. At the end of the file, `decide`
-//! weighs that evidence. If it finds another [`Meaning`], the file is read again with that.
+//! examines that evidence. If it rules out the usual meaning, the file is read again with another [`Meaning`].
 //!
 //! The evidence consists of booleans, zero values and words for outcomes. A template keeps those in its text, so the general
 //! reader sees each combination at least once.
@@ -54,8 +54,8 @@ pub(super) enum Meaning {
     ResponseIsNoTime,
     /// An operation whose return time is the greatest integer never returned.
     GreatestTimeIsNever,
-    /// Events happened in the order of their times, even where that of their lines is possible too.
-    TimeOrder,
+    /// Times have this many decimal places, because the greatest does not fit in 64 bits with more.
+    Decimals(u32),
 }
 
 /// What the inferred fields of a response say about its outcome. If they differ, the last case counts.
@@ -140,6 +140,8 @@ pub(super) struct Guesses {
     pub(super) has_zero_lookup: bool,
     /// Whether a lookup has had 0 or `""` beside a field which says that it found a value.
     pub(super) has_found_zero: bool,
+    /// Whether a field such as `found` has said that a lookup found a value.
+    pub(super) has_found_field: bool,
     /// A status field that has had 0 or -1 before any success of HTTP.
     pub(super) zero_status: Option<String>,
 }
@@ -198,6 +200,7 @@ impl Guesses {
 
         let is_zero_lookup = verb.is_lookup() && observation.result.as_ref().is_some_and(is_zero);
         self.has_zero_lookup |= is_zero_lookup && result_path.is_some() && found.is_none();
+        self.has_found_field |= found == Some(true);
         self.has_found_zero |= is_zero_lookup && found == Some(true);
 
         // A result is in doubt only if no other field explains it, or if the flag competes with it.

@@ -11,6 +11,12 @@ use super::note::{Note, quote_list};
 /// The start of the path of a field that stands beside the array of operations, rather than in one of them.
 pub(super) const WRAPPER: &str = "$.";
 
+/// Returns whether a list with this name holds the operations of a file that is one object.
+pub(super) fn names_history(name: &str) -> bool {
+    ["history", "operations", "ops", "events", "entries", "records"]
+        .contains(&&*super::aliases::normalize_name(name))
+}
+
 /// What a reader did with a field. The greatest over all records describes the field.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub(super) enum Usage {

@@ -100,7 +100,7 @@ fn read_events(text: &str, options: &ReadOptions, batch_events: usize) -> ParseR
                 }
                 let end = start + content.len();
                 let has_templates =
-                    options.names.is_empty() && events.has_invocations() && line.ends_with('\n');
+                    !options.names.renames() && events.has_invocations() && line.ends_with('\n');
                 let resume_at = if has_templates { next } else { 0 };
                 let mut row = Row { notation: Notation::Edn, text, resume_at, ..Row::default() };
                 let pushed = parse_event(&text[..end], start + offset, &options.names).and_then(|event| {
@@ -211,7 +211,7 @@ fn parse_event<'a>(text: &'a str, at: usize, names: &Naming) -> ParseResult<Even
     if is_auxiliary(&event.f) || event.verb.map_or(kind == EventType::Info, |verb| verb == Verb::Transfer) {
         return Ok(event);
     }
-    let verb = event.verb.ok_or_else(|| Verb::unknown_name_error(f_at))?;
+    let verb = event.verb.ok_or_else(|| Verb::unknown_name_error(f_at, "FIELD is NAME"))?;
     let should_parse_value = match kind {
         EventType::Invoke | EventType::Ok => true,
         // The value is either a reason or the repeated argument.

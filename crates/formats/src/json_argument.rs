@@ -11,6 +11,7 @@ use super::aliases::ranks;
 use super::conditions::Condition;
 use super::json_fields::{Field, Fields};
 use super::json_steps::StepReader;
+use super::naming::{candidates, names_option};
 use super::operands;
 use super::verb::{ArgumentShape, Verb};
 
@@ -25,14 +26,14 @@ pub(super) fn parse_operation(
     let arg = fields.at(Field::Arg);
     let argument = || {
         arg.ok_or_else(|| {
-            let rule = if verb == Verb::CompareAndSet {
-                "expected=FIELD or null,cas.new=FIELD"
-            } else {
-                "arg=FIELD or 0"
-            };
-            row.missing("arg", &format!(" for `{verb}`")).note(format!(
-                "name the field and the value that it has if omitted, as in `--names '{verb}.{rule}'`"
-            ))
+            let advice = candidates::for_argument(row, fields, verb).unwrap_or_else(|| {
+                let example = names_option(&match verb {
+                    Verb::CompareAndSet => "cas.expected=FIELD or null,cas.new=FIELD".to_owned(),
+                    _ => format!("{verb}.arg=FIELD or 0"),
+                });
+                format!("name the field and the value that it has if omitted, as in {example}")
+            });
+            row.missing("arg", &format!(" for `{verb}`")).note(advice)
         })
     };
     let at = arg.map_or(row.end, |arg| arg.at);

@@ -4,16 +4,8 @@
 //! {"client":0,"key":"x","f":"write","arg":1,"ret":null,"call":120,"return":180}
 //! ```
 //!
-//! | Field | Value |
-//! |---|---|
-//! | `client` | An integer or string; `7` and `"7"` are the same client. If no line has one, each operation gets a separate client. |
-//! | `key` | An integer or string. If missing or `null`, the key is the empty string. |
-//! | `f` | registers: `read` (`get`), `write` (`put`), `cas`, `append`, `delete`, `multi-read`, `multi-write`; transactions: `txn`; locks: `acquire`, `release`, with an owner `acquire-as`, `release-as`; semaphores: `acquire-permits`, `release-permits`; leadership: `claim`, `resign`; collections: `enqueue`, `dequeue`, `drain`, `push`, `pop`, `add`, `remove`, `contains`, `insert`, `extract-min`; counters: `increment`, `decrement`. See [`verb`](super::verb) for the other operations and for aliases. |
-//! | `arg` | The value to write or add; `[expected,new]` for `cas`; `["x","y"]` for `multi-read`; `{"x":1}` for `multi-write`; the candidate for `claim` and `resign`; steps such as `[["r","x",null],["w","y",1],["append","z",2]]` for `txn`; the owner for `acquire-as` and `release-as`; the amount or number of permits (1 if missing or `null`); an optional owner for `acquire`; an optional fencing token (an integer) or owner for `release`. Otherwise ignored. |
-//! | `ret` | The value read or removed (`null` if empty); the values of `multi-read`, in the order of `arg`; one value per step of `txn` (`null` for writes); the list of elements for `drain`; a boolean for `cas`, `contains`, `claim` and `resign`, and optionally for `add` and `remove`; optionally the count for `increment` and the fencing token for `acquire`. See [`results`](super::results) and [`disambiguate`](super::disambiguate) for other lock results. See [`updates`](super::updates) for the results of writes. |
-//! | `call`, `return` | 64-bit integers or decimals in the same unit, or RFC 3339 dates. `"return":null` means that the outcome is unknown. |
-//! | `outcome` | `ok`, `fail` (certainly did not take effect) or `unknown`. If missing, it is inferred from `return`. |
-//! | `time_unit` | `ns` on the first line causes times to be displayed with units, such as `22.1 ms`. |
+//! That page lists the fields. See [`verb`](super::verb) for the names of operations, [`operands`](super::operands) for their
+//! arguments and results, and [`updates`](super::updates) for the results of writes.
 //!
 //! A call and its return may be on separate lines, so that a streaming reader knows which operations are
 //! pending:
@@ -33,6 +25,7 @@
 //! error, unless the line states that the operation did not succeed. If it were accepted, a misspelled
 //! `return` would make the outcome unknown and could turn a violation into a pass.
 
+mod omitted;
 mod plan;
 
 use std::cmp::Reverse;
@@ -40,9 +33,10 @@ use std::collections::BinaryHeap;
 
 use anachron_history::record::{ClientOrder, OrderCheck};
 use anachron_history::{History, Malformed, Names, Record, Servers, TimeUnit, Timestamp};
-use anachron_syntax::error::{ParseResult, RawError, count_newlines, quoted};
+use anachron_syntax::error::{ParseResult, RawError, count_newlines};
 use anachron_syntax::node::Row;
 use anachron_syntax::template::{Captures, Slot, Templates};
+use anachron_syntax::timestamp::TimeFormat;
 use anachron_vocabulary::command::{Guard, Returns};
 use anachron_vocabulary::{ClientId, Key, Operation, OperationId, Outcome, Reply, Value};
 use plan::{Call, Part, Plan, Return};
@@ -50,17 +44,17 @@ use plan::{Call, Part, Plan, Return};
 use super::ambiguity::Interpretation;
 use super::bank::Span;
 use super::dialect::{Dialect, Timing};
+use super::guesses::times::GREATEST_TIMES;
 use super::guesses::{Guesses, Meaning};
 use super::interpreter::{Interpreter, TIMESTAMPS};
 use super::json_fields::Fields;
-use super::json_operation::{Calls, Invocation, Line, Response, parse_fields, parse_line, rescale};
-use super::naming::{names_option, quote_path};
+use super::json_operation::{Calls, Invocation, Line, Response, parse_fields, rescale};
 use super::nemesis::FaultEvent;
 use super::pairer::Caller;
 use super::source::Source;
 use super::updates::empty_strings_to_null;
+use super::values::{KeyEvidence, read_zeros_as_absent, reports_misses};
 use super::verb::Verb;
-use super::zeros::{explains_zero, read_zero_as_absent};
 use super::{Ambiguities, Note, Parsed, ReadOptions, Reading};
 
 /// The approximate length in bytes of the shortest line that holds a timestamped operation. It keeps the
@@ -76,23 +70,21 @@ pub(super) fn parse(
     let mut reader = Reader::default();
     let mut ambiguities = Ambiguities::default();
     let mut result = reader.read_until_explained(source, texts, options, &mut ambiguities);
-    if result.is_ok() && options.meanings.is_none() {
+    if result.is_ok() {
         let decisions = reader.dialect.guesses.decide(Some(&reader.out.history), &options.names);
-        let has_new_meanings = !decisions.meanings(&[]).is_empty();
+        let has_new_meanings = !decisions.meanings().is_empty();
         ambiguities.append(decisions);
         if has_new_meanings {
             result = reader.read_until_explained(source, texts, options, &mut ambiguities);
         }
     }
 
-    let notes = result.map_err(|error| {
-        match reader.dialect.omitted_value.and_then(|verb| explain_omitted_value(source, verb, options)) {
-            Some(omitted) => {
-                error.note(format!("if the operation found no value, pass {}", names_option(&omitted.rules)))
-            }
-            None => error,
-        }
-    })?;
+    let notes = result.map_err(|error| omitted::add_advice(error, &reader.dialect, source, options))?;
+    if let Some(advice) = reader.dialect.return_advice.take().flatten()
+        && reader.out.history.records.iter().all(|record| record.end.is_none())
+    {
+        return Err(RawError::expected(0, "a return time").found("only operations without one").note(advice));
+    }
     if reader.out.history.records.is_empty() && reader.transfers.is_empty() {
         let no_operation = || RawError::expected(texts[0].1.len(), "at least one operation");
         return Err(reader.first_annotation.unwrap_or_else(no_operation));
@@ -101,32 +93,6 @@ pub(super) fn parse(
     reading.parsed.notes.extend(notes.into_iter().chain(ambiguities.notes()));
     reading.ambiguities.append(ambiguities);
     Ok(reading)
-}
-
-/// Explains a lookup without a result as one that found nothing, if another of its kind has a result. `JSON.stringify` omits
-/// `undefined`, and Go may omit a zero value.
-#[cold]
-fn explain_omitted_value(source: Source<'_>, verb: Verb, options: &ReadOptions) -> Option<Interpretation> {
-    let mut dialect = Dialect::new(options);
-    dialect.timing = Timing::Undetermined;
-    let mut calls = Calls::default();
-    source.find_map(|row| {
-        let (Line::Operation { invocation, response: Some(response), .. }
-        | Line::Return { invocation, response, .. }) = parse_line(row, 0, &mut dialect, &mut calls).ok()?
-        else {
-            return None;
-        };
-        let has_value = matches!(response.outcome, Outcome::Ok(Reply::Value(value)) if value != Value::Null);
-        // A mapping may have renamed the field.
-        let has_path = source.mapping.is_none() || dialect.has_inferred_result();
-        (invocation.verb == verb && has_value && has_path).then(|| {
-            let rule = format!("{verb}.ret={} or null", quote_path(dialect.result_path()));
-            let premise = format!("a `{verb}` without {} found no value", quoted(dialect.result_path()));
-            // A standard or declared field is required. A response object that found nothing would be empty.
-            let is_optional = dialect.has_inferred_result() && !dialect.result_path().contains('.');
-            Interpretation::new(premise, rule).with(is_optional.then_some(Meaning::OmittedIsAbsent))
-        })
-    })
 }
 
 #[derive(Default)]
@@ -160,8 +126,7 @@ impl Reader {
         ambiguities: &mut Ambiguities,
     ) -> ParseResult<Vec<Note>> {
         loop {
-            let mut meanings = ambiguities.meanings(&[]);
-            meanings.extend(options.meanings.iter().flatten().cloned());
+            let mut meanings = ambiguities.meanings();
             let result = self.read_all(source, texts, options, meanings.clone());
             if let Some(explanation) = self.explain(source, options, result.is_err(), &meanings) {
                 ambiguities.settled.push(explanation);
@@ -188,16 +153,36 @@ impl Reader {
 
         // A stored word such as `ok` contradicts the other fields of its line if it is taken for an outcome.
         let words = if has_failed { guesses.explain_error(source) } else { None };
-        let omitted = omitted_value.and_then(|verb| explain_omitted_value(source, verb, options));
+        let omitted = omitted_value.and_then(|verb| omitted::explain(source, verb, options));
         // A client that goes on after an operation with the greatest return time has given up on it.
         let may_overlap = has_failed || self.needs_validation && !is_porcupine;
-        let greatest = if may_overlap { guesses.times.infinite_return(history, |_| true) } else { None };
-        let never = greatest
-            .filter(|_| has_failed || history.validate().is_err())
-            .map(|times| times.other.with([Meaning::GreatestTimeIsNever]));
+        let is_greatest = |record: &Record| record.end.is_some_and(|end| GREATEST_TIMES.contains(&end.0));
+        let has_given_up = may_overlap
+            && history.records.iter().any(is_greatest)
+            && (has_failed || history.validate().is_err());
+        let never = has_given_up.then(|| {
+            let declared =
+                || Interpretation::new("the greatest return time is none".to_owned(), String::new());
+            let inferred = guesses.times.infinite_return(history, |_| true).map(|times| times.other);
+            Some(
+                inferred
+                    .or(options.names.field("return").map(|_| declared()))?
+                    .with([Meaning::GreatestTimeIsNever]),
+            )
+        });
+
+        let coarser = match self.dialect.time_format {
+            TimeFormat::Decimals(places @ 3..) if has_failed && self.dialect.has_time_overflow => {
+                let premise = format!("times have room for at most {} decimal places", places - 3);
+                Some(Interpretation::new(premise, String::new()).with([Meaning::Decimals(places - 3)]))
+            }
+            _ => None,
+        };
 
         let mut explanations =
-            [words, guesses.explain_zero_status(source), omitted, never].into_iter().flatten();
+            [coarser, words, guesses.explain_zero_status(source), omitted, never.flatten()]
+                .into_iter()
+                .flatten();
         explanations.find(|explanation| explanation.meanings.iter().any(|meaning| !known.contains(meaning)))
     }
 
@@ -206,7 +191,7 @@ impl Reader {
         let guesses = &self.dialect.guesses;
         guesses.assumes(&Meaning::OmittedIsAbsent)
             && !guesses.has_zero_lookup
-            && self.out.history.records.iter().any(|record| explains_zero(&record.operation))
+            && KeyEvidence::of(&self.out.history).explains_any_zero()
     }
 
     /// Reads every record from the start, with these meanings of the inferred fields. Returns notes on what was left out.
@@ -224,6 +209,11 @@ impl Reader {
         self.dialect.takes_details = true;
         // A template does not examine its times.
         source.has_templates &= !meanings.contains(&Meaning::GreatestTimeIsNever);
+        for meaning in &meanings {
+            if let Meaning::Decimals(places) = *meaning {
+                self.dialect.time_format = TimeFormat::Decimals(places);
+            }
+        }
         self.dialect.guesses = Guesses::new(meanings);
 
         let mut templates = Templates::new(source.rest.map(|rest| rest.lookahead));
@@ -253,7 +243,7 @@ impl Reader {
         }
 
         if self.dialect.time_format != format && self.dialect.time_format.scale() != format.scale() {
-            self.rescale_times(row.at)?;
+            self.rescale_times(row.at).inspect_err(|_| self.dialect.has_time_overflow = true)?;
         }
         match line {
             Line::Operation {
@@ -491,11 +481,13 @@ impl Reader {
     fn finish(mut self, options: &ReadOptions) -> ParseResult<Reading> {
         self.resolve_omitted_answers()?;
         self.dialect.require_metadata()?;
+        let mut has_invented_clients = false;
         if self.needs_validation {
             match self.out.history.validate() {
                 Ok(()) => {}
                 Err(Malformed::OverlapWithinClient(..)) if self.dialect.is_porcupine => {
                     reassign_clients(&mut self.out.history);
+                    has_invented_clients = true;
                 }
                 Err(Malformed::OverlapWithinClient(earlier, later)) => {
                     let line = |id: OperationId| self.out.starts[id.index()];
@@ -513,6 +505,8 @@ impl Reader {
             if dialect.is_in_nanoseconds && scale == 1 { TimeUnit::Nanoseconds } else { TimeUnit::Unstated };
         out.history.set_time_scale(scale);
         out.has_tokens = dialect.has_tokens;
+        out.result_field = dialect.result_field();
+        out.settles_zeros = dialect.guesses.has_zero_lookup;
         if !transfers.is_empty() {
             anachron_sorted::ascending(&mut transfers);
             for (time, is_return) in transfers {
@@ -527,28 +521,39 @@ impl Reader {
         }
         let first = out.starts.first().copied().unwrap_or(0);
         let is_clockless = dialect.timing == Timing::Clockless;
-        let mut reading = out.finish(dialect.notes(), is_clockless, options)?;
-        let Parsed { history, notes, initial_hint, .. } = &mut reading.parsed;
-        if notes.contains(&Note::SingleStepTransactions)
-            && let Some(ignored) = notes.iter().find(|note| matches!(note, Note::NotRead(_)))
+        let notes = dialect.notes();
+        let has_registers =
+            out.history.records.iter().any(|record| !matches!(record.operation, Operation::Transaction(_)));
+        if let Some(ignored) = notes.iter().find(|note| !note.unread_fields().is_empty())
+            && is_clockless
+            && has_registers
+            && out.transfers.is_empty()
         {
             // Register tests almost always have timestamps, so the ignored fields probably contain them.
-            return Err(RawError::expected(first, TIMESTAMPS).found("neither").note(format!(
-                "{ignored}; if these are the timestamps, pass `--names call=FIELD,return=FIELD`"
-            )));
+            let advice = dialect
+                .time_advice
+                .as_deref()
+                .unwrap_or("if these are the timestamps, pass `--names call=FIELD,return=FIELD`");
+            return Err(RawError::expected(first, TIMESTAMPS)
+                .found("neither")
+                .note(format!("{ignored}; {advice}")));
         }
+        let mut reading = out.finish(notes, is_clockless, options)?;
+        let Parsed { history, initial_hint, facts, .. } = &mut reading.parsed;
+        facts.has_invented_clients = has_invented_clients;
+        let open = &mut reading.ambiguities.open;
+        open.extend(dialect.survey.timeout_marks());
+        open.extend(dialect.errors.ambiguities(|| reports_misses(history), &options.names));
         if dialect.is_porcupine && is_key_value(history) {
             *initial_hint = Some(Value::from(""));
         } else if dialect.is_porcupine {
             empty_strings_to_null(history);
         }
-        if dialect.guesses.has_zero_lookup && !dialect.guesses.has_found_zero && !options.keeps_zeros {
-            read_zero_as_absent(&mut reading.parsed);
+        if dialect.infers_zeros() {
+            read_zeros_as_absent(&mut reading.parsed, options);
         }
         reading.parsed.faults = if is_clockless { Vec::new() } else { self.faults };
         reading.parsed.servers = self.servers;
-        reading.timeout_mark = dialect.survey.timeout_mark();
-        reading.errors = dialect.errors;
         reading.inferred = dialect.inferred;
         Ok(reading)
     }

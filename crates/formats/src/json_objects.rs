@@ -18,8 +18,7 @@ use anachron_syntax::json::Json;
 use anachron_syntax::node::{Data, Node, OPEN_DEPTH, Row, read_children};
 use anachron_vocabulary::Value;
 
-use super::aliases::normalize_name;
-use super::ignored::WRAPPER;
+use super::ignored::{WRAPPER, names_history};
 use super::json_steps::StepReader;
 use super::source::Visit;
 use super::{Naming, Note};
@@ -99,12 +98,9 @@ impl<'a> JsonFile<'a> {
             && let Ok(members) = read_children(&mut json, 0)
             && text[json.at..].trim().is_empty()
         {
-            const NAMES: [&str; 6] = ["history", "operations", "ops", "events", "entries", "records"];
             let has_objects =
                 |node: &Node<'_>| node.is_list() && node.source[1..].trim_start().starts_with('{');
-            if let Some(array) =
-                members.iter().find(|node| has_objects(node) && NAMES.contains(&&*normalize_name(&node.name)))
-            {
+            if let Some(array) = members.iter().find(|node| has_objects(node) && names_history(&node.name)) {
                 let name = array.name.clone();
                 search.descend(Node::new(start, Data::Map(members)), &name, WRAPPER, None)?;
                 layout = Layout::Array;

@@ -19,11 +19,11 @@ use super::guesses::times::{GREATEST_TIMES, may_name_duration};
 use super::json_argument::parse_operation;
 use super::json_fields::{Field, Fields, ReportedOutcome};
 use super::keys::key_name;
-use super::naming::{advise, names_option, option, quote_path, quote_value};
+use super::naming::{Form, advise, candidates, names_option, option, quote_value};
 use super::nemesis::FaultEvent;
 use super::operands;
 use super::pairer::{Caller, Pairer};
-use super::response::{Reported, response_time};
+use super::response::Reported;
 use super::verb::{ArgumentShape, ResultShape, Verb};
 
 /// A parsed line.
@@ -132,8 +132,17 @@ pub(super) fn parse_fields<'r>(
         .at(Field::Key)
         .filter(|node| !node.is_null())
         .map_or(Ok("".into()), |node| node.identifier("a key"))?;
-    let name = fields.at(Field::F).ok_or_else(|| row.missing("f", ""))?;
-    let verb = dialect.read_verb(name)?.ok_or_else(|| Verb::unknown_name_error(name.at))?.refine(fields);
+    let unknown = |error| candidates::for_operation(error, row, dialect.naming(), false);
+    let name = fields.at(Field::F).ok_or_else(|| unknown(row.missing("f", "")))?;
+    let verb = dialect
+        .read_verb(name)?
+        .ok_or_else(|| unknown(Verb::unknown_name_error(name.at, "FIELD is NAME")))?;
+    if let Some(word) =
+        name.text().filter(|word| *word != verb.name() && dialect.naming().operation(word) == *word)
+    {
+        dialect.inferred.add(None, Form::Operation(verb), word);
+    }
+    let verb = verb.refine(fields);
     let verb = refine_key_operation(verb, &key, fields, dialect)?;
     dialect.has_versions |= verb == Verb::WriteIfVersion;
     if let Some(arg) = fields.at(Field::Arg).filter(|arg| !arg.is_null()) {
@@ -147,7 +156,8 @@ pub(super) fn parse_fields<'r>(
     let operation = parse_operation(row, verb, fields, &mut dialect.step_reader)?;
     let (call, call_offset) = match call_time(row, fields, event.is_some(), dialect)? {
         Some(node) => {
-            (dialect.time_format.read(node, "a number or an RFC 3339 date as the call time")?, node.at)
+            let time = dialect.time_format.read(node, "a number or an RFC 3339 date as the call time");
+            (time.inspect_err(|_| dialect.has_time_overflow = node.is_number())?, node.at)
         }
         None => (0, row.at),
     };
@@ -221,11 +231,13 @@ fn call_time<'r>(
         (None, Timing::Undetermined | Timing::Clockless)
             if !is_event && fields.at(Field::Return).is_none() && fields.invalid_times == [None; 2] =>
         {
-            dialect.timing = Timing::Clockless;
+            if std::mem::replace(&mut dialect.timing, Timing::Clockless) == Timing::Undetermined {
+                dialect.time_advice = candidates::for_times(row, fields);
+            }
             Ok(None)
         }
         (None, _) => Err(fields.invalid_times[0]
-            .map_or_else(|| row.missing("call", ""), |at| invalid_time_error(at, "call"))),
+            .map_or_else(|| missing_time_error(row, fields, "call"), |at| invalid_time_error(at, "call"))),
     }
 }
 
@@ -242,6 +254,15 @@ pub(super) fn unknown_outcome_error(at: usize, word: &str) -> RawError {
 #[cold]
 fn unset_time_hint(node: &Node<'_>) -> String {
     format!("if 0 means that the operation did not return, pass {}", option("zero-is-unset", &node.name))
+}
+
+#[cold]
+fn missing_time_error(row: &Row<'_>, fields: &Fields<'_>, field: &str) -> RawError {
+    match (row.missing(field, ""), candidates::for_times(row, fields)) {
+        (error, Some(advice)) => error.note(advice),
+        (error, None) if field == "return" => error.note("write `\"return\":null` if the outcome is unknown"),
+        (error, None) => error,
+    }
 }
 
 #[cold]
@@ -346,10 +367,11 @@ impl<'r> Completion<'_, 'r> {
                     {
                         return Ok(None);
                     }
-                    time => time?,
+                    time => time.inspect_err(|_| dialect.has_time_overflow = node.is_number())?,
                 };
                 if dialect.time_format.scale() != scale {
-                    rescale(call, dialect.time_format.scale(), row.at)?;
+                    rescale(call, dialect.time_format.scale(), row.at)
+                        .inspect_err(|_| dialect.has_time_overflow = true)?;
                 }
                 // A program may leave the return time of an operation without a response at 0 or -1.
                 let is_unset = time <= 0 && time < *call && !is_native;
@@ -378,19 +400,18 @@ impl<'r> Completion<'_, 'r> {
                 (!is_unset).then_some(time)
             }
             None if dialect.timing == Timing::Clockless => Some(0),
-            None if stated.is_some_and(|outcome| outcome != ReportedOutcome::Ok) => None,
+            None if stated.is_some_and(|outcome| outcome != ReportedOutcome::Ok) => {
+                // A flag that is `false` may be the answer of an operation that did return.
+                if stated == Some(ReportedOutcome::NotOk) {
+                    dialect.return_advice.get_or_insert_with(|| candidates::for_times(row, fields));
+                }
+                None
+            }
             None => {
                 if let Some(offset) = fields.invalid_times[1] {
                     return Err(invalid_time_error(offset, "return"));
                 }
-                return Err(row.missing("return", "").note(match response_time(row) {
-                    Some(node) => format!(
-                        "if {} is the return time, pass {}",
-                        quoted(&node.name),
-                        option("return", &node.name)
-                    ),
-                    None => "write `\"return\":null` if the outcome is unknown".to_owned(),
-                }));
+                return Err(missing_time_error(row, fields, "return"));
             }
         })
     }
@@ -485,7 +506,8 @@ impl<'r> Completion<'_, 'r> {
                 (Some(true), _, None) if verb == Verb::Exists => Outcome::Ok(Reply::Answer(true)),
                 (Some(false), ResultShape::Value, _) => self.not_found_outcome()?,
                 (Some(true), ResultShape::Value, None) => {
-                    return Err(self.missing_result(verb, dialect).note(format!(
+                    dialect.omitted_zero = Some(verb);
+                    return Err(self.missing_result(verb).note(format!(
                         "if the file omits a stored zero value, such as 0 or \"\", pass `--names '{verb}.ret=FIELD or 0,{verb}.ret=null if not FOUND'` \
                          with the fields of the value and of the flag"
                     )));
@@ -500,10 +522,18 @@ impl<'r> Completion<'_, 'r> {
                 _ if let Some(results) = self.inline_results(operation, dialect)? => {
                     Outcome::Ok(Reply::Value(results))
                 }
+                (_, ResultShape::Bool, Some(ret))
+                    if ret.is_null() && (dialect.has_inferred_result() || dialect.has_naming()) =>
+                {
+                    let declared = dialect.naming().result_field();
+                    let path = declared.as_ref().map_or(dialect.result_path(), |field| &field.path);
+                    let advice = candidates::for_null_answer(row, fields, verb, path);
+                    parse_result(verb, operation, ret, dialect).map_err(|error| error.note(advice))?
+                }
                 (.., Some(ret)) => parse_result(verb, operation, ret, dialect)?,
                 (_, ResultShape::Value | ResultShape::Values, None) => {
                     dialect.omitted_value = verb.is_lookup().then_some(verb);
-                    return Err(self.missing_result(verb, dialect));
+                    return Err(self.missing_result(verb));
                 }
                 (.., None) => Outcome::Ok(Reply::Done),
             },
@@ -511,13 +541,19 @@ impl<'r> Completion<'_, 'r> {
     }
 
     #[cold]
-    fn missing_result(&self, verb: Verb, dialect: &Dialect) -> RawError {
-        let default = if verb.result_shape() == ResultShape::Bool { "false" } else { "null" };
-        let field = dialect.result_candidate(self.fields).map_or_else(|| "FIELD".to_owned(), quote_path);
-        self.row.missing("ret", &format!(" for `{verb}`")).note(format!(
-            "name the field and the value that it has if omitted, as in {}",
-            names_option(&format!("{verb}.ret={field} or {default}"))
-        ))
+    fn missing_result(&self, verb: Verb) -> RawError {
+        let mut advice = Vec::from_iter(candidates::for_result(self.row, self.fields, verb, true));
+        if verb.result_shape() == ResultShape::Bool {
+            advice.push(format!(
+                "if every `{verb}` returned `false`, pass {}",
+                names_option(&format!("{verb}.ret=false"))
+            ));
+        } else if advice.is_empty() {
+            let example = names_option(&candidates::result_rule(verb, "FIELD"));
+            advice.push(format!("name the field and the value that it has if omitted, as in {example}"));
+        }
+        let advice = advice.join("; ");
+        self.row.missing("ret", &format!(" for `{verb}`")).note(advice)
     }
 
     /// Returns the boolean result of an operation that has no field for it.
@@ -540,10 +576,10 @@ impl<'r> Completion<'_, 'r> {
             }
             // Only the rest of the file can show whether it omits `false`.
             _ if dialect.takes_details => {
-                dialect.omitted_answer = Some(Err(self.missing_result(verb, dialect)));
+                dialect.omitted_answer = Some(Err(self.missing_result(verb)));
                 Ok(false)
             }
-            _ => Err(self.missing_result(verb, dialect)),
+            _ => Err(self.missing_result(verb)),
         }
     }
 

@@ -11,8 +11,8 @@
 //! | Returns are paired with their calls | `pairer` |
 //! | Arguments and results get their meaning, which yields a [`Reading`] | `operands`, `interpreter` |
 //!
-//! If an inferred field's meaning depends on the entire file (`guesses`), the file may be read twice. If it remains in doubt, the
-//! reading lists both meanings (`ambiguity`). Errors and the fields that may mark timeouts are weighed last (`rereading`).
+//! If the entire file rules out the usual meaning of an inferred field (`guesses`), the file is read again. If two meanings remain,
+//! the reading has the rules of a mapping for each (`ambiguity`), and leaves the decision to the caller.
 //!
 //! A record that differs from an earlier one only in its values skips the first two stages (`template` in `anachron-syntax`).
 //! Jepsen's logs (`jepsen_log`) have templates but no field names, and enter at the third stage. `raw` omits the last one, for custom models.
@@ -22,9 +22,6 @@
 //! and column. Time and memory grow with the length of the input, and the stack depth is bounded. Nothing
 //! that looks like an operation is skipped silently. A file without operations is an error, except for EDN
 //! that is explicitly empty (`[]`) or has only nemesis events.
-//!
-//! A history without timestamps has a call time and a return time of 0 in every record, lists each client's
-//! records in session order, and comes with [`Note::NoClock`] or [`Note::ProgramOrder`].
 //!
 //! [`LineReader`] reads an unbounded stream of native JSON Lines.
 //!
@@ -36,7 +33,7 @@
 //! | Reading the notations of lectures as the same records | `textbook/` |
 //! | Finding a record's fields from a mapping | `naming.rs` |
 //! | Inferring them without a mapping | `dialect.rs` and `events.rs` |
-//! | Telling a missing key from a timeout | `error_texts.rs`, `zeros.rs`, `guesses/` and `rereading.rs` |
+//! | Telling a missing key from a timeout | `error_texts.rs`, `values.rs` and `guesses/` |
 //! | Pairing calls with returns | `pairer.rs` |
 //! | The `Reading`, with its assumptions and ignored fields | `interpreter.rs` |
 //! | Reading a large file in blocks. After an error or a contradiction, it is read again as a whole. | `blocks.rs` and `pairing/batches.rs` |
@@ -69,6 +66,7 @@ mod error_words;
 pub mod etcd;
 mod event_times;
 mod events;
+mod facts;
 mod guesses;
 mod ignored;
 mod interpreter;
@@ -94,7 +92,6 @@ mod porcupine_events;
 pub mod raw;
 mod reading;
 mod registers;
-mod rereading;
 mod response;
 mod results;
 mod rewrite;
@@ -106,10 +103,10 @@ mod table;
 mod textbook;
 mod unmodelled;
 mod updates;
+mod values;
 mod verb;
 mod versions;
 pub mod watch;
-mod zeros;
 
 use std::borrow::Cow;
 use std::fmt;
@@ -122,9 +119,10 @@ pub use anachron_syntax::error::ParseError;
 use anachron_syntax::error::{ParseResult, RawError};
 pub use anachron_syntax::template::SharedTrie;
 use anachron_syntax::{encoding, error};
-use anachron_vocabulary::Value;
+use anachron_vocabulary::{Diagnostic, Outcome, Reply, Value};
 pub use blocks::{Block, Blocks, read_in_blocks};
 pub use event_times::EventTimes;
+pub use facts::{Clock, Facts, Notation, Workload};
 pub use ignored::strict_hint;
 use json_objects::JsonFile;
 pub use json_write::{write_json_lines, write_operations};
@@ -133,7 +131,7 @@ pub use naming::{
     Alternative, AlternativeKind, Naming, NamingError, alternatives, names_option, option, propose_mapping,
 };
 pub use nemesis::{FaultBand, FaultEvent, fault_bands};
-pub use note::{Note, observe_failed_cas};
+pub use note::Note;
 pub use pairing::FailedCas;
 pub use reading::Reading;
 use source::{Rest, Source, Syntax};
@@ -202,6 +200,8 @@ pub struct Parsed {
     pub initial_hint: Option<Value>,
     /// Notes for the user on how the file was interpreted.
     pub notes: Vec<Note>,
+    /// What decides how the history is checked.
+    pub facts: Facts,
     /// The faults that the test's nemesis injected, in time order.
     pub faults: Vec<FaultEvent>,
     /// The server that responded to each operation, if the file records it.
@@ -211,16 +211,30 @@ pub struct Parsed {
 impl Parsed {
     /// Returns the name of the file's format, including the formats that [`Format`] does not distinguish.
     pub fn format_name(&self) -> &'static str {
-        let name = |note: &Note| match note {
-            Note::Table(_) => Some("table"),
-            // Recorded reads and writes may have been given the order of a textbook's.
-            Note::ProgramOrder if self.notes.contains(&Note::SingleStepTransactions) => None,
-            Note::ProgramOrder | Note::Intervals | Note::EventOrder | Note::Drawing => Some("textbook"),
-            Note::Plume => Some("plume"),
-            Note::Dbcop => Some("dbcop"),
-            _ => None,
-        };
-        self.notes.iter().find_map(name).unwrap_or(self.format.name())
+        match self.facts.notation {
+            Notation::Records => self.format.name(),
+            Notation::Table => "table",
+            Notation::Textbook => "textbook",
+            Notation::Plume => "plume",
+            Notation::Dbcop => "dbcop",
+        }
+    }
+
+    /// Reinterprets the compare-and-sets that failed without a reason as having returned `false`. Returns whether there were any.
+    pub fn observe_failed_cas(&mut self) -> bool {
+        for id in &self.facts.failed_cas {
+            self.history.records[id.index()].outcome = Outcome::Ok(Reply::Answer(false));
+        }
+        !self.facts.failed_cas.is_empty()
+    }
+
+    /// Returns a declared initial value as the history spells it. If it stands for "no value" in one key, it does so in all.
+    pub fn spell_initial(&mut self, initial: &Value) -> Value {
+        if !self.facts.absent_values.contains(initial) {
+            return initial.clone();
+        }
+        updates::replace_with_null(&mut self.history.records, initial);
+        Value::Null
     }
 }
 
@@ -246,10 +260,11 @@ pub struct ReadOptions {
     pub strict: bool,
     /// Whether a rule that matches nothing is an error, even without `strict`.
     rejects_unmatched_rules: bool,
-    /// The meanings of the inferred fields, if an earlier reading of the file has chosen them.
-    meanings: Option<Vec<guesses::Meaning>>,
     /// Whether a result or a status of zero is taken as it stands.
     keeps_zeros: bool,
+    /// Whether a zero that means "no value" always becomes `null`, because a stream cannot make it the initial value.
+    #[doc(hidden)] // internal, but `anachron` re-exports the type
+    pub replaces_zeros: bool,
     /// Whether the model requires the numbers that acquires return to be fencing tokens.
     #[doc(hidden)] // internal, but `anachron` re-exports the type
     pub has_tokens: bool,
@@ -265,12 +280,16 @@ pub struct ReadOptions {
 }
 
 impl ReadOptions {
-    /// Returns options that infer no miss from a zero, and no timeout from a zero or a blank outcome. Certificates of
-    /// earlier releases are about that reading.
+    /// Returns options that infer nothing from a zero. Certificates of earlier releases are about that reading.
     #[must_use]
     pub fn literal(&self) -> Self {
-        let rule = naming::Convention::BlankIsOk.to_string().parse().unwrap_or_default();
-        Self { names: self.names.clone().merge(&rule), keeps_zeros: true, ..self.clone() }
+        Self { keeps_zeros: true, ..self.clone() }
+    }
+
+    /// Sets the words that the named model takes for each standard operation, unless the mapping has a rule for them.
+    #[doc(hidden)] // internal, but `anachron` re-exports the type
+    pub fn set_model_words(&mut self, words: &'static [(&'static str, &'static str)]) {
+        self.names.model_words = words;
     }
 }
 
@@ -356,7 +375,8 @@ fn drop_partial_line(text: &mut Cow<'_, str>, options: &ReadOptions) {
 
 /// Adds the assumptions that do not depend on the format, and rejects those that the options forbid.
 fn conclude(mut reading: Reading, text: &str, options: ReadOptions) -> ParseResult<Reading> {
-    let Parsed { history, notes, initial_hint, faults, .. } = &mut reading.parsed;
+    let Parsed { history, notes, initial_hint, faults, facts, .. } = &mut reading.parsed;
+    facts.is_truncated = notes.iter().any(Note::is_truncation);
     if let Some(Note::UnmatchedRule(problem)) = notes.last()
         && (options.strict || options.rejects_unmatched_rules)
     {
@@ -366,23 +386,19 @@ fn conclude(mut reading: Reading, text: &str, options: ReadOptions) -> ParseResu
     ignored::require_declared(notes, options.strict, text)?;
     // Plume files and textbooks store their sessions one after another, so the surviving reads may have observed writes
     // that were lost in the truncation.
-    let is_by_session =
-        |note: &Note| matches!(note, Note::Plume | Note::ProgramOrder | Note::Intervals | Note::Drawing);
-    if notes.iter().any(is_by_session) && notes.contains(&Note::PackedFileCut) {
+    if facts.is_truncated && matches!(facts.notation, Notation::Plume | Notation::Textbook) {
         let error = RawError::expected(text.len(), "the rest of the compressed file");
         return Err(error.note("a history that is not in time order must be complete to be checked"));
     }
     notes.extend(Some(options.names.ignored()).filter(|paths| !paths.is_empty()).map(Note::DeclaredIgnored));
     let discarded = reading.inferred.discarded_reads(|| Successes::of(history));
-    notes.extend(discarded.map(|(problem, hint)| Note::Unchecked(format!("{problem}\nhint: {hint}"))));
+    facts.unchecked =
+        facts.unchecked.take().or(discarded.map(|(problem, hint)| Diagnostic::new(problem).with_hint(hint)));
     notes.extend(reading.inferred.note());
-    if options.strict {
-        notes.extend(Note::unchecked_end(notes));
-    }
     if initial_hint.is_none() {
         // A log with offsets starts empty, so no other initial value should be suggested for the register
         // that represents it.
-        *initial_hint = if notes.contains(&Note::Log) {
+        *initial_hint = if facts.workload == Workload::Log {
             Some(Value::Null)
         } else if reading.may_have_increments {
             updates::implied_zero(history)
@@ -497,17 +513,7 @@ fn read_syntaxes(
     if is_etcd && let [(_, Syntax::Json(file))] = &mut *files {
         file.join_lines();
     }
-    let reread = |rules: &str| {
-        let Ok(rules) = rules.parse() else { return Ok(None) };
-        let options = ReadOptions { names: options.names.clone().merge(&rules), ..options.clone() };
-        match read_records(&files, texts, rest, &options) {
-            // Blocks can be read only once. After an error, the caller reads the entire file.
-            Err(error) if rest.is_some() => Err(error),
-            result => Ok(result.ok()),
-        }
-    };
-    let result = read_records(&files, texts, rest, options)
-        .and_then(|reading| rereading::weigh_errors(reading, options, &reread));
+    let result = read_records(&files, texts, rest, options);
     let mut tables = files
         .iter()
         .filter_map(|(_, syntax)| if let Syntax::Table(table) = syntax { Some(table) } else { None });
@@ -532,7 +538,10 @@ fn read_syntaxes(
     match &files[0].1 {
         Syntax::Edn(_) => reading.parsed.format = Format::Edn,
         Syntax::Textbook(textbook) => textbook.complete(&mut reading.parsed),
-        Syntax::Table(_) => table::read_digits_as_strings(&mut reading.parsed.history),
+        Syntax::Table(_) => {
+            reading.parsed.facts.notation = Notation::Table;
+            table::read_digits_as_strings(&mut reading.parsed.history);
+        }
         Syntax::Json(_) => {}
     }
 
@@ -554,8 +563,7 @@ fn read_settled(
     options: &ReadOptions,
     remaining: &Interpretation,
 ) -> Option<Reading> {
-    let names = options.names.clone().merge(&remaining.rules.parse().ok()?);
-    let mut reading = read_texts(texts, &ReadOptions { names, ..options.clone() }).ok()?;
+    let mut reading = read_texts(texts, &remaining.options(options)).ok()?;
     reading.parsed.notes.push(Note::Settled(remaining.premise.clone()));
     reading.ambiguities.settled.push(remaining.clone());
     Some(reading)
@@ -584,7 +592,7 @@ fn read_records(
         source.mapping = Some(names);
     }
     source.has_templates =
-        texts.len() == 1 && names.is_empty() && !options.raw && !source.has_porcupine_events;
+        texts.len() == 1 && !names.renames() && !options.raw && !source.has_porcupine_events;
     if is_positional && source.is_split() {
         return Err(order::missing_time_error(0));
     }

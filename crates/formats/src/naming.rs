@@ -10,6 +10,7 @@
 //! The readers themselves apply the tables and the rules that only rename a field. For any other rule,
 //! [`translate`] first rewrites each record with the standard names, so that every reader supports every rule.
 
+pub(super) mod candidates;
 mod convention;
 mod propose;
 mod rule;
@@ -21,7 +22,7 @@ use std::borrow::Cow;
 use std::fmt;
 use std::str::FromStr;
 
-use anachron_vocabulary::Diagnostic;
+use anachron_vocabulary::{Diagnostic, Value};
 pub(super) use convention::Convention;
 pub use propose::propose_mapping;
 pub(super) use propose::{Form, Inferred};
@@ -35,10 +36,15 @@ pub use syntax::{names_option, option};
 use super::aliases::parse_outcome_word;
 use super::details::{ROLES, Role};
 use super::json_fields::ReportedOutcome;
+use super::keys::key_name;
+use super::values::ResultField;
 use super::verb::Verb;
 
 /// The name of the table of errors with which a lookup reports that it found no value.
 pub(super) const NOT_FOUND: &str = "not-found";
+
+/// The name of the table of results with which it does so.
+pub(super) const NO_VALUE: &str = "no-value";
 
 /// A mapping from a file's fields and values to those of a history.
 ///
@@ -60,6 +66,9 @@ pub struct Naming {
     words: Vec<Word>,
     flags: Vec<FlagRule>,
     conventions: Vec<Convention>,
+    no_values: Option<Vec<String>>,
+    /// Pairs of a standard operation and the words, separated by spaces, that the named model takes for it.
+    pub(super) model_words: &'static [(&'static str, &'static str)],
     /// The rules that readers apply: a standard field, a role or [`IGNORE`], and a dotted path in the file.
     fields: Vec<(&'static str, String)>,
     /// What readers need to know about the original records, if they read a translation.
@@ -74,6 +83,7 @@ struct Original {
     /// Every path that the mapping reads.
     paths: Vec<String>,
     outcome_path: String,
+    result_field: Option<ResultField>,
     /// For each rule that sets the result, the kind of operation that it is limited to.
     result_kinds: Vec<Option<String>>,
 }
@@ -81,12 +91,12 @@ struct Original {
 impl Naming {
     /// Returns whether there are no mappings.
     pub fn is_empty(&self) -> bool {
-        self.rules.is_empty()
-            && self.fields.is_empty()
-            && self.words.is_empty()
-            && self.flags.is_empty()
-            && self.conventions.is_empty()
-            && self.original.is_none()
+        !self.renames() && self.flags.is_empty() && self.conventions.is_empty() && self.no_values.is_none()
+    }
+
+    /// Returns whether any rule is about a field or a word. The others leave the fast paths of readers open.
+    pub(super) fn renames(&self) -> bool {
+        !self.rules.is_empty() || !self.fields.is_empty() || !self.words.is_empty() || self.original.is_some()
     }
 
     /// Parses the contents of a mapping file, in any encoding that a history may have.
@@ -96,7 +106,7 @@ impl Naming {
     pub fn from_file_contents(bytes: &[u8]) -> Result<Self, NamingError> {
         let decoded = anachron_syntax::encoding::decode_file(bytes)
             .map_err(|error| NamingError(error.to_string().into()))?;
-        format!("{}\n", decoded.text).parse()
+        format!("{}\n", decoded.text.replace("\r\n", "\n").replace('\r', "\n")).parse()
     }
 
     /// Adds the rules of `other`, which replace any that they contradict.
@@ -108,6 +118,7 @@ impl Naming {
         self.conventions.retain(|old| !other.conventions.iter().any(|new| new.name() == old.name()));
         self.conventions.extend_from_slice(&other.conventions);
         self.flags.extend_from_slice(&other.flags);
+        self.no_values = other.no_values.clone().or(self.no_values);
         self.rules.extend_from_slice(&other.rules);
         self.words.extend_from_slice(&other.words);
         self.with_fields()
@@ -240,12 +251,22 @@ impl Naming {
 
     /// Returns the standard name for one of the file's operations, or `word` itself if it is not mapped.
     pub(super) fn operation<'a>(&'a self, word: &'a str) -> &'a str {
-        self.look_up(false, word).unwrap_or(word)
+        self.standard_operation(word).unwrap_or(word)
+    }
+
+    fn standard_operation(&self, word: &str) -> Option<&str> {
+        let has_word = |words: &str| words.split(' ').any(|known| known.eq_ignore_ascii_case(word));
+        self.look_up(false, word)
+            .or_else(|| Some(self.model_words.iter().find(|(_, words)| has_word(words))?.0))
+    }
+
+    pub(super) fn operation_words(&self) -> impl Iterator<Item = (&str, &str)> {
+        self.words.iter().filter(|word| !word.is_outcome).map(|word| (&*word.meaning, &*word.value))
     }
 
     /// Like [`Self::operation`], but the result does not borrow from `self`.
     pub(super) fn operation_cow<'a>(&self, word: Cow<'a, str>) -> Cow<'a, str> {
-        self.look_up(false, &word).map_or(word, |standard| Cow::Owned(standard.to_owned()))
+        self.standard_operation(&word).map_or(word, |standard| Cow::Owned(standard.to_owned()))
     }
 
     /// Returns the standard name for one of the file's outcomes or event types, or `word` itself if it is not mapped.
@@ -257,6 +278,35 @@ impl Naming {
     /// Returns whether an error is declared to mean that a lookup found no value.
     pub(super) fn is_not_found(&self, error: &str) -> bool {
         self.words.iter().any(|word| word.meaning == NOT_FOUND && matches_pattern(&word.value, error))
+    }
+
+    /// Returns whether the result of a lookup is declared to mean that it found no value. A result may repeat an error's words.
+    pub(super) fn is_no_value(&self, result: &Value) -> bool {
+        let text = key_name(result);
+        let matches =
+            |pattern: &String| *pattern == text || pattern != "*" && matches_pattern(pattern, &text);
+        self.no_values.iter().flatten().any(matches)
+            || text.contains(char::is_alphabetic) && self.is_not_found(&text)
+    }
+
+    pub(super) fn declares_no_values(&self) -> bool {
+        self.no_values.is_some()
+    }
+
+    /// Returns whether any rule may replace the values of operations.
+    pub(super) fn changes_values(&self) -> bool {
+        self.declares_no_values()
+            || self.declares(Convention::DigitsAreNumbers)
+            || self.words.iter().any(|word| word.meaning == NOT_FOUND)
+    }
+
+    /// Returns the declared field of results, unless it is the native `ret`.
+    pub(super) fn result_field(&self) -> Option<ResultField> {
+        let field = match &self.original {
+            Some(original) => original.result_field.clone(),
+            None => self.field("ret").map(ResultField::new),
+        };
+        field.filter(|field| !matches!(&*field.path, "" | "ret"))
     }
 
     /// Returns the outcome for the values that have no other meaning, as in `unknown = *`.
@@ -285,6 +335,7 @@ impl Naming {
                 }));
             }
             Statement::Rule(rule) => self.rules.push(rule),
+            Statement::NoValues(values) => self.no_values.get_or_insert_default().extend(values),
             Statement::Flag(rule) => {
                 if let Some(other) = self.flags.iter().find(|other| other.verb == rule.verb) {
                     return Err(Diagnostic::new(format!("`{rule}` repeats `{other}`"))
@@ -352,6 +403,10 @@ impl fmt::Display for Naming {
         self.rules.iter().try_for_each(|rule| writeln!(f, "{}", rule.text))?;
         self.conventions.iter().try_for_each(|rule| writeln!(f, "{rule}"))?;
         self.flags.iter().try_for_each(|rule| writeln!(f, "{rule}"))?;
+        if let Some(values) = &self.no_values {
+            let values: Vec<String> = values.iter().map(|value| quote_value(value)).collect();
+            writeln!(f, "{NO_VALUE}={}", values.join(" or "))?;
+        }
         self.words
             .iter()
             .try_for_each(|word| writeln!(f, "{} = {}", word.meaning, syntax::quote_value(&word.value)))

@@ -2,9 +2,8 @@
 
 use std::fmt;
 
-use anachron_history::History;
 use anachron_syntax::error::quoted;
-use anachron_vocabulary::{OperationId, Outcome, Reply, Value};
+use anachron_vocabulary::Value;
 
 /// Something that was inferred, ignored, rewritten or detected while reading a history.
 ///
@@ -30,9 +29,6 @@ pub enum Note {
         /// A plural description of the items.
         what: &'static str,
     },
-    /// This many results, such as `"pending"`, were interpreted as outcomes but could be stored values. No reader
-    /// reports this, because a check tries both meanings.
-    ResultsAsOutcomes(usize),
     /// A compressed file is truncated. Only the intact part was read.
     PackedFileCut,
     /// Register values have versions, which are checked separately.
@@ -65,9 +61,6 @@ pub enum Note {
     /// An operation returned this value, which was never inserted, so it was interpreted as "the collection
     /// is empty".
     Empty(String),
-    /// These compare-and-sets failed without a reason. They count as having no effect, although they may have
-    /// observed a different value.
-    FailedCas(Vec<OperationId>),
     /// This many multi-key operations are checked separately on each key.
     KeyByKey(usize),
     /// The store's revision decreased between two non-overlapping operations.
@@ -102,9 +95,6 @@ pub enum Note {
         /// What each result is, such as "the previous value".
         meaning: &'static str,
     },
-    /// A result that the history does not represent and that may be wrong, so the history must not pass. The text
-    /// names the result and ends with a hint.
-    Unchecked(String),
     /// The fields that the mapping declares as ignored.
     DeclaredIgnored(Vec<String>),
     /// A description of a rule of the mapping that matches nothing in the file.
@@ -122,8 +112,7 @@ pub enum Note {
         /// The rule of a mapping that has the field checked.
         rule: String,
     },
-    /// The text lists each process's operations without times. They are not rewritten as transactions, so their equal
-    /// timestamps must not be checked for linearizability.
+    /// The text lists each process's operations without times.
     ProgramOrder,
     /// The text lists each process's operations with their intervals.
     Intervals,
@@ -135,8 +124,6 @@ pub enum Note {
     EqualCells(String, String),
     /// A clause that states the meaning of a field, which only the entire file shows.
     Settled(String),
-    /// A description of an ambiguous field of a stream, whose other meaning was not checked.
-    UntestedReading(String),
     /// The distinct errors that were read as unknown outcomes.
     UnknownErrors(Vec<String>),
     /// Lookups returned this 0 or `""`, which nothing writes, so it was replaced with `null`.
@@ -160,20 +147,6 @@ impl Note {
     pub fn is_truncation(&self) -> bool {
         matches!(self, Self::LastLineCut { .. } | Self::Unclosed | Self::PackedFileCut)
     }
-
-    /// Returns the note that keeps a strict check from passing, if any of `notes` is about truncation or an untested reading.
-    pub fn unchecked_end(notes: &[Self]) -> Option<Self> {
-        if let Some(reading) = notes.iter().find(|note| matches!(note, Self::UntestedReading(_))) {
-            return Some(Self::Unchecked(format!(
-                "a field is ambiguous, so a strict check cannot pass: {reading}"
-            )));
-        }
-        let truncation = notes.iter().find(|note| note.is_truncation())?;
-        Some(Self::Unchecked(format!(
-            "the history is truncated, so a strict check cannot pass: {truncation}\n\
-             hint: record the history again, or check its intact part without strict mode"
-        )))
-    }
 }
 
 impl fmt::Display for Note {
@@ -190,12 +163,6 @@ impl fmt::Display for Note {
             Self::NotRead(names) => write!(f, "ignored fields: {}", quote_list(names)),
             Self::LastLineCut { line } => write!(f, "ignored the truncated last line (line {line})"),
             Self::LeftOut { count, what } => write!(f, "ignored {what}: {count}"),
-            Self::ResultsAsOutcomes(1) => {
-                f.write_str("interpreted 1 result as an outcome; pass `--names ret=FIELD` if it is a stored value")
-            }
-            Self::ResultsAsOutcomes(count) => {
-                write!(f, "interpreted {count} results as outcomes; pass `--names ret=FIELD` if they are stored values")
-            }
             Self::PackedFileCut => f.write_str("the compressed file is truncated; only the intact part was read"),
             Self::Versions => f.write_str("values are read as `[version value]`"),
             Self::OneProcess => f.write_str("no event specifies a process, so all are assigned to one process"),
@@ -214,11 +181,6 @@ impl fmt::Display for Note {
             Self::Empty(word) => {
                 write!(f, "{} was returned but never inserted, so it is read as \"empty\"", quoted(word))
             }
-            Self::FailedCas(ids) => write!(
-                f,
-                "{} `cas` {noun} failed without a reason; such failures are assumed to have no effect \
-                 (`--failed-cas observed` treats them as having observed a different value)",
-                ids.len(), noun = if ids.len() == 1 { "operation" } else { "operations" }),
             Self::KeyByKey(1) => f.write_str("1 multi-key operation is checked per key; its atomicity is not checked"),
             Self::KeyByKey(count) => {
                 write!(f, "{count} multi-key operations are checked per key; their atomicity is not checked")
@@ -254,7 +216,7 @@ impl fmt::Display for Note {
             Self::EventOrder => f.write_str("the order of the events is read as real time; an invocation without a response is pending"),
             Self::EqualCells(first, second) => write!(f, "{first} and {second} are read as the same value"),
             Self::ResultsAs { operation, meaning } => write!(f, "the result of `{operation}` is read as {meaning}"),
-            Self::PollAnomaly(description) | Self::Unchecked(description) | Self::UnmatchedRule(description) | Self::UntestedReading(description) => f.write_str(description),
+            Self::PollAnomaly(description) | Self::UnmatchedRule(description) => f.write_str(description),
             Self::DeclaredIgnored(names) => write!(f, "fields declared as ignored: {}", quote_list(names)),
             Self::Settled(premise) => write!(f, "inferred from the entire file that {premise}"),
             Self::UnknownErrors(texts) => {
@@ -274,19 +236,6 @@ impl fmt::Display for Note {
             ),
         }
     }
-}
-
-/// Reinterprets the compare-and-sets in [`Note::FailedCas`] as having returned `false`. Returns whether there
-/// were any.
-pub fn observe_failed_cas(history: &mut History, notes: &[Note]) -> bool {
-    let failed =
-        notes.iter().filter_map(|note| if let Note::FailedCas(ids) = note { Some(ids) } else { None });
-    let mut changed = false;
-    for id in failed.flatten() {
-        history.records[id.index()].outcome = Outcome::Ok(Reply::Answer(false));
-        changed = true;
-    }
-    changed
 }
 
 /// Like [`format_list`], but quotes the names.

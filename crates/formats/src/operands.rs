@@ -25,6 +25,7 @@ use anachron_vocabulary::{Operation, Outcome, Reply, Value};
 
 use super::disambiguate::is_release;
 use super::results::{self, OutcomeLookup};
+use super::values::parse_digits;
 use super::verb::{ArgumentShape, ResultShape, Verb};
 
 /// Builds an operation on one object from its argument, which is at offset `at`.
@@ -33,7 +34,7 @@ pub(super) fn operation(verb: Verb, argument: Value, at: usize) -> ParseResult<O
     let amount = || match argument {
         Value::Null => Ok(1),
         Value::Integer(number) => Ok(number),
-        _ => Err(RawError::expected(at, "an integer or `null`")),
+        _ => parse_digits(&argument).ok_or_else(|| RawError::expected(at, "an integer or `null`")),
     };
     Ok(match (verb, &argument) {
         _ if verb.argument_shape() == ArgumentShape::Value => verb.unary_operation(argument),

@@ -15,7 +15,6 @@ use anachron_syntax::error::{ParseResult, RawError, quoted};
 
 use super::ReadOptions;
 use super::ambiguity::{Ambiguity, Effect, Interpretation};
-use super::guesses::Meaning;
 use super::naming::Convention;
 use super::pairing::{ClientEvent, EventType};
 
@@ -36,7 +35,7 @@ pub(super) enum Order {
 /// Fails if `:index` is duplicated or contradicts `:time`, if it is both out of file order and missing from
 /// some events, or if a process goes back in time.
 pub(super) fn determine_order(events: &[ClientEvent], options: &ReadOptions) -> ParseResult<Order> {
-    if requires_time_order(options) {
+    if options.names.declares(Convention::TimeOrder) {
         return interleave(events);
     } else if options.names.declares(Convention::FileOrder) {
         return Ok(Order::File);
@@ -67,20 +66,13 @@ pub(super) fn determine_order(events: &[ClientEvent], options: &ReadOptions) -> 
     Ok(Order::Index(dense_ranks(&sorted)))
 }
 
-pub(super) fn requires_time_order(options: &ReadOptions) -> bool {
-    options.names.declares(Convention::TimeOrder)
-        || options.meanings.as_ref().is_some_and(|meanings| meanings.contains(&Meaning::TimeOrder))
-}
-
 /// Returns the ambiguity of events that were read in file order, although their times in `field` have another.
 pub(super) fn order_ambiguity(field: &str) -> Ambiguity {
     let premise = "events happened in the order of";
-    let by_time =
-        Interpretation::new(format!("{premise} {}", quoted(field)), Convention::TimeOrder.to_string());
     Ambiguity {
         field: field.to_owned(),
         assumed: Interpretation::new(format!("{premise} their lines"), Convention::FileOrder.to_string()),
-        other: by_time.with([Meaning::TimeOrder]),
+        other: Interpretation::new(format!("{premise} {}", quoted(field)), Convention::TimeOrder.to_string()),
         effect: Effect::Either,
     }
 }

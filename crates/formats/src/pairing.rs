@@ -66,14 +66,15 @@ use super::event_times::{EventIndices, EventTimes};
 use super::json_fields::ReportedOutcome;
 use super::json_lines::is_key_value;
 use super::keys::{KeyEvidence, separate_key};
-use super::naming::Naming;
+use super::naming::{Naming, quote_value};
 use super::nemesis::{EventPositions, FaultEvent, PendingFault};
 use super::offsets::Consumer;
 use super::order::{Order, determine_order, interleave};
 use super::registers::Registers;
 use super::steps::{self, RawStep, Results, is_transaction};
+use super::values::ResultField;
 use super::verb::{Verb, is_auxiliary};
-use super::{Note, ReadOptions, Reading, completions};
+use super::{Clock, Note, ReadOptions, Reading, completions};
 
 /// The `:type` of an event.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -348,6 +349,10 @@ pub(super) struct EventCollector {
     invoked: Vec<Invoked>,
     /// Whether the events are stored by client, so that only their times order them.
     pub(super) is_split: bool,
+    /// The field of the events' values, unless the format says how it spells them.
+    pub(super) result_field: Option<ResultField>,
+    /// Whether the reader itself decides what a result of 0 or `""` means.
+    pub(super) settles_zeros: bool,
     has_tokens: bool,
     indices: EventIndices,
     registers: Registers,
@@ -435,7 +440,10 @@ impl EventCollector {
                     consumer.is_subscribed =
                         event.f == "subscribe" || event.f == "crash" && consumer.is_subscribed;
                 }
-                self.skip_annotation(Verb::unknown_name_error(event.f_at));
+                self.skip_annotation(Verb::unknown_name_error(
+                    event.f_at,
+                    &format!("f is {}", quote_value(&event.f)),
+                ));
                 return Ok(());
             }
             Process::Client(_) if parsed_verb == Some(Verb::Transfer) => {
@@ -461,12 +469,15 @@ impl EventCollector {
         let verb =
             if event.f.is_empty() && event.kind != EventType::Invoke { invoked_verb } else { parsed_verb };
         if verb.is_none() && event.kind == EventType::Info {
-            self.skip_annotation(Verb::unknown_name_error(event.f_at));
+            self.skip_annotation(Verb::unknown_name_error(
+                event.f_at,
+                &format!("f is {}", quote_value(&event.f)),
+            ));
             return Ok(());
         }
         let verb = verb.ok_or_else(|| match &*event.f {
             "" => RawError::expected(event.at, "an operation name (`f`)").found("an event without one"),
-            _ => Verb::unknown_name_error(event.f_at),
+            _ => Verb::unknown_name_error(event.f_at, &format!("f is {}", quote_value(&event.f))),
         })?;
 
         if !event.extras.details.is_empty() {
@@ -595,6 +606,8 @@ impl EventCollector {
             None => self.pair_runs(is_clockless, options)?,
         };
         builder.out.has_tokens = self.has_tokens;
+        builder.out.result_field = self.result_field;
+        builder.out.settles_zeros = self.settles_zeros;
         if has_keys {
             self.notes.push(Note::IndependentKeys);
         }
@@ -606,7 +619,7 @@ impl EventCollector {
         {
             parsed.initial_hint = Some(Value::from(""));
         }
-        parsed.faults = if parsed.notes.contains(&Note::NoClock) { Vec::new() } else { faults };
+        parsed.faults = if parsed.facts.clock != Clock::RealTime { Vec::new() } else { faults };
         if is_one_sequence {
             reading.event_indices = self.indices.with_gaps();
         }

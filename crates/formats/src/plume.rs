@@ -248,7 +248,7 @@ impl Reader {
                 what: "transactions that only set every key to its initial value",
             });
         }
-        clockless::from_sessions(self.history, notes, Some(INITIAL))
+        clockless::from_sessions(self.history, super::Notation::Plume, notes, Some(INITIAL))
     }
 
     /// Returns the record index of a transaction that is alone in its session and writes 0 to every key.

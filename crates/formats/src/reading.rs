@@ -3,10 +3,8 @@
 use anachron_history::{History, Record, Servers, Timestamp};
 use anachron_vocabulary::Value;
 
-use super::details::TimeoutMark;
-use super::error_texts::ErrorTexts;
 use super::naming::{Inferred, Naming, statements};
-use super::{Format, Note, Parsed};
+use super::{Facts, Format, Note, Parsed};
 
 /// A history, with the mapping and the assumptions under which it was read and the fields that it leaves out.
 ///
@@ -30,10 +28,6 @@ pub struct Reading {
     pub ambiguities: super::Ambiguities,
     pub(super) declared: Naming,
     pub(super) inferred: Inferred,
-    /// The errors of the operations that did not succeed.
-    pub(super) errors: ErrorTexts,
-    /// An unread field that may mark timeouts.
-    pub(super) timeout_mark: Option<TimeoutMark>,
     /// The `:index` of each client event, if it differs from the event's time in the history.
     pub(super) event_indices: Vec<i64>,
     /// The history with each register replaced by a counter of its versions, if those look wrong.
@@ -49,6 +43,7 @@ impl Reading {
             format: Format::JsonLines,
             initial_hint,
             notes,
+            facts: Facts::default(),
             faults: Vec::new(),
             servers: Servers::default(),
         }
@@ -66,6 +61,11 @@ impl Reading {
         self.declared.to_string() + &self.inferred_rules().concat() + &self.ambiguities.choices()
     }
 
+    /// Iterates over pairs of the standard name of an operation and another word that the file has for it.
+    pub fn operation_words(&self) -> impl Iterator<Item = (&str, &str)> {
+        self.inferred.operation_words().chain(self.declared.operation_words())
+    }
+
     /// Returns each inferred rule as a line of a mapping.
     pub(super) fn inferred_rules(&self) -> Vec<String> {
         let mut rules = self.inferred.rules();
@@ -78,7 +78,7 @@ impl Reading {
         rules
     }
 
-    /// Iterates over what was inferred, rewritten or left out. A history with a [`Note::Unchecked`] must not pass.
+    /// Iterates over what was inferred, rewritten or left out.
     pub fn assumptions(&self) -> impl Iterator<Item = &Note> {
         self.parsed.notes.iter().filter(|note| !matches!(note, Note::NotRead(_) | Note::DeclaredIgnored(_)))
     }
@@ -120,7 +120,7 @@ impl Reading {
         self.version_counters.first()?;
         let mut counters = self.parsed.clone();
         counters.history.records.clone_from(&self.version_counters);
-        counters.notes.retain(|note| !matches!(note, Note::FailedCas(_)));
+        counters.facts.failed_cas.clear();
         Some(counters)
     }
 }
@@ -133,8 +133,6 @@ impl From<Parsed> for Reading {
             ambiguities: super::Ambiguities::default(),
             declared: Naming::default(),
             inferred: Inferred::default(),
-            errors: ErrorTexts::default(),
-            timeout_mark: None,
             event_indices: Vec::new(),
             version_counters: Vec::new(),
             may_have_increments: true,

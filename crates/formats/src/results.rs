@@ -15,6 +15,7 @@ use anachron_vocabulary::{Operation, Outcome, Reply, Value};
 use super::aliases::normalize_name;
 use super::disambiguate::is_release;
 use super::json_fields::ReportedOutcome;
+use super::values::parse_digits;
 
 /// A function that maps a word in the file to the outcome that it denotes.
 pub(super) type OutcomeLookup<'a> = &'a dyn Fn(&str) -> Option<ReportedOutcome>;
@@ -169,6 +170,6 @@ pub(super) fn parse_counter(result: &Value, amount: i64, returns_old: bool) -> O
             }
             _ => None,
         },
-        Value::Literal(_) | Value::Text(_) => None,
+        Value::Literal(_) | Value::Text(_) => new_count(parse_digits(result)?),
     }
 }

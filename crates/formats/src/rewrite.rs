@@ -12,13 +12,12 @@
 use anachron_history::{History, Record};
 use anachron_sorted::SortedMap;
 use anachron_syntax::error::{ParseResult, RawError};
-use anachron_vocabulary::{Operation, Outcome, Reply, Value};
+use anachron_vocabulary::{Diagnostic, Operation, Outcome, Reply, Value};
 
 use super::naming::Naming;
-use super::note::Note;
 use super::offsets::Consumer;
 use super::verb::Verb;
-use super::{offsets, versions};
+use super::{Facts, Note, Workload, offsets, versions};
 
 /// The operations to rewrite, which are collected while a history is read.
 #[derive(Default)]
@@ -80,23 +79,33 @@ impl Rewriter {
     pub(super) fn finish(
         self,
         history: &mut History,
+        facts: &mut Facts,
         naming: &Naming,
         result_field: &str,
     ) -> ParseResult<Vec<Note>> {
         let has_ids = !self.id_operations.is_empty();
-        let mut notes = self.rewrite(history)?;
-        notes.extend(has_ids.then_some(Note::UniqueIds));
-        let unchecked = notes.iter().find_map(|note| match note {
-Note::LeftOut { what: what @ (offsets::UNREADABLE_POLLS | versions::AMBIGUOUS_READS), .. } => Some(Note::Unchecked(format!(
-"the field `{result_field}` cannot be checked for {what}\nhint: to check only the other operations, \
-                     which can hide a violation, pass `--names ignore={result_field}`"))),
-_ => None,
-});
-        notes.extend(unchecked.filter(|_| !naming.ignores(result_field)));
+        let mut notes = self.rewrite(history, facts)?;
+        if has_ids {
+            facts.workload = Workload::UniqueIds;
+            notes.push(Note::UniqueIds);
+        }
+        for note in notes.iter().filter(|_| !naming.ignores(result_field)) {
+            if let Note::LeftOut {
+                what: what @ (offsets::UNREADABLE_POLLS | versions::AMBIGUOUS_READS),
+                ..
+            } = note
+            {
+                let problem =
+                    Diagnostic::new(format!("the field `{result_field}` cannot be checked for {what}"));
+                facts.unchecked.get_or_insert(problem.with_hint(format!(
+                    "to check only the other operations, which can hide a violation, pass `--names ignore={result_field}`"
+                )));
+            }
+        }
         Ok(notes)
     }
 
-    fn rewrite(mut self, history: &mut History) -> ParseResult<Vec<Note>> {
+    fn rewrite(mut self, history: &mut History, facts: &mut Facts) -> ParseResult<Vec<Note>> {
         let records = &mut history.records;
         for index in self.id_operations {
             let record = &mut records[index];
@@ -132,6 +141,7 @@ _ => None,
             anachron_sorted::by_cached_key(&mut self.log_operations, |(index, _)| *index);
         }
         if !self.log_operations.is_empty() {
+            facts.workload = Workload::Log;
             notes.extend(offsets::rewrite_logs(history, &self.log_operations, &self.consumers));
         }
         Ok(notes)

@@ -7,19 +7,20 @@
 //! Overlapping operations of one client are therefore detected only if calls and returns are on separate
 //! lines: the general check would need state for every client ever seen.
 
-use anachron_history::Successes;
+use anachron_history::{Record, Successes, Timestamp};
 use anachron_syntax::error::{ParseResult, RawError, not_utf8};
 use anachron_syntax::json::Json;
 use anachron_syntax::node::Row;
-use anachron_vocabulary::{Operation, Outcome};
+use anachron_vocabulary::{ClientId, Key, Operation, Outcome, Reply, Value};
 
 use super::dialect::Dialect;
 use super::disambiguate::StreamDisambiguator;
 use super::json_objects::{is_unclosed, read_row};
 use super::json_operation::{Calls, Invocation, Line, Response, parse_line};
 use super::naming::translate::Translator;
+use super::values::{self, StreamValues};
 use super::verb::Verb;
-use super::{Ambiguity, Effect, Note, ReadOptions, events, ignored};
+use super::{Ambiguity, Note, ReadOptions, events, ignored};
 use crate::ParseError;
 
 /// The number of lines after which a stream's unfamiliar fields are classified again.
@@ -73,6 +74,7 @@ pub enum ParsedLine {
 
 /// A reader that parses a stream line by line.
 #[derive(Debug, Default)]
+#[allow(clippy::struct_excessive_bools)] // the flags are independent
 pub struct LineReader {
     /// The number of lines read.
     lines: u64,
@@ -80,6 +82,8 @@ pub struct LineReader {
     successes: Successes,
     dialect: Dialect,
     disambiguator: StreamDisambiguator,
+    values: StreamValues,
+    replaces_zeros: bool,
     /// Whether any line has contained an operation.
     has_operations: bool,
     /// Whether the last line was truncated.
@@ -103,6 +107,7 @@ impl LineReader {
             dialect,
             translator,
             is_strict: options.strict,
+            replaces_zeros: options.replaces_zeros,
             declared: options.names.ignored(),
             ..Self::default()
         }
@@ -111,11 +116,7 @@ impl LineReader {
     /// Returns notes on how the lines so far were interpreted.
     pub fn notes(&self) -> Vec<Note> {
         let mut notes = self.dialect.notes();
-        let mut ambiguities = self.dialect.guesses.decide(None, self.dialect.naming()).open;
-        ambiguities.extend(self.dialect.errors.ambiguity(false, self.dialect.naming()));
-        notes.extend(
-            ambiguities.iter().filter(|field| field.effect != Effect::Weaker).map(Ambiguity::stream_note),
-        );
+        notes.extend(self.values.absent_zeros.iter().cloned().map(Note::ZeroIsAbsent));
         notes.extend(self.dialect.inferred.note());
         notes.extend(self.successes.never_succeeded().map(Note::NeverSucceeded));
         self.translator.iter().for_each(|translator| translator.add_notes(&mut notes));
@@ -124,6 +125,30 @@ impl LineReader {
         let line = usize::try_from(self.lines).unwrap_or(usize::MAX);
         notes.extend(self.truncated.then_some(Note::LastLineCut { line }));
         notes
+    }
+
+    /// Returns the fields of the lines so far that have another reading, for objects that start with the `initial` value.
+    pub fn ambiguities(&self, initial: &Value) -> Vec<Ambiguity> {
+        let Self { dialect, values, .. } = self;
+        let naming = dialect.naming();
+        let mut open = dialect.guesses.decide(None, naming).open;
+        open.extend(
+            dialect.survey.timeout_marks().chain(dialect.errors.ambiguities(|| values.has_miss, naming)),
+        );
+        open.extend(
+            dialect.result_field().into_iter().flat_map(|field| values.ambiguities(&field, initial, naming)),
+        );
+        open
+    }
+
+    /// Returns whether the stream has ended in the middle of a line.
+    pub fn is_truncated(&self) -> bool {
+        self.truncated
+    }
+
+    /// Returns which kinds of operation have succeeded.
+    pub fn successes(&self) -> &Successes {
+        &self.successes
     }
 
     /// Parses the bytes after the last newline, once the stream has ended. A truncated line is ignored and
@@ -238,36 +263,33 @@ impl LineReader {
         }
         self.has_operations |= !matches!(parsed, Line::Annotation(_) | Line::Fault(_));
         match parsed {
-            Line::Operation {
-                client,
-                invocation: Invocation { key, verb, operation, call, .. },
-                response,
-            } => {
-                require_streamable(verb, row.at)?;
-                let key = key.into_owned();
+            Line::Operation { client, mut invocation, response } => {
+                require_streamable(invocation.verb, row.at)?;
                 let Some(Response { end, outcome, .. }) = response else {
                     // An element can be removed before its insertion returns, so record the insertion at the
                     // call. Otherwise, the removal of a value such as `-1` would be interpreted as "the
                     // collection is empty".
-                    self.resolve_outcome(&operation, Outcome::Unknown, row.at)?;
+                    self.resolve(&mut invocation, None, Outcome::Unknown, row.at)?;
+                    let Invocation { key, operation, call, .. } = invocation;
                     return Ok(ParsedLine::Called {
                         mark: self.lines,
                         client: client.into_owned(),
-                        key,
+                        key: key.into_owned(),
                         operation,
                         call,
                     });
                 };
-                let outcome = self.resolve_outcome(&operation, outcome, row.at)?;
+                let outcome = self.resolve(&mut invocation, end, outcome, row.at)?;
+                let Invocation { key, operation, call, .. } = invocation;
                 let client = if self.dialect.has_clients == Some(false) {
                     self.lines.to_string()
                 } else {
                     client.into_owned()
                 };
-                Ok(ParsedLine::Operation { client, key, operation, call, end, outcome })
+                Ok(ParsedLine::Operation { client, key: key.into_owned(), operation, call, end, outcome })
             }
-            Line::Return { mark, invocation, response: Response { end, outcome, .. } } => {
-                let outcome = self.resolve_outcome(&invocation.operation, outcome, row.at)?;
+            Line::Return { mark, mut invocation, response: Response { end, outcome, .. } } => {
+                let outcome = self.resolve(&mut invocation, end, outcome, row.at)?;
                 Ok(ParsedLine::Ended { mark: mark as u64, key: invocation.key.into_owned(), end, outcome })
             }
             Line::Fault(_) => Ok(ParsedLine::Nothing),
@@ -280,15 +302,37 @@ impl LineReader {
 
     /// Interprets an outcome based on the earlier lines, and records what later lines may depend on. Fails if
     /// the operation contradicts an earlier interpretation.
-    fn resolve_outcome(
+    fn resolve(
         &mut self,
-        operation: &Operation,
+        invocation: &mut Invocation<'_>,
+        end: Option<i64>,
         outcome: Outcome,
         at: usize,
     ) -> ParseResult<Outcome> {
+        let Invocation { key, operation, call, .. } = invocation;
         self.successes.add(operation, &outcome);
         self.disambiguator.requires_tokens = self.dialect.has_tokens;
-        self.disambiguator.resolve(operation, outcome, at)
+        let outcome = self.disambiguator.resolve(operation, outcome, at)?;
+        if self.dialect.is_native() {
+            return Ok(outcome);
+        }
+
+        let (call, end) = (Timestamp(*call), end.map(Timestamp));
+        let mut record =
+            Record { client: ClientId(0), key: Key(0), operation: operation.clone(), call, end, outcome };
+        if self.dialect.naming().changes_values() {
+            values::apply_rules(self.dialect.naming(), &mut record);
+        }
+        // Porcupine's keys start with the empty string.
+        let is_initial = self.dialect.is_porcupine && record.outcome == Outcome::Ok(Reply::Value("".into()));
+        let replaces_zeros = self.replaces_zeros && self.dialect.infers_zeros() && !is_initial;
+        self.values.add(key, &mut record, replaces_zeros).map_err(|zero| {
+            RawError::expected(at, format!("{zero} to mean \"no value\" for this key, as on earlier lines"))
+                .found("another use")
+                .needs_file()
+        })?;
+        *operation = record.operation;
+        Ok(record.outcome)
     }
 }
 

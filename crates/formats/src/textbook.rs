@@ -152,6 +152,12 @@ impl<'a> Textbook<'a> {
     pub(super) fn complete(&self, parsed: &mut Parsed) {
         parsed.initial_hint.clone_from(&self.initial);
         parsed.notes.retain(|note| *note != Note::NoClock);
+        parsed.facts.notation = super::Notation::Textbook;
+        parsed.facts.clock = if self.order == Note::ProgramOrder {
+            super::Clock::ProgramOrder
+        } else {
+            super::Clock::RealTime
+        };
         if self.order == Note::EventOrder {
             parsed.history.time_unit = TimeUnit::EventIndex;
         }

@@ -1,6 +1,6 @@
 //! Checks results that the models do not represent: the versions of values, and rejected lock requests.
 //!
-//! An implausible result becomes a [`Note::Unchecked`]. It prevents a pass, but does not hide a violation that the
+//! An implausible result becomes [`Facts::unchecked`](super::Facts::unchecked). It prevents a pass, but does not hide a violation that the
 //! model can prove and explain.
 
 use std::collections::BTreeMap;
@@ -8,9 +8,8 @@ use std::collections::BTreeMap;
 use anachron_history::{History, Record, Timestamp};
 use anachron_sorted::{SortedMap, SortedSet};
 use anachron_syntax::error::quoted;
-use anachron_vocabulary::{Key, Operation, Outcome, Reply, Value};
+use anachron_vocabulary::{Diagnostic, Key, Operation, Outcome, Reply, Value};
 
-use super::Note;
 use super::details::Detail;
 use super::disambiguate::{is_acquire, is_release};
 use super::naming::option;
@@ -34,7 +33,7 @@ pub(super) fn check_versions<'a>(
     history: &History,
     operations: impl Iterator<Item = (usize, Verb, Option<&'a Detail>)>,
     is_counted: bool,
-) -> Option<(Note, Vec<Record>)> {
+) -> Option<(Diagnostic, Vec<Record>)> {
     let mut sorted = Versions::new();
     for (index, verb, detail) in operations {
         if let Some(detail @ Detail { value: Value::Integer(version), .. }) = detail {
@@ -50,11 +49,13 @@ pub(super) fn check_versions<'a>(
     let (&(_, version, ..), &(verb, detail)) =
         sorted.iter().find(|((.., other), _)| *other == index).expect("the operation has a version");
     let (client, path) = (quoted(history.client_name(history.records[index].client)), &detail.path);
-    let unchecked = Note::Unchecked(format!(
+    let unchecked = Diagnostic::new(format!(
         "the version {version} in the field {} of client {client}'s `{verb}` (operation {index}) contradicts the other \
-         versions of its key\nhint: this is a bug in the store if every write must increase the version; otherwise pass \
-         {}",
-        quoted(path),
+         versions of its key",
+        quoted(path)
+    ))
+    .with_hint(format!(
+        "this is a bug in the store if every write must increase the version; otherwise pass {}",
         option("ignore", path)
     ));
     Some((unchecked, is_counted.then(|| version_counters(history, &sorted)).flatten().unwrap_or_default()))
@@ -167,7 +168,7 @@ fn find_misordered(history: &History, sorted: &Versions<'_>) -> Option<usize> {
 }
 
 /// Checks that another request may have held or contended for the lock during each of the `rejected` acquires.
-pub(super) fn check_rejections(history: &History, rejected: &[usize]) -> Option<Note> {
+pub(super) fn check_rejections(history: &History, rejected: &[usize]) -> Option<Diagnostic> {
     rejected.first()?;
     // For each lock, the times from which a request may hold it, and those at which one certainly does not.
     let mut locks: BTreeMap<Key, [Vec<Timestamp>; 2]> = BTreeMap::new();
@@ -192,9 +193,12 @@ pub(super) fn check_rejections(history: &History, rejected: &[usize]) -> Option<
         others <= ends.partition_point(|&end| end < record.call)
     })?;
     let client = quoted(history.client_name(history.records[*index].client));
-    Some(Note::Unchecked(format!(
+    let problem = Diagnostic::new(format!(
         "the result of client {client}'s `acquire` (operation {index}) is a rejection, but no other request held \
-         or wanted the lock\nhint: if the lock may reject requests while it is free, pass `--names \
-         ignore=rejections`"
-    )))
+         or wanted the lock"
+    ));
+    Some(
+        problem
+            .with_hint("if the lock may reject requests while it is free, pass `--names ignore=rejections`"),
+    )
 }

@@ -21,7 +21,7 @@ use anachron_sorted::{SortedMap, SortedSet};
 use anachron_syntax::error::{ParseResult, quoted};
 use anachron_vocabulary::command::Command;
 use anachron_vocabulary::{Operation, OperationId, Outcome, Value};
-pub(super) use store::{empty_strings_to_null, implied_zero, replace_with_null};
+pub(super) use store::{empty_strings_to_null, implied_zero, map_values, replace_with_null};
 
 use super::ambiguity::{Ambiguities, Ambiguity, ENOUGH_ZEROS, Effect, Interpretation};
 use super::details::{Detail, Details, Flag, Role, Side, as_bool, boolean, is_zero_value};
@@ -104,7 +104,7 @@ impl Updates {
     /// # Errors
     /// If a condition or a result cannot be checked.
     pub(super) fn finish(mut self, reading: &mut Reading, options: &ReadOptions) -> ParseResult<()> {
-        let Parsed { history, notes, .. } = &mut reading.parsed;
+        let Parsed { history, notes, facts, .. } = &mut reading.parsed;
         if let Some(detail) = self.drop_unset_fields(history) {
             report_unset_result(detail, history, notes, &mut reading.ambiguities);
         }
@@ -123,10 +123,10 @@ impl Updates {
                 meaning::infer_all(history, &mut self.entries, has_batches, options.has_strings, notes)?;
             let versions =
                 self.entries.iter().map(|(&index, entry)| (index, entry.verb, entry.find(Role::Version)));
-            if let Some((note, counters)) =
+            if let Some((problem, counters)) =
                 unmodelled::check_versions(history, versions, self.counts_versions)
             {
-                notes.push(note);
+                facts.unchecked = Some(problem);
                 reading.version_counters = counters;
             }
             let has_tags = self.entries.values().any(|entry| entry.find(Role::IfMatch).is_some());

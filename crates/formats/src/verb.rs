@@ -7,6 +7,7 @@ use anachron_vocabulary::{End, Operation, Value};
 
 use super::aliases::normalize_name;
 use super::json_fields::Fields;
+use super::naming::names_option;
 
 /// The kind of an operation, without its argument.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
@@ -291,13 +292,13 @@ impl Verb {
             && !matches!(self, Self::Send | Self::Generate | Self::ListCommittedOffsets)
     }
 
-    /// Returns the error for an unknown operation name at offset `at`.
+    /// Returns the error for an unknown operation name at offset `at`. A rule selects its records with the `condition`.
     #[cold]
-    pub(super) fn unknown_name_error(at: usize) -> RawError {
+    pub(super) fn unknown_name_error(at: usize, condition: &str) -> RawError {
         RawError::expected(at, "an operation name such as `read`, `write` or `cas`")
-            .note("if it behaves exactly like a supported operation, map it with `--names`, as in `--names write=upsert`; \
+            .note(format!("if it behaves exactly like a supported operation, map it with `--names`, as in `--names write=upsert`; \
                    a conditional write is a `cas`, `put-if-absent` or `put-if-version`, not a `write`; to leave it out, pass \
-                   `--names 'skip if FIELD is NAME'`")
+                   {}", names_option(&format!("skip if {condition}"))))
     }
 
     /// Returns the error for an operation that is identified by a number.
@@ -422,6 +423,10 @@ impl Verb {
         }
     }
 
+    pub(super) fn name(self) -> &'static str {
+        VERBS[self as usize].3[0]
+    }
+
     pub(super) fn argument_shape(self) -> ArgumentShape {
         VERBS[self as usize].1
     }
@@ -433,7 +438,7 @@ impl Verb {
 
 impl fmt::Display for Verb {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(VERBS[*self as usize].3[0])
+        f.write_str(self.name())
     }
 }
 

@@ -19,19 +19,19 @@
 //!
 //! - By default, [`Checker`] detects the file format, infers the model from the operations, and uses the initial value that
 //!   the format implies.
-//! - A malformed history is an [`Error`]. A history without a successful operation is [`Verdict::Empty`], and one that
-//!   exhausts the budget is [`Verdict::Undecided`]. Neither is a pass.
+//! - A malformed history is an [`Error`], and so is one whose verdict depends on an [ambiguous](Ambiguous) field.
+//! - A history without a successful operation or read is [`Verdict::Empty`]. One that exhausts the budget, or is truncated and has no
+//!   violation, is [`Verdict::Undecided`]. Neither is a pass.
 //! - A check takes at most 110% of its budget, plus the time to read its input. See [`Checker::budget`].
 //! - [`verify`] checks a [`Certificate`] without the code that produced it.
 
 pub(crate) mod account;
-mod ambiguity;
+pub(crate) mod ambiguity;
 pub mod analysis;
-mod caveats;
+pub(crate) mod caveats;
 mod certificate;
 mod checker;
-mod dependence;
-mod equal_timestamps;
+mod client_order;
 mod error;
 mod faults;
 mod grudge;
@@ -43,11 +43,13 @@ pub(crate) mod input;
 mod pipeline;
 mod raw;
 mod readings;
-mod report;
+pub(crate) mod report;
 mod syntax;
 mod textbook;
+mod usual_words;
 
 pub use account::{Expected, history_account};
+pub use ambiguity::{Ambiguous, Choice};
 pub use anachron_budget::check::Limits;
 pub use anachron_checker::certificate::{Verified, VerifyError};
 pub use anachron_checker::explain::AnomalyKind;
@@ -61,7 +63,7 @@ pub use anachron_report::certificate::{Certificate, FORMAT as CERTIFICATE_FORMAT
 pub use anachron_vocabulary::{OperationId, Value};
 pub use certificate::{CertificateReport, verify};
 pub use checker::{Checker, Detail, Pace, Phase};
-pub use error::Error;
+pub use error::{Error, describe_unsupported};
 pub use input::Input;
 pub use report::{Report, Verdict};
 pub use syntax::{Setting, Syntax};

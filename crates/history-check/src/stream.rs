@@ -45,6 +45,7 @@
 //! total time spent checking, not the time spent waiting.
 
 mod buffer;
+mod client_order;
 mod engine;
 mod excerpt;
 mod failed;
@@ -72,7 +73,7 @@ pub use large_file::LargeFile;
 pub use results::{Error, Event, LineError, Progress, Summary, Violation};
 use session::{End, Session};
 
-use crate::check::{Checker, Format, Naming, ReadOptions};
+use crate::check::{Checker, Format, ReadOptions};
 
 /// A check in progress. Iterate over it for [`Event`]s, and call [`finish`](Self::finish) for the verdict.
 ///
@@ -181,12 +182,13 @@ fn needs_entire_history(checker: &Checker) -> bool {
 
 /// Returns whether the input uses the default field names, which the fast-path parser requires.
 fn has_default_field_names(checker: &Checker) -> bool {
-    checker.read_options.names == Naming::default()
+    checker.read_options.names.is_empty()
 }
 
 pub(crate) fn json_lines_options(checker: &Checker) -> ReadOptions {
     let mut options = checker.read_options.clone();
     options.format = Some(Format::JsonLines);
+    options.replaces_zeros = checker.initial.is_none();
     options
 }
 

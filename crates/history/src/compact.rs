@@ -15,6 +15,9 @@
 //! `anachron-formats`, and its values are integers, strings or `null`. This reader interprets such
 //! a line exactly as that crate's `parse` does, and shares its JSON tokenizer. All other lines, and all
 //! error messages, are left to `parse`.
+//!
+//! A line is unsupported if its client calls it at the timestamp at which its previous operation on the key returned, because the
+//! times then lose their order. [`CompactReader::separating_calls`] accepts most such lines.
 
 mod flat;
 
@@ -77,6 +80,9 @@ pub struct CompactReader {
     /// which the client may call again. That time is the return time, or `i64::MIN` if the outcome is
     /// unknown.
     latest: Vec<(i64, Option<i64>, i64)>,
+    /// For each client, the latest time at which one of its operations succeeded, and the key, unless several did then.
+    last_success: Vec<(i64, Option<u32>)>,
+    separates_calls: bool,
     /// Whether the lines have been read before, so that the order of their clients needs no check.
     is_rereading: bool,
     operations: u64,
@@ -113,6 +119,12 @@ pub(crate) struct Fields<'a> {
 }
 
 impl CompactReader {
+    /// Creates a reader that keeps a client's order by moving a call to the next timestamp. That also puts it after the operations
+    /// of other clients that returned at the same time, so a pass is conclusive, but a violation must be confirmed from the lines.
+    pub fn separating_calls() -> Self {
+        Self { separates_calls: true, ..Self::default() }
+    }
+
     /// Reads complete lines. Returns `None` if any of them is unsupported or may be invalid.
     pub fn read(&mut self, lines: &[u8]) -> Option<&[CompactOperation]> {
         let mut rest = std::str::from_utf8(lines).ok()?;
@@ -203,7 +215,11 @@ impl CompactReader {
 
     /// Returns the approximate memory of the interned clients, objects and strings, in bytes.
     pub fn interned_bytes(&self) -> usize {
-        self.clients.bytes() + self.keys.bytes() + self.texts.bytes() + size_of_val(&self.latest[..])
+        self.clients.bytes()
+            + self.keys.bytes()
+            + self.texts.bytes()
+            + size_of_val(&self.latest[..])
+            + size_of_val(&self.last_success[..])
     }
 
     /// Returns the number that represents `value`, or `None` if no supported line can contain it.
@@ -254,6 +270,11 @@ impl CompactReader {
             _ => return None,
         };
         self.advance_client(client, call, end, returned)?;
+        let call = if has_failed || self.is_rereading {
+            call
+        } else {
+            self.order_call(client, key, call, returned)?
+        };
         self.operations += 1;
         self.unknown += u64::from(returned.is_none() && !has_failed);
         if has_failed && let CompactEffect::Write(value) | CompactEffect::Enqueue(value) = effect {
@@ -276,11 +297,27 @@ impl CompactReader {
         let client = client as usize;
         if client == self.latest.len() {
             self.latest.push((i64::MIN, None, i64::MIN));
+            self.last_success.push((i64::MIN, None));
         }
         let latest = &mut self.latest[client];
         let is_in_order = (latest.0, latest.1) <= (call, end) && latest.2 <= call;
         *latest = (call, end, returned.unwrap_or(i64::MIN));
         (is_in_order || self.is_rereading).then_some(())
+    }
+
+    /// Returns a call time that follows the client's earlier operations on `key`, or `None` if the line is unsupported.
+    fn order_call(&mut self, client: u32, key: u32, call: i64, returned: Option<i64>) -> Option<i64> {
+        let last = &mut self.last_success[client as usize];
+        let is_tied = last.0 == call && last.1.is_none_or(|other| other == key);
+        if let Some(returned) = returned {
+            *last = (returned, (returned != last.0).then_some(key));
+        }
+        if is_tied {
+            call.checked_add(1)
+                .filter(|&later| self.separates_calls && returned.is_none_or(|end| later <= end))
+        } else {
+            Some(call)
+        }
     }
 
     /// Maps each value to a distinct number, with its type in the two lowest bits. Returns `None` for an

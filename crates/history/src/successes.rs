@@ -57,6 +57,11 @@ impl Successes {
         (1..self.0.len()).contains(&kinds.len()).then_some(kinds)
     }
 
+    /// Returns whether operations tried to observe the state, and none of them succeeded.
+    pub fn lacks_observation(&self) -> bool {
+        self.failed_observer().is_some() && !self.0.iter().any(|(_, observes, is_ok)| *observes && *is_ok)
+    }
+
     /// Returns a kind of operation that observes the state and never succeeded.
     pub fn failed_observer(&self) -> Option<&str> {
         self.0.iter().find(|(_, observes, is_ok)| *observes && !is_ok).map(|(name, ..)| &**name)

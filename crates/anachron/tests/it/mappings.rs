@@ -8,11 +8,42 @@ mod layouts;
 mod responses;
 mod rules;
 mod serializers;
+mod values;
 
-use anachron::check::{Checker, Verdict};
+use anachron::check::{Checker, Error, Verdict};
 
 fn checker(mapping: &str) -> Checker {
     Checker::new().mapping(mapping.parse().unwrap_or_else(|error| panic!("{mapping}\n{error}")))
+}
+
+/// Returns the rules of each `--names` in the hints of an error.
+fn offered_rules(error: &Error) -> Vec<String> {
+    if let Error::Ambiguous(ambiguous) = error {
+        return ambiguous.choices.iter().map(|choice| choice.rules.clone()).collect();
+    }
+    let text = error.to_string();
+    let options = text.split("`--names ").skip(1);
+    options.map(|rest| rest.split('`').next().unwrap().trim_matches('\'').replace(r"'\''", "'")).collect()
+}
+
+/// Returns the rules that are offered for an ambiguous file, each with the verdict that it gives.
+fn choices(mapping: &str, text: &str) -> Vec<(String, Verdict)> {
+    let error = match checker(mapping).check_str(text) {
+        Err(error @ Error::Ambiguous(_)) => error,
+        result => panic!("{mapping}\n{text}is not ambiguous: {result:?}"),
+    };
+    let follow = |rules: String| {
+        let report = checker(&format!("{mapping}\n{rules}\n"))
+            .check_str(text)
+            .unwrap_or_else(|error| panic!("{rules}\n{text}{error}"));
+        (rules, report.verdict())
+    };
+    offered_rules(&error).into_iter().map(follow).collect()
+}
+
+/// Returns the verdicts of the readings of an ambiguous file.
+fn verdicts(text: &str) -> Vec<Verdict> {
+    choices("", text).into_iter().map(|(_, verdict)| verdict).collect()
 }
 
 /// Returns the verdict on a file, and requires the same one from the printed mapping. Unless that has an ambiguous field, the

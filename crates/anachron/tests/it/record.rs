@@ -466,7 +466,9 @@ fn a_custom_register_agrees_with_the_built_in_one() {
             };
         }
         let report = custom.check();
-        assert_eq!(report.verdict(), built_in.check().verdict(), "{report}");
+        // Only the built-in model can tell that no read has succeeded.
+        let is_violation = |verdict| verdict == Verdict::Violation;
+        assert_eq!(is_violation(report.verdict()), is_violation(built_in.check().verdict()), "{report}");
         violations += usize::from(report.to_string().contains("cannot come next"));
     }
     assert!((40..160).contains(&violations), "{violations} violations");

@@ -37,7 +37,7 @@ pub(crate) struct CheckArgs {
     ///
     /// Two formats have their own default: the empty string for Porcupine's key-value histories, and 0 for files in the
     /// `r(key,value,session,transaction)` text format.
-    #[arg(long, value_name = "VALUE", value_parser = parse_initial)]
+    #[arg(long, value_name = "VALUE", value_parser = parse_initial, allow_negative_numbers = true)]
     pub initial: Option<Initial>,
     /// Also check weaker consistency levels
     ///
@@ -128,8 +128,8 @@ Examples:
   anachron check history.edn --expect snapshot-isolation
   tail -n +1 -f history.jsonl | anachron check - --model key-value
 
-Exit codes: 0 linearizable, 1 violation, 2 invalid input, 3 undecided,
-5 no successful operations";
+Exit codes: 0 linearizable, 1 violation, 2 invalid or ambiguous input,
+3 undecided, 5 no successful operations or reads";
 
 const STREAM_HELP: &str = "\
 Streams:
@@ -250,7 +250,7 @@ pub(crate) struct InputArgs {
     /// File with the rules of `--names`, one per line
     #[arg(long, value_name = "FILE", value_parser = PathBufValueParser::new().try_map(read_mapping), help_heading = "Input")]
     pub mapping: Option<(PathBuf, Naming)>,
-    /// Reject truncated histories, unused fields, and a pass that depends on an ambiguous field
+    /// Reject unused fields, and rules of the mapping that match nothing
     #[arg(long, help_heading = "Input")]
     pub strict: bool,
     /// Whether Jepsen values are `[key value]` pairs: auto, tuples or none

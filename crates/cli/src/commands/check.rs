@@ -14,7 +14,8 @@ use std::sync::{Arc, Mutex, PoisonError};
 
 use anachron::check::analysis::Wording;
 use anachron::check::{
-    Checker, Detail, Error, Expected, Guarantee, Input, Model, Pace, Phase, Report, Syntax, Verdict,
+    Checker, Detail, Error, Expected, Guarantee, Input, Model, Pace, Phase, Report, Syntax,
+    describe_unsupported,
 };
 use anachron::stream::Summary;
 use anachron_report::notice::{Account, Notice};
@@ -151,8 +152,7 @@ impl<'a> Command<'a> {
         }
 
         let input = self.read(path, buffered_stdin)?;
-        // An error is no pass, so none of these is a warning that doubts one.
-        let notices = input.notices(Verdict::Undecided);
+        let notices = input.notices();
         let (report, files) =
             self.check_input(path, input).map_err(|refusal| Refusal { notices, ..refusal })?;
         Ok(self.print_and_save(path, report, files)?)
@@ -392,6 +392,7 @@ fn run_checker(
     let progress = needs_progress.then_some(progress);
     let is_small = input.history().records.len() <= MAX_COUNTED_TRANSACTIONS;
     let checker = if args.report.is_some() && is_small { checker.detail(Detail::Full) } else { checker };
+    let words = input.operation_words();
     let result = checker.check_input(input).and_then(|report| {
         if args.verify || args.certificate.is_some() {
             report.require_certifiable()?;
@@ -399,11 +400,11 @@ fn run_checker(
         Ok(report)
     });
     drop(progress);
-    result.map(|report| report.named(&name)).map_err(|error| refuse(error, path, &name, args))
+    result.map(|report| report.named(&name)).map_err(|error| refuse(error, path, &name, &words, args))
 }
 
-/// Converts an error in checking the history that starts in `path`, and is called `name`.
-fn refuse(error: Error, path: &Path, name: &str, args: &CheckArgs) -> Refusal {
+/// Converts an error in checking the history that starts in `path`, and is called `name`. `words` has its names of operations.
+fn refuse(error: Error, path: &Path, name: &str, words: &[(String, String)], args: &CheckArgs) -> Refusal {
     let (file, message) = (path.display().to_string(), format!("{name}: {error}"));
     match error {
         Error::InvalidCertificate { .. } => CliError::internal(message).into(),
@@ -414,15 +415,17 @@ fn refuse(error: Error, path: &Path, name: &str, args: &CheckArgs) -> Refusal {
         .with_hint(format_args!("for this model, `--expect` accepts {}", guarantees_of(model).join(", ")))
         .into(),
         Error::Unsupported(error) => {
+            let problem = describe_unsupported(&error, words);
             let hint = match args.model {
-                Some(_) => "omit `--model` to infer the model from the history",
+                Some(_) => "if the objects have another type, choose it with `--model`",
                 None => "the model was inferred; choose another with `--model`",
             };
             Refusal::new(
-                CliError::usage(message).with_hint(hint),
-                jsonl::error(&file, None, &error.to_string()),
+                CliError::usage(problem.clone().within(name)).with_hint(hint),
+                jsonl::error(&file, None, &problem.to_string()),
             )
         }
+        Error::Ambiguous(ambiguous) => Refusal::ambiguous(&ambiguous, &file, name),
         _ => CliError::usage(message).into(),
     }
 }

@@ -70,6 +70,7 @@ pub(super) fn refuse(error: Error) -> Refusal {
             ),
             jsonl::error("-", Some((error.line, error.column)), &error.diagnostic.to_string()),
         ),
+        Error::Check(check::Error::Ambiguous(ambiguous)) => Refusal::ambiguous(&ambiguous, "-", "-"),
         Error::Read(error) => CliError::unreadable("-".as_ref(), &error).into(),
         Error::Check(check::Error::TooLarge) => {
             CliError::internal("not enough memory to read standard input")

@@ -133,13 +133,19 @@ fn verify_states_the_assumptions_of_a_certificate() {
     for (history, options, text, json) in [
         (read, "--initial 7", "initial 7", r#""initial":7"#),
         (read, "--initial any", "initial any", r#""any_initial":true"#),
-        (failed_cas, "--failed-cas observed", "assuming that each `cas`", r#""failed_cas":"observed""#),
+        (failed_cas, "--failed-cas observed", "assumes that each `cas`", r#""failed_cas":"observed""#),
     ] {
         let dir = TestDir::new();
         dir.write("history", history)
             .anachron(&format!("check history --certificate c.json {options}"))
             .run();
-        dir.anachron("verify c.json history").run().assert_code(0).assert_stdout_has(text);
+        let output = dir.anachron("verify c.json history").run().assert_code(0);
+        assert!(
+            output.stdout.contains(text) || output.stderr.contains(text),
+            "{}{}",
+            output.stdout,
+            output.stderr
+        );
         dir.anachron("verify c.json history --output jsonl").run().assert_code(0).assert_stdout_has(json);
     }
 }

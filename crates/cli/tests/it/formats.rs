@@ -250,12 +250,8 @@ fn result_that_looks_like_an_outcome_is_reported() {
 {"client":0,"f":"write","value":"shipped","call":2,"return":3}
 {"client":1,"f":"read","result":"pending","call":4,"return":5}
 "#;
-    check(history, "")
-        .assert_code(0)
-        .assert_stdout_has("LINEARIZABLE, assuming that `pending` in `result` is an outcome")
-        .assert_stderr_has("read.ret=result if result is pending");
+    check(history, "").assert_code(2).assert_stderr_has("read.ret=result if result is pending");
     check(history, "--output jsonl").assert_stdout_has(r#""ambiguous_fields":["result"]"#);
-    check(history, "--strict").assert_code(2);
     check(history, "--names ret=result").assert_code(1);
 }
 

@@ -155,7 +155,7 @@ fn expected_level_gives_same_exit_code_for_stream() {
 }
 
 #[test]
-fn a_truncated_history_does_not_pass_a_strict_check() {
+fn a_truncated_history_does_not_pass() {
     let passing: String = (0..60)
         .map(|step| write(step, 4 * step, 4 * step + 1) + &read(step, 4 * step + 2, 4 * step + 3))
         .collect();
@@ -164,10 +164,10 @@ fn a_truncated_history_does_not_pass_a_strict_check() {
         compressed[..compressed.len() - 8].to_vec()
     };
     let dir = TestDir::new();
-    for (bytes, strict_code) in [
+    for (bytes, code) in [
         (gzip(&passing), 0),
-        (without_trailer(&passing), 2),
-        (format!("{passing}{{\"client\":1,\"f\":\"re").into_bytes(), 2),
+        (without_trailer(&passing), 3),
+        (format!("{passing}{{\"client\":1,\"f\":\"re").into_bytes(), 3),
     ] {
         dir.write("history", &bytes);
         for (source, is_large) in [("history", false), ("history", true), ("-", false), ("-", true)] {
@@ -176,10 +176,10 @@ fn a_truncated_history_does_not_pass_a_strict_check() {
                 let command = if source == "-" { command.stdin(bytes.clone()) } else { command };
                 if is_large { as_large(command) } else { command }.run()
             };
-            let lenient = run("").assert_code(0);
-            assert_eq!(lenient.stderr.contains("truncated"), strict_code != 0, "{}", lenient.stderr);
-            run("--strict --junit report.xml").assert_code(strict_code);
-            assert_eq!(dir.read("report.xml").contains("the history is truncated"), strict_code != 0);
+            let output = run("").assert_code(code);
+            assert_eq!(output.stdout.contains("truncated"), code != 0, "{}", output.stdout);
+            run("--strict --junit report.xml").assert_code(code);
+            assert_eq!(dir.read("report.xml").contains("the history is truncated"), code != 0);
         }
     }
 

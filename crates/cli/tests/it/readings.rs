@@ -88,7 +88,7 @@ fn a_pass_states_its_assumptions() {
         .assert_stderr_has("matched `Value`");
     as_large(TestDir::new().anachron(&format!("check - {rules}"))).stdin(stale.clone()).run().assert_code(2);
     check(&stale, &format!("{rules},ok=Value")).assert_code(1);
-    check(&stale, &format!("{rules},unknown=Value")).assert_code(0).assert_stderr_has("no `read` succeeded");
+    check(&stale, &format!("{rules},unknown=Value")).assert_code(5).assert_stdout_has("no successful reads");
     check(&edn(r#":invoke :f :get :key "x"; :ok :f :get :key "x" :value """#), "")
         .assert_code(0)
         .assert_stderr_has(r#"assumed the initial value """#);
@@ -120,12 +120,12 @@ fn a_wildcard_discards_no_result() {
 
 #[test]
 fn large_inputs_say_that_no_read_succeeded() {
-    for (outcome, is_noted) in [(",'outcome':'unknown'", true), ("", false)] {
+    for (outcome, code) in [(",'outcome':'unknown'", 5), ("", 0)] {
         let dir = TestDir::new();
         dir.write("h", lines(&format!("'f':'write','arg':1; 'f':'read','ret':1{outcome}")));
         for command in [dir.anachron("check h"), dir.anachron("check -").stdin(dir.read("h"))] {
-            let output = as_large(command).run().assert_code(0);
-            assert_eq!(output.stderr.contains("no `read` succeeded"), is_noted);
+            let output = as_large(command).run().assert_code(code);
+            assert_eq!(output.stdout.contains("no successful reads"), code == 5);
         }
     }
 }

@@ -40,7 +40,7 @@ fn has_order(accesses: &[Access], value: u64) -> bool {
 }
 
 #[test]
-fn equal_timestamps_are_noted_exactly_if_no_linearization_keeps_the_order_of_each_client() {
+fn a_history_passes_exactly_if_a_linearization_keeps_the_order_of_each_client() {
     let mut random = Random(7);
     let mut counts = [0; 2];
     for _ in 0..1_200 {
@@ -53,15 +53,14 @@ fn equal_timestamps_are_noted_exactly_if_no_linearization_keeps_the_order_of_eac
             Access { client, is_write: random.below(2) == 0, value: random.below(3), call, end: *clock }
         });
         let rows = accesses.map(|Access { client, is_write, value, call, end }| {
-            format!("{client},{},{value},{call},{end}\n", if is_write { "write" } else { "read" })
+            let operation = if is_write { format!("write,{value},") } else { format!("read,,{value}") };
+            format!("{client},{operation},{call},{end}\n")
         });
-        let text = format!("client,f,value,call,return\n{}", rows.concat());
+        let text = format!("client,f,arg,ret,call,return\n{}", rows.concat());
         let report = Checker::new().model(Model::Register).initial(0).check_str(&text).unwrap();
-        if report.verdict() == Verdict::Pass {
-            let is_noted = report.notes().iter().any(|note| note.contains("at the timestamp at which"));
-            assert_eq!(is_noted, !has_order(&accesses, 0), "{text}");
-            counts[usize::from(is_noted)] += 1;
-        }
+        let is_legal = has_order(&accesses, 0);
+        assert_eq!(report.verdict(), if is_legal { Verdict::Pass } else { Verdict::Violation }, "{text}");
+        counts[usize::from(is_legal)] += 1;
     }
     assert!(counts.iter().all(|&count| count > 50), "{counts:?}");
 }

@@ -22,9 +22,8 @@ fn spacing_is_not_real_time() {
         .assert_stderr_has("spacing is not read as time");
     check(SEQUENTIAL, "h").assert_code(0).assert_stdout_has("2 sequentially consistent");
     assert_eq!(verdict(SEQUENTIAL)["verdict"], "sequential");
-    for option in
-        ["--expect linearizable", "--expect regular", "--initial any", "--verify", "--certificate c.json"]
-    {
+    check(SEQUENTIAL, "--expect linearizable").assert_code(3).assert_stderr_has("without times");
+    for option in ["--expect regular", "--initial any", "--verify", "--certificate c.json"] {
         check(SEQUENTIAL, option).assert_code(2).assert_stderr_has("needs real time");
     }
     check(NOT_SEQUENTIAL, "").assert_code(1).assert_stderr_has("assumed the initial value 0");
@@ -42,7 +41,7 @@ fn a_declared_initial_value_is_used_or_rejected() {
 #[test]
 fn touching_intervals_do_not_reorder_a_process() {
     check("P: W(x)1 [0,1] R(x)1 [1,2]", "").assert_code(0);
-    check("P: W(x)1 [0,1] R(x)0 [1,2]", "").assert_code(2).assert_stderr_has("leave a gap");
+    check("P: W(x)1 [0,1] R(x)0 [1,2]", "").assert_code(1).assert_stdout_has("stale read");
 }
 
 #[test]

@@ -34,7 +34,7 @@ const MAX_VALUES: usize = 64;
 pub(super) struct Marks {
     values: SortedMap<String, Sightings>,
     /// Whether the field is named like a status or an error. Otherwise, only its texts can show that it holds errors.
-    pub(super) is_named: bool,
+    is_named: bool,
 }
 
 /// Where one value has appeared.
@@ -42,14 +42,6 @@ pub(super) struct Marks {
 struct Sightings {
     is_beside_result: bool,
     updates: usize,
-}
-
-/// The two readings of a field that may mark timeouts. The history was read as if it did not.
-#[derive(Clone, Debug)]
-pub(crate) struct TimeoutMark {
-    pub(crate) ambiguity: Ambiguity,
-    /// Whether the field is named like an outcome, and a value has words of trouble. A message may mention an error that was overcome.
-    pub(crate) is_likely: bool,
 }
 
 impl Marks {
@@ -74,7 +66,7 @@ impl Marks {
 
     /// Returns the readings of the field at `path`, in a file that has this many successful `updates`. Unless the field
     /// `has_codes`, it holds free text, in which only words of trouble count.
-    pub(super) fn find(&self, path: &str, has_codes: bool, updates: usize) -> Option<TimeoutMark> {
+    pub(super) fn find(&self, path: &str, has_codes: bool, updates: usize) -> Option<Ambiguity> {
         // HTTP clients report 0 if no response came, whereas other protocols use it for success.
         let is_http = self.values.keys().any(|text| text.parse().is_ok_and(is_http_success));
         let (marks, others): (Vec<_>, Vec<_>) = self.values.iter().partition(|(text, sightings)| {
@@ -104,7 +96,7 @@ impl Marks {
                 .fold("not null or \"\"".to_owned(), |test, (text, _)| test + " or " + &quote_value(text))
         };
         let field = quote_path(path);
-        let ambiguity = Ambiguity {
+        Some(Ambiguity {
             field: path.to_owned(),
             assumed: Interpretation::new(
                 format!("{} is not the outcome", quoted(path)),
@@ -115,8 +107,7 @@ impl Marks {
                 format!("unknown if {field} is {test}"),
             ),
             effect: Effect::Weaker,
-        };
-        Some(TimeoutMark { ambiguity, is_likely: self.is_named && has_codes && has_trouble })
+        })
     }
 }
 

@@ -20,10 +20,11 @@ use anachron_sorted::SortedMap;
 use anachron_syntax::error::{ParseResult, RawError, quoted};
 use anachron_vocabulary::{Operation, Outcome, Reply, Value};
 
-use super::marks::{Marks, TimeoutMark};
+use super::marks::Marks;
 use super::resemblance::{Occurrence, Resemblance, Suggestion, advice};
 use super::role::is_failure_word;
 use super::{Details, is_zero_value, word};
+use crate::Ambiguity;
 use crate::aliases::{means_not_found, parse_outcome_word};
 use crate::ignored::{Ledger, Usage};
 use crate::json_fields::ReportedOutcome;
@@ -256,18 +257,17 @@ impl Survey {
         })
     }
 
-    /// Returns the field that is most likely to mark timeouts, if any may.
-    pub(crate) fn timeout_mark(&self) -> Option<TimeoutMark> {
-        let marks = self.profiles.iter().filter_map(|(path, profile)| {
+    /// Iterates over the fields that may mark timeouts.
+    pub(crate) fn timeout_marks(&self) -> impl Iterator<Item = Ambiguity> {
+        self.profiles.iter().filter_map(|(path, profile)| {
             let has_codes = matches!(profile.suggestion, Suggestion::Error | Suggestion::Status);
             let marks = profile.marks.as_ref()?;
             let mark = marks.find(path, has_codes || !profile.is_typical, self.updates)?;
             // A rule cannot test the members of a list's elements, so the list stands for them.
             let is_in_list =
                 self.profiles.iter().any(|(outer, parent)| parent.has_list && is_inside(path, outer));
-            (!is_in_list).then_some((mark, marks.is_named))
-        });
-        marks.max_by_key(|(mark, is_named)| (mark.is_likely, *is_named)).map(|(mark, _)| mark)
+            (!is_in_list).then_some(mark)
+        })
     }
 
     /// Requires every unfamiliar field so far to look like metadata.

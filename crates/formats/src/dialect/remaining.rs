@@ -74,20 +74,6 @@ impl Dialect {
         self.result_name.map(|name| self.names.name(name)).or(self.naming.field("ret")).unwrap_or("ret")
     }
 
-    /// Returns the path of the only field of the current line that may be its result although it is named otherwise.
-    #[cold]
-    pub(crate) fn result_candidate(&self, fields: &Fields<'_>) -> Option<&str> {
-        let mut candidates = fields
-            .remaining
-            .iter()
-            .filter(|field| {
-                !fields.holds(field.node) && !self.name_info[field.name as usize].is_typical
-                    || self.name_info[field.name as usize].role == Some(Role::Other)
-            })
-            .map(|field| self.names.name(field.name));
-        candidates.next().filter(|_| candidates.next().is_none())
-    }
-
     /// Records the result of an update, which is at offset `at`.
     #[inline]
     pub(crate) fn add_result(&mut self, value: Value, at: usize) {

@@ -7,8 +7,8 @@ use anachron_syntax::error::ParseResult;
 use anachron_syntax::node::{Node, Row};
 use anachron_syntax::timestamp::{is_never, is_time};
 
-use super::{Dialect, ExtraField, Scope, Version};
-use crate::aliases::{OutcomeHint, Rank, normalize_name, parse_outcome_word};
+use super::{Dialect, ExtraField, Scope, Version, may_hold_request};
+use crate::aliases::{OutcomeHint, Rank, normalize_name, parse_outcome_word, ranks};
 use crate::details::{Role, boolean, is_error_detail, is_zero_value, word};
 use crate::guesses::Meaning;
 use crate::json_fields::{Field, Fields, ReportedOutcome};
@@ -53,7 +53,6 @@ impl Dialect {
             None => None,
         };
         line.verb = verb;
-        line.record_operation();
         // A bank is checked by its reads alone.
         if verb == Some(Verb::Transfer) {
             line.fields.remaining.clear();
@@ -97,15 +96,6 @@ impl Line<'_, '_> {
         self.declared[field as usize]
     }
 
-    fn record_operation(&mut self) {
-        if let (Some(word), Some(verb)) = (self.fields.at(Field::F).and_then(Node::text), self.verb)
-            && self.dialect.naming.operation(word) == word
-            && let Some(verb) = if verb == Verb::WriteIfVersion { Verb::from_alias(word) } else { Some(verb) }
-        {
-            self.dialect.inferred.add(None, Form::Operation(verb), word);
-        }
-    }
-
     /// Resolves the fields whose names the user specified.
     fn apply_naming(&mut self) {
         for field in Field::ALL.into_iter().filter(|field| !matches!(field, Field::Expected | Field::New)) {
@@ -119,6 +109,9 @@ impl Line<'_, '_> {
             }
             let node = self.row.get(path);
             self.fields.set(field, node);
+            // A standard name that is declared as another field has lost its own meaning.
+            let own = Field::ALL.into_iter().find(|own| own.name() == path && naming.field(path).is_none());
+            own.inspect(|&own| self.fields.set(own, None));
             self.extras.retain(|extra| !extra.node.is(node));
         }
     }
@@ -127,10 +120,15 @@ impl Line<'_, '_> {
     fn flatten_objects(&mut self) {
         for index in 0..self.extras.len() {
             let ExtraField { name, node, .. } = self.extras[index];
-            let Some(scope) = self.dialect.name_info[name as usize].nested_scope else { continue };
             if !node.is_map() {
                 continue;
             }
+            let info = &self.dialect.name_info[name as usize];
+            let is_request =
+                || info.ranks.as_ref().is_some_and(may_hold_request) && self.has_operation_only_in(node);
+            let Some(scope) = info.nested_scope.or_else(|| is_request().then_some(Scope::Input)) else {
+                continue;
+            };
             let parent = self.dialect.names.name(name).to_owned();
             let mut inner = Vec::new();
             self.fields.remaining.retain(|field| !field.node.is(Some(node)));
@@ -158,6 +156,15 @@ impl Line<'_, '_> {
                 self.extras.extend(inner);
             }
         }
+    }
+
+    /// Returns whether a member of `object` names the operation, and no member of the line does.
+    fn has_operation_only_in(&self, object: &Node<'_>) -> bool {
+        let names_operation = |node: &Node<'_>| {
+            ranks(&node.name).is_some_and(|ranks| ranks[Field::F as usize].is_some())
+                && matches!(self.dialect.read_verb(node), Ok(Some(_)))
+        };
+        object.children().iter().any(names_operation) && !self.row.members.iter().any(names_operation)
     }
 
     /// Resolves the fields that hold a key's expected or returned version.
@@ -261,6 +268,12 @@ impl Line<'_, '_> {
         {
             self.dialect.output_name = Some(self.extras[index].name);
         }
+        self.take(index, field);
+        true
+    }
+
+    /// Makes the extra field at `index` a standard field.
+    fn take(&mut self, index: usize, field: Field) {
         let extra = &mut self.extras[index];
         extra.is_used = true;
         self.fields.set(field, Some(extra.node));
@@ -275,7 +288,6 @@ impl Line<'_, '_> {
             _ => field.name(),
         };
         self.dialect.inferred.add(self.verb, Form::Field(target), self.dialect.names.name(extra.name));
-        true
     }
 
     fn has_other_result(&self, extra: &ExtraField<'_>) -> bool {
@@ -384,10 +396,38 @@ impl Line<'_, '_> {
                             .is_some_and(|value| results::parse_bool(&value, &parse_outcome_word).is_some())
                 }
                 ResultShape::Lock => true,
-                ResultShape::OptionalInteger => is_bool_or_null || node.is_number() || node.is_list(),
+                ResultShape::OptionalInteger => {
+                    is_bool_or_null
+                        || node.is_number()
+                        || node.is_list()
+                        || node.text().is_some_and(|text| text.parse::<i64>().is_ok())
+                }
                 // In `"result":"timeout"`, the string is an outcome and not a value that was read.
                 _ => line.outcome_word(extra).is_none_or(|word| line.dialect.guesses.is_stored_word(word)),
             }
         });
+
+        // If the line itself has an outcome, a boolean such as `ok` in the response is the result.
+        let is_flag = |extra: &ExtraField<'_>| {
+            extra.node.flag().is_some()
+                && matches!(
+                    self.outcome_hint(extra),
+                    Some(OutcomeHint::Outcome(ReportedOutcome::Ok | ReportedOutcome::NotOk))
+                )
+        };
+        let has_outcome = self.is_explicit(Field::Outcome)
+            || self.extras.iter().any(|extra| self.scope(extra) == Scope::Line && is_flag(extra));
+        let flag = self.extras.iter().position(|extra| {
+            !extra.is_used
+                && self.scope(extra) == Scope::Output
+                && self.rank(extra, Field::Outcome).is_some()
+                && is_flag(extra)
+        });
+        if let (Some(index), ResultShape::Bool, None) = (flag, result_shape, self.fields.at(Field::Ret))
+            && has_outcome
+            && !self.is_explicit(Field::Ret)
+        {
+            self.take(index, Field::Ret);
+        }
     }
 }

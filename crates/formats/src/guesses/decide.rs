@@ -2,7 +2,7 @@
 //!
 //! Each rule compares the usual meaning of a field with one other. It settles the field if the file rules out the usual
 //! meaning, does nothing if the file rules out the other, and otherwise leaves an [`Ambiguity`]. No rule depends on
-//! whether the history would pass.
+//! which meaning is more likely, or on whether the history would pass.
 
 mod blank;
 
@@ -11,22 +11,14 @@ use anachron_sorted::SortedSet;
 use anachron_syntax::error::quoted;
 use anachron_vocabulary::Value;
 
-use super::{Guesses, Meaning, Sign, names_stored_value};
+use super::{Guesses, Meaning, Sign, is_zero, names_stored_value};
 use crate::aliases::parse_outcome_word;
 use crate::ambiguity::{Ambiguities, Ambiguity, Effect, Interpretation};
 use crate::json_fields::ReportedOutcome;
 use crate::naming::{FalseMeans, FlagRule, Naming, quote_path, quote_value};
 use crate::source::Source;
+use crate::values::stored_value;
 use crate::verb::{ResultShape, Verb};
-use crate::zeros::stores_zero;
-
-/// How strongly a file supports the unusual meaning of a field.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-enum Support {
-    Possible,
-    Likely,
-    Certain,
-}
 
 /// The evidence, and the decisions so far.
 struct Decider<'a> {
@@ -41,17 +33,14 @@ impl Guesses {
     /// Weighs the evidence. `history` has the operations as they were read, unless they came from a stream.
     pub(crate) fn decide(&self, history: Option<&History>, naming: &Naming) -> Ambiguities {
         let mut decider = Decider { guesses: self, naming, history, decisions: Ambiguities::default() };
-        let updates_leave_flag_unset = decider.support_for_unset_flag();
         for (&(verb, sign), path) in &self.signs {
             match (sign, verb.result_shape()) {
-                (Sign::FlagIsFalse, _) if verb.is_lookup() => {
-                    decider.flag_of_lookup(verb, path, updates_leave_flag_unset);
-                }
+                (Sign::FlagIsFalse, _) if verb.is_lookup() => decider.flag_of_lookup(verb, path),
                 (Sign::FlagIsFalse, ResultShape::Bool) => decider.flag_of_condition(verb, path),
-                (Sign::FlagIsFalse, _) => decider.flag_of_update(verb, path, updates_leave_flag_unset),
+                (Sign::FlagIsFalse, _) => decider.flag_of_update(verb, path),
                 (Sign::KnownFlagIsFalse, _) if verb.is_lookup() => decider.flag_of_known_lookup(verb, path),
                 (Sign::FlagIsTrue, _) if is_update(verb) && !is_plain_update(verb) => {
-                    decider.true_flag_of_update(verb, path, updates_leave_flag_unset);
+                    decider.true_flag_of_update(verb, path)
                 }
                 (Sign::Zero, ResultShape::Bool) => decider.zero_of_condition(verb, path),
                 (Sign::Zero, _) => decider.zero_of_update(verb, path),
@@ -125,18 +114,23 @@ fn is_nested(path: &str) -> bool {
 }
 
 impl Decider<'_> {
-    /// Records that a field may have the `unusual` interpretation, whose `effect` is relative to the `usual` one.
-    fn add(&mut self, path: &str, [usual, unusual]: [Interpretation; 2], effect: Effect, support: Support) {
-        let ambiguity = Ambiguity { field: path.to_owned(), assumed: usual, other: unusual, effect };
-        match if self.history.is_some() { support } else { Support::Possible } {
-            Support::Possible => self.decisions.open.push(ambiguity),
-            Support::Likely => self.decisions.open.push(ambiguity.reversed()),
-            Support::Certain => self.decisions.settled.push(ambiguity.other),
+    /// Records that a field has the `unusual` interpretation if that `is_certain`, and otherwise that it may have it. The `effect`
+    /// is relative to the `usual` one.
+    fn add(&mut self, path: &str, [usual, unusual]: [Interpretation; 2], effect: Effect, is_certain: bool) {
+        if is_certain && self.history.is_some() {
+            self.decisions.settled.push(unusual);
+        } else {
+            self.decisions.open.push(Ambiguity {
+                field: path.to_owned(),
+                assumed: usual,
+                other: unusual,
+                effect,
+            });
         }
     }
 
     /// Like [`Self::add`], for the flag. A mapping may have declared its meaning.
-    fn add_flag(&mut self, verb: Verb, path: &str, [usual, unusual]: [FalseMeans; 2], support: Support) {
+    fn add_flag(&mut self, verb: Verb, path: &str, [usual, unusual]: [FalseMeans; 2], is_certain: bool) {
         let effect = match (usual, unusual) {
             (FalseMeans::Unknown, _) => Effect::Stricter,
             (_, FalseMeans::Unknown) => Effect::Weaker,
@@ -144,7 +138,7 @@ impl Decider<'_> {
         };
         if self.naming.false_means(verb).is_none() {
             let unusual = describe_flag(verb, path, unusual).with([Meaning::Flag(verb, unusual)]);
-            self.add(path, [describe_flag(verb, path, usual), unusual], effect, support);
+            self.add(path, [describe_flag(verb, path, usual), unusual], effect, is_certain);
         }
     }
 
@@ -161,16 +155,8 @@ impl Decider<'_> {
         self.history.iter().flat_map(|history| &history.records)
     }
 
-    /// Returns whether the history has more than one operation of these kinds.
-    fn has_several(&self, verbs: impl Iterator<Item = Verb>) -> bool {
-        let names: Vec<String> = verbs.map(|verb| verb.to_string()).collect();
-        let mut records =
-            self.records().filter(|record| names.iter().any(|name| record.operation.name() == name));
-        records.nth(1).is_some()
-    }
-
     fn stores_zero(&self) -> bool {
-        self.records().any(|record| stores_zero(&record.operation))
+        self.records().filter_map(|record| stored_value(&record.operation)).any(is_zero)
     }
 
     /// Returns whether a lookup has had a true flag without finding a value.
@@ -178,51 +164,25 @@ impl Decider<'_> {
         self.has(verb, Sign::NothingBesideTrue) || self.has(verb, Sign::ZeroBesideTrue) && !self.stores_zero()
     }
 
-    /// Weighs whether updates never set the flag, rather than all timing out.
-    fn support_for_unset_flag(&self) -> Support {
-        let Some(first) = self.verbs_with(Sign::FlagIsFalse).find(|&verb| is_update(verb)) else {
-            return Support::Possible;
-        };
-        let is_outcome = |verb: Verb| is_plain_update(verb) || self.is_flag_true_for_nothing(verb);
-        if self.verbs_with(Sign::FlagIsTrue).any(is_outcome) {
-            return Support::Possible;
-        }
-
-        let is_never_true = |&verb: &Verb| is_update(verb) && !self.has(verb, Sign::FlagIsTrue);
-        let is_repeated = self.has_several(self.verbs_with(Sign::FlagIsFalse).filter(is_never_true));
-        // If nothing has succeeded and no lookup has a value, the system may just have been down.
-        let has_responses =
-            self.verbs_with(Sign::FlagIsTrue).chain(self.verbs_with(Sign::ValueBesideFalse)).next().is_some();
-        // The flag is never certain to be unset, because all those updates may have timed out.
-        let is_in_response = self.guesses.sign(first, Sign::FlagIsFalse).is_some_and(is_nested);
-        if has_responses && is_repeated && is_in_response { Support::Likely } else { Support::Possible }
-    }
-
-    fn flag_of_update(&mut self, verb: Verb, path: &str, updates_leave_flag_unset: Support) {
+    fn flag_of_update(&mut self, verb: Verb, path: &str) {
         // An acquire that lacks the flag was denied, or may have been.
         if matches!(verb, Verb::Acquire | Verb::AcquireAs | Verb::AcquirePermits) {
             return;
         }
         if !self.has(verb, Sign::FlagIsTrue) {
-            self.add_flag(verb, path, [FalseMeans::Unknown, FalseMeans::Nothing], updates_leave_flag_unset);
+            self.add_flag(verb, path, [FalseMeans::Unknown, FalseMeans::Nothing], false);
         } else if FalseMeans::Result.suits(verb) {
-            self.add_flag(verb, path, [FalseMeans::Unknown, FalseMeans::Result], updates_leave_flag_unset);
+            self.add_flag(verb, path, [FalseMeans::Unknown, FalseMeans::Result], false);
         }
     }
 
-    fn flag_of_lookup(&mut self, verb: Verb, path: &str, updates_leave_flag_unset: Support) {
-        let (unusual, support) =
-            match (self.has(verb, Sign::ValueBesideFalse), self.has(verb, Sign::FlagIsTrue)) {
-                (true, true) => return,
-                (true, false) => {
-                    let support = if is_nested(path) { Support::Likely } else { Support::Possible };
-                    (FalseMeans::Nothing, support.max(updates_leave_flag_unset))
-                }
-                (false, _) if self.is_flag_true_for_nothing(verb) => return,
-                // Even if updates do not set the flag, lookups may report their errors in it.
-                (false, _) => (FalseMeans::Absent, updates_leave_flag_unset),
-            };
-        self.add_flag(verb, path, [FalseMeans::Unknown, unusual], support);
+    fn flag_of_lookup(&mut self, verb: Verb, path: &str) {
+        if !self.has(verb, Sign::ValueBesideFalse) && !self.is_flag_true_for_nothing(verb) {
+            self.add_flag(verb, path, [FalseMeans::Unknown, FalseMeans::Absent], false);
+        } else if !self.has(verb, Sign::FlagIsTrue) {
+            // A response that has a value did not time out.
+            self.add_flag(verb, path, [FalseMeans::Unknown, FalseMeans::Nothing], is_nested(path));
+        }
     }
 
     /// Handles a lookup whose outcome is known, so that its flag matters only in telling a stored zero from no value.
@@ -230,33 +190,28 @@ impl Decider<'_> {
         let has_only_zeros = self.has(verb, Sign::Zero) && !self.has(verb, Sign::NonZero);
         let may_say_found = self.has(verb, Sign::FlagIsTrue) || has_only_zeros;
         if may_say_found && !self.has(verb, Sign::NothingBesideTrue) && self.stores_zero() {
-            self.add_flag(verb, path, [FalseMeans::Nothing, FalseMeans::Absent], Support::Possible);
+            self.add_flag(verb, path, [FalseMeans::Nothing, FalseMeans::Absent], false);
         }
     }
 
     /// Handles the flag of an operation that returns a boolean, which usually is that boolean.
     fn flag_of_condition(&mut self, verb: Verb, path: &str) {
-        let reports_timeouts = |other: Verb| {
-            self.has(other, Sign::FlagIsTrue)
-                && (other.result_shape() == ResultShape::Ack || self.is_flag_true_for_nothing(other))
-        };
-        let support = if self.has(verb, Sign::DenialBesideTrue) {
-            Support::Certain
-        } else if self.has(verb, Sign::AnswerField)
-            || self.verbs_with(Sign::FlagIsFalse).any(reports_timeouts)
+        let is_outcome =
+            |other: Verb| other.result_shape() == ResultShape::Ack || self.is_flag_true_for_nothing(other);
+        let is_certain = self.has(verb, Sign::DenialBesideTrue);
+        if is_certain
+            || self.has(verb, Sign::AnswerField)
+            || self.verbs_with(Sign::FlagIsTrue).any(is_outcome)
         {
-            Support::Possible
-        } else {
-            return;
-        };
-        self.add_flag(verb, path, [FalseMeans::Result, FalseMeans::Unknown], support);
+            self.add_flag(verb, path, [FalseMeans::Result, FalseMeans::Unknown], is_certain);
+        }
     }
 
     /// Handles a flag that is true in every delete, for example. It is no mere acknowledgement if writes never set it.
-    fn true_flag_of_update(&mut self, verb: Verb, path: &str, updates_leave_flag_unset: Support) {
+    fn true_flag_of_update(&mut self, verb: Verb, path: &str) {
         let is_unset = |other: Verb| is_plain_update(other) && !self.has(other, Sign::FlagIsTrue);
         if !self.has(verb, Sign::FlagIsFalse) && self.verbs_with(Sign::FlagIsFalse).any(is_unset) {
-            self.add_flag(verb, path, [FalseMeans::Unknown, FalseMeans::Result], updates_leave_flag_unset);
+            self.add_flag(verb, path, [FalseMeans::Unknown, FalseMeans::Result], false);
         }
     }
 
@@ -269,10 +224,7 @@ impl Decider<'_> {
                 self.decisions.settled.push(result);
             }
             (false, false) if self.guesses.has_zero_filled_result => {
-                // If the flag is sometimes false and the number is never 1, only the flag tells the results apart.
-                let support =
-                    if self.has(verb, Sign::FlagIsFalse) { Support::Likely } else { Support::Possible };
-                self.add(path, [result, unset.with([Meaning::ZeroIsUnset(verb)])], Effect::Either, support);
+                self.add(path, [result, unset], Effect::Either, false);
             }
             _ => {}
         }
@@ -281,19 +233,19 @@ impl Decider<'_> {
     /// Handles an update such as an increment, whose result is optional.
     fn zero_of_update(&mut self, verb: Verb, path: &str) {
         let is_used = self.verbs_with(Sign::NonZero).any(|other| other.result_shape() == verb.result_shape());
-        let support = match verb.result_shape() {
+        let is_certain = match verb.result_shape() {
             _ if is_used || verb.always_returns_count() => return,
             ResultShape::OptionalInteger | ResultShape::OptionalBool | ResultShape::Lock
                 if names_stored_value(path) && is_nested(path) =>
             {
-                Support::Certain
+                true
             }
             // A broken counter may also return nothing but zeros.
-            ResultShape::OptionalInteger => Support::Possible,
+            ResultShape::OptionalInteger => false,
             _ => return,
         };
         let unusual = Interpretation::unset(verb, path).with([Meaning::ZeroIsUnset(verb)]);
-        self.add(path, [as_result(verb, path), unusual], Effect::Weaker, support);
+        self.add(path, [as_result(verb, path), unusual], Effect::Weaker, is_certain);
     }
 
     /// Handles the words for outcomes that lookups have had in a field such as `result`, if the history also stores them.
@@ -320,8 +272,7 @@ impl Decider<'_> {
             let usual = self.guesses.words_as(&stored, "outcome");
             let unusual =
                 self.guesses.words_as(&stored, "ret").with(stored.into_iter().map(Meaning::StoredWord));
-            let support = if words.has_status { Support::Certain } else { Support::Possible };
-            self.add(&words.path, [usual, unusual], Effect::Either, support);
+            self.add(&words.path, [usual, unusual], Effect::Either, words.has_status);
         }
     }
 

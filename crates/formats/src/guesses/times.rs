@@ -82,13 +82,9 @@ impl InferredTimes {
 
         let subject = format!("an operation whose {} is {never}", quoted(path));
         let timeouts = format!("unknown if {} is {never}", quote_path(path));
-        // The choice between two fields already declares the return time.
-        let (declaration, with_timeouts) = match rival {
-            Some(_) => (String::new(), timeouts),
-            None => {
-                (format!("return={}", quote_path(path)), format!("return={},{timeouts}", quote_path(path)))
-            }
-        };
+        let declaration = format!("return={}", quote_path(path));
+        // The choice between two fields is a separate question.
+        let with_timeouts = if rival.is_some() { timeouts } else { format!("{declaration},{timeouts}") };
         Some(Ambiguity {
             field: path.clone(),
             assumed: Interpretation::new(format!("{subject} has a result"), declaration),

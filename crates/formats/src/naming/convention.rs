@@ -1,4 +1,4 @@
-//! The rules of a mapping that say how the entire file records time or outcomes, such as `order = time`.
+//! The rules of a mapping that say how the entire file records times, outcomes or values, such as `order = time`.
 
 use std::fmt;
 
@@ -18,16 +18,22 @@ pub(crate) enum Convention {
     BlankIsOk,
     /// Such an operation has an unknown outcome.
     BlankIsUnknown,
+    /// The value `"5"` is the number 5.
+    DigitsAreNumbers,
+    /// The value `"5"` differs from 5.
+    DigitsAreText,
 }
 
 /// Each convention with the two sides of its rule, in the order of the variants.
-const RULES: [(Convention, &str, &str); 6] = [
+const RULES: [(Convention, &str, &str); 8] = [
     (Convention::FileOrder, "order", "file"),
     (Convention::TimeOrder, "order", "time"),
     (Convention::DecimalPoint, "decimal-mark", "point"),
     (Convention::DecimalComma, "decimal-mark", "comma"),
     (Convention::BlankIsOk, "blank-outcome", "ok"),
     (Convention::BlankIsUnknown, "blank-outcome", "unknown"),
+    (Convention::DigitsAreNumbers, "digits", "number"),
+    (Convention::DigitsAreText, "digits", "text"),
 ];
 
 impl Convention {

@@ -109,6 +109,12 @@ impl Inferred {
         Some((format!("{evidence}, and `*` in the mapping matched {}", quote_list(words)), hint))
     }
 
+    pub(crate) fn operation_words(&self) -> impl Iterator<Item = (&str, &str)> {
+        self.rules.iter().filter_map(|(_, form, word)| {
+            if let Form::Operation(verb) = form { Some((verb.name(), &**word)) } else { None }
+        })
+    }
+
     pub(crate) fn note(&self) -> Option<Note> {
         (!self.others.is_empty()).then(|| Note::OtherOutcomes(self.others.clone()))
     }
@@ -141,24 +147,16 @@ fn undeclared(parsed: &Parsed) -> impl Iterator<Item = &String> {
 
 /// Returns whether two readings of a file have the same verdict under any settings.
 fn is_equivalent(a: &Parsed, b: &Parsed) -> bool {
-    let decisive = |parsed: &Parsed| {
-        let is_decisive = |note: &&Note| {
-            matches!(note, Note::Unchecked(_) | Note::FailedCas(_) | Note::NoClock | Note::Bank)
-        };
-        parsed.notes.iter().filter(is_decisive).map(std::mem::discriminant).collect::<Vec<_>>()
-    };
     a.history.records == b.history.records
         && a.history.keys.iter().eq(b.history.keys.iter())
         && a.initial_hint == b.initial_hint
-        && decisive(a) == decisive(b)
+        && a.facts == b.facts
 }
 
 /// Returns the history under the other interpretation of each ambiguous field, or `None` where that is an error.
 fn other_readings(bytes: &[u8], options: &ReadOptions, reading: &Reading) -> Vec<Option<Parsed>> {
-    let ambiguities = &reading.ambiguities;
-    (0..ambiguities.open.len())
-        .map(|index| parse_with(bytes, &ambiguities.options(options, &[index])).ok())
-        .collect()
+    let open = reading.ambiguities.open.iter();
+    open.map(|ambiguity| parse_with(bytes, &ambiguity.other.options(options)).ok()).collect()
 }
 
 /// Returns the text of a mapping that reads a file as `options` do, and declares every ignored field.
@@ -175,7 +173,9 @@ pub fn propose_mapping(bytes: &[u8], options: &ReadOptions, unread: &[String]) -
     let original = &reading.parsed;
     let declared = options.names.to_string();
     let read_with = |added: &str| {
-        let options = ReadOptions { names: format!("{declared}{added}\n").parse().ok()?, ..options.clone() };
+        let names =
+            Naming { model_words: options.names.model_words, ..format!("{declared}{added}\n").parse().ok()? };
+        let options = ReadOptions { names, ..options.clone() };
         let reread = read(bytes, &options).ok()?;
         let keeps_doubts = reread.ambiguities.open.len() == others.len()
             && others.iter().zip(other_readings(bytes, &options, &reread)).all(|pair| match pair {
@@ -227,7 +227,7 @@ pub fn propose_mapping(bytes: &[u8], options: &ReadOptions, unread: &[String]) -
         ("Declared", declared),
         ("Inferred", accepted),
         (
-            "Ambiguous: both readings are checked until you uncomment one rule of each pair",
+            "Ambiguous: if the readings give different verdicts, uncomment one rule of each pair",
             reading.ambiguities.choices(),
         ),
         ("Left to inference", comments),

@@ -40,6 +40,8 @@ pub(super) enum Statement {
     Table(Vec<Word>),
     Flag(FlagRule),
     Convention(Convention),
+    /// The results that mean that a lookup found no value.
+    NoValues(Vec<String>),
 }
 
 /// The name on the left of a [`FlagRule`].

@@ -2,8 +2,10 @@
 
 use std::collections::BTreeMap;
 
+use anachron_history::Record;
 use anachron_syntax::encoding;
 use anachron_syntax::error::RawError;
+use anachron_vocabulary::{Outcome, Reply, Value};
 
 use super::Naming;
 use super::rule::{IGNORE, Rule};
@@ -15,7 +17,7 @@ use crate::ignored::WRAPPER;
 use crate::json_fields::{Field, ReportedOutcome};
 use crate::source::Source;
 use crate::verb::Verb;
-use crate::{Detected, Note, Parsed, ReadOptions, detect};
+use crate::{Ambiguity, Detected, Effect, Interpretation, Note, Parsed, ReadOptions, detect};
 
 /// The number of fields, and of values of a field, that are tried in a rule.
 const MAX_TRIED: usize = 8;
@@ -119,8 +121,7 @@ pub(crate) fn suggest_process(
 #[derive(Clone, Debug)]
 #[allow(missing_docs)] // the names document the fields
 pub struct Alternative {
-    pub field: String,
-    pub rule: String,
+    pub ambiguity: Ambiguity,
     pub kind: AlternativeKind,
 }
 
@@ -133,8 +134,8 @@ pub enum AlternativeKind {
     UnlikelyKey,
     /// Some values make the outcome unknown.
     Outcome,
-    /// A zero value in the result of a read means that the key is absent.
-    Absence,
+    /// The field holds the results, which are all `null` without it.
+    Result,
 }
 
 /// Returns the rules that are worth trying for the undeclared fields of a file, which `options` read as `parsed`.
@@ -144,16 +145,30 @@ pub enum AlternativeKind {
 pub fn alternatives(bytes: &[u8], options: &ReadOptions, parsed: &Parsed) -> Vec<Alternative> {
     let Ok(decoded) = encoding::decode_file(bytes) else { return Vec::new() };
     let fields = parsed.notes.iter().flat_map(Note::unread_fields);
-    let fields: Vec<&String> =
-        fields.filter(|field| !names_origin(field) && !field.starts_with(WRAPPER)).take(MAX_TRIED).collect();
+    let fields: Vec<&String> = fields
+        .filter(|field| !names_origin(field) && !field.starts_with(WRAPPER) && !options.names.reads(field))
+        .take(MAX_TRIED)
+        .collect();
     let Ok(Detected::Records(syntax)) = detect(&decoded.text, options) else { return Vec::new() };
     let source = Source { files: &[(0, syntax)], is_plain: true, ..Source::default() };
+    let has_result = |record: &Record| matches!(&record.outcome, Outcome::Ok(Reply::Value(value)) if *value != Value::Null);
+    let lacks_results =
+        !parsed.history.records.iter().any(has_result) && options.names.result_field().is_none();
     let mut alternatives = Vec::new();
     for field in fields {
-        let mut add =
-            |rule: String, kind| alternatives.push(Alternative { field: field.clone(), rule, kind });
         let path = quote_path(field);
-        if parsed.history.keys.iter().eq([""]) && !options.names.reads(field) {
+        let mut add = |rule: String, kind| {
+            let meaning = match kind {
+                AlternativeKind::Key | AlternativeKind::UnlikelyKey => "names the object",
+                AlternativeKind::Outcome => "reports errors",
+                AlternativeKind::Result => "holds the results",
+            };
+            let assumed = Interpretation::new(format!("`{field}` is metadata"), format!("{IGNORE}={path}"));
+            let other = Interpretation::new(format!("the ignored field `{field}` {meaning}"), rule);
+            let ambiguity = Ambiguity { field: field.clone(), assumed, other, effect: Effect::Either };
+            alternatives.push(Alternative { ambiguity, kind });
+        };
+        if parsed.history.keys.iter().eq([""]) {
             let is_argument = ranks(field).is_some_and(|ranks| ranks[Field::Arg as usize].is_some());
             let rule = if is_argument {
                 format!("key={path}[0] or {path},arg={path}[1]")
@@ -162,6 +177,9 @@ pub fn alternatives(bytes: &[u8], options: &ReadOptions, parsed: &Parsed) -> Vec
             };
             let is_typical = is_typical_of_metadata(field);
             add(rule, if is_typical { AlternativeKind::UnlikelyKey } else { AlternativeKind::Key });
+        }
+        if lacks_results && !is_typical_of_metadata(field) {
+            add(format!("ret={path} or null"), AlternativeKind::Result);
         }
         let mut counts: BTreeMap<String, usize> = BTreeMap::new();
         source.find_map(|row| {
@@ -195,24 +213,6 @@ pub fn alternatives(bytes: &[u8], options: &ReadOptions, parsed: &Parsed) -> Vec
             .into_iter()
             .chain(all)
             .for_each(|values| add(format!("unknown if {path} is {values}"), AlternativeKind::Outcome));
-    }
-    let aliases = parsed
-        .notes
-        .iter()
-        .flat_map(|note| if let Note::Understood(aliases) = note { &**aliases } else { &[] });
-    let declared =
-        options.names.rules.iter().filter(|rule| rule.target == "ret").flat_map(Rule::source_paths);
-    let results = aliases.map(|(alias, _)| &**alias).filter(|alias| {
-        ranks(alias.rsplit('.').next().unwrap_or(alias))
-            .is_some_and(|ranks| ranks[Field::Ret as usize].is_some())
-    });
-    let results: Vec<&str> = declared.chain(results).collect();
-    if let Some(&field) = results.last() {
-        let rule = format!(
-            "read.zero-is-unset={}",
-            results.iter().map(|path| quote_path(path)).collect::<Vec<_>>().join(" and ")
-        );
-        alternatives.push(Alternative { field: field.to_owned(), rule, kind: AlternativeKind::Absence });
     }
     alternatives
 }

@@ -4,6 +4,7 @@
 //! [KIND.]FIELD = SOURCE [or SOURCE]… [if TESTS]     SOURCE is a path or a JSON constant
 //! WORD = VALUE [or VALUE]…                          WORD is an operation or an outcome
 //! not-found = ERROR [or ERROR]…                     `*` in an ERROR matches any text
+//! no-value = [RESULT [or RESULT]…]                  likewise
 //! [KIND.]false-means = MEANING
 //! CONVENTION = VALUE                                such as `order = time`
 //! [KIND.]WORD if TESTS                              or `skip`
@@ -21,7 +22,7 @@ use super::rule::{
     Step, Test, UNSET, Word, position,
 };
 use super::suggest::nearest;
-use super::{Convention, NOT_FOUND};
+use super::{Convention, NO_VALUE, NOT_FOUND};
 use crate::details::ROLES;
 use crate::verb::Verb;
 
@@ -111,6 +112,10 @@ pub(super) fn parse(text: &str, line: Option<usize>) -> Result<Statement, Diagno
         {
             return parse_table(left, right);
         }
+        (Some((NO_VALUE, right)), None) => {
+            let values = split(right, "or").into_iter().filter(|_| !right.is_empty());
+            return values.map(parse_value).collect::<Result<_, _>>().map(Statement::NoValues);
+        }
         (Some((left, right)), None) if is_flag_rule(left) => {
             return parse_flag_rule(left, right).map(Statement::Flag);
         }
@@ -121,7 +126,9 @@ pub(super) fn parse(text: &str, line: Option<usize>) -> Result<Statement, Diagno
             return Err(Diagnostic::new(format!("a table cannot have a condition: `{text}`"))
                 .with_hint(format!("write `{left} if FIELD is {right}`")));
         }
-        (Some((left, right)), Some(_)) if is_flag_rule(left) || Convention::is_name(left) => {
+        (Some((left, right)), Some(_))
+            if is_flag_rule(left) || Convention::is_name(left) || left == NO_VALUE =>
+        {
             let name = left.rsplit('.').next().unwrap_or(left);
             return Err(Diagnostic::new(format!("`{name}` cannot have a condition"))
                 .with_hint(format!("write `{left} = {right}`")));

@@ -28,6 +28,7 @@ use crate::ignored::add_ignored;
 use crate::json_fields::Field;
 use crate::pairing::EventType;
 use crate::source::Visit;
+use crate::values::ResultField;
 
 /// Translates the records of one file, in order.
 #[derive(Debug)]
@@ -133,14 +134,13 @@ impl Translator {
                     .extend(moved.map(|rule| (*name, rule.target.to_owned())).chain([(*name, path.clone())]));
             }
         }
-        Naming {
-            rules: Vec::new(),
-            words: self.naming.words.clone(),
-            flags: self.naming.flags.clone(),
-            conventions: self.naming.conventions.clone(),
-            fields,
-            original: Some(Box::new(original)),
-        }
+        let results = self.rules.iter().filter(|rule| matches!(rule.target, "ret" | "value" | UNSET));
+        let has_flag = results.clone().any(|rule| !rule.tests.is_empty() || rule.target == UNSET);
+        original.result_field = results
+            .flat_map(Rule::source_paths)
+            .next()
+            .map(|path| ResultField { path: path.to_owned(), has_flag });
+        Naming { rules: Vec::new(), fields, original: Some(Box::new(original)), ..self.naming.clone() }
     }
 
     /// Returns whether a record has been a call or a return.

@@ -13,7 +13,8 @@ use super::builder::{HistoryBuilder, ObjectNames};
 use super::{EventCollector, Paired};
 use crate::arguments::{Workload, WorkloadEvidence};
 use crate::keys::{KeyEvidence, separate_key};
-use crate::order::{Timeline, requires_time_order};
+use crate::naming::Convention;
+use crate::order::Timeline;
 use crate::{EventTimes, FaultEvent, Note, ReadOptions};
 
 /// The history so far, and the evidence for the assumptions under which it was built.
@@ -47,7 +48,10 @@ impl EventCollector {
     fn start_batches(&mut self, options: &ReadOptions) -> Option<Box<Batches>> {
         // Each attempt scans all events, so the next waits for twice as many.
         let events = &self.client_events;
-        if events.len() <= 2 * self.last_attempt || !self.is_incremental() || requires_time_order(options) {
+        if events.len() <= 2 * self.last_attempt
+            || !self.is_incremental()
+            || options.names.declares(Convention::TimeOrder)
+        {
             return None;
         }
         self.last_attempt = events.len();

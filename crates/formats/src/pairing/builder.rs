@@ -93,9 +93,6 @@ impl HistoryBuilder {
         notes.extend((self.unpaired > 0).then_some(Note::LeftOut { count: self.unpaired, what: UNPAIRED }));
         let count = self.read_arguments;
         notes.extend((count > 0).then_some(Note::LeftOut { count, what: "arguments of reads" }));
-        if !self.cas_failures_without_reason.is_empty() {
-            notes.push(Note::FailedCas(self.cas_failures_without_reason));
-        }
         notes.extend(
             self.survey
                 .ledger
@@ -104,10 +101,10 @@ impl HistoryBuilder {
         if self.is_reordered {
             self.out.rewriter.consumers.clear();
         }
-        Ok(Reading {
-            timeout_mark: self.survey.timeout_mark(),
-            ..self.out.finish(notes, is_clockless, options)?
-        })
+        let mut reading = self.out.finish(notes, is_clockless, options)?;
+        reading.parsed.facts.failed_cas = self.cas_failures_without_reason;
+        reading.ambiguities.open.extend(self.survey.timeout_marks());
+        Ok(reading)
     }
 
     /// Pairs the events of one test run, with timestamps starting at `start_time`. Returns the start time for

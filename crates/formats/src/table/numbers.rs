@@ -27,19 +27,12 @@ impl DecimalMark {
 
     /// Returns the ambiguity of the times in `column`, if this mark is assumed.
     pub(super) fn ambiguity(self, column: &str) -> Ambiguity {
-        let ambiguity = Ambiguity {
-            field: column.to_owned(),
-            assumed: Interpretation::new(
-                "the decimal mark of times is a point".to_owned(),
-                Convention::DecimalPoint.to_string(),
-            ),
-            other: Interpretation::new(
-                "the decimal mark of times is a comma".to_owned(),
-                Convention::DecimalComma.to_string(),
-            ),
-            effect: Effect::Either,
-        };
-        if self == Self::Point { ambiguity } else { ambiguity.reversed() }
+        let [point, comma] =
+            [("point", Convention::DecimalPoint), ("comma", Convention::DecimalComma)].map(|(name, rule)| {
+                Interpretation::new(format!("the decimal mark of times is a {name}"), rule.to_string())
+            });
+        let (assumed, other) = if self == Self::Point { (point, comma) } else { (comma, point) };
+        Ambiguity { field: column.to_owned(), assumed, other, effect: Effect::Either }
     }
 
     /// Rewrites a number in JSON notation, or returns `None` if it is not a number with this decimal mark.

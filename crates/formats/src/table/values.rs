@@ -36,7 +36,7 @@ pub(super) enum ValueType {
 
 /// Returns whether a cell is one of the words that programs write for a missing value.
 pub(crate) fn is_null_word(text: &str) -> bool {
-    matches!(text, "null" | "nil" | "None" | "NULL" | "NaN" | "nan")
+    matches!(text, "null" | "nil" | "None" | "NULL" | "NaN" | "nan" | "NA" | "\\N")
 }
 
 /// Reads a text as JSON, or else as a string.
@@ -133,6 +133,10 @@ impl Table<'_> {
 
     /// Reads a cell as a value of [`ValueType::Json`].
     fn read_untyped<'c>(&self, cell: &'c Cell<'_>) -> ParseResult<Node<'c>> {
+        // R quotes every string, so that `"NA"` differs from its null.
+        if cell.quoted.is_some() && cell.text == "NA" {
+            return Ok(Node::string(cell.at, "NA"));
+        }
         if cell.text.contains(',')
             && let Some(number) = DecimalMark::Comma.normalize(&cell.text)
             && Node::from_json(cell.at, &number).is_some()

@@ -183,7 +183,7 @@ pub(super) fn combine_writes_and_increments(history: &mut History) {
 }
 
 /// Applies `change` to each stored value that a record writes, expects or returns.
-fn map_values(record: &mut Record, change: impl Fn(&mut Value)) {
+pub(crate) fn map_values(record: &mut Record, change: impl Fn(&mut Value)) {
     let mut returns_tag = false;
     if let Some(mut command) = record.operation.as_command().cloned() {
         if let Operation::Write(value) = &mut command.base {
@@ -196,7 +196,11 @@ fn map_values(record: &mut Record, change: impl Fn(&mut Value)) {
         record.operation = command.into();
     }
     match &mut record.operation {
-        Operation::Write(value) => change(value),
+        Operation::Write(value)
+        | Operation::Enqueue(value)
+        | Operation::Push(value)
+        | Operation::PushAt(_, value)
+        | Operation::Insert(value) => change(value),
         Operation::CompareAndSet { expected, new } => [expected, new].into_iter().for_each(&change),
         _ => {}
     }
@@ -236,7 +240,7 @@ pub(crate) fn empty_strings_to_null(history: &mut History) {
 }
 
 /// Replaces a stored value with `null` wherever a record writes, expects or returns it.
-pub(crate) fn replace_with_null(records: &mut [Record], zero: &Value) {
+pub(crate) fn replace_with_null<'r>(records: impl IntoIterator<Item = &'r mut Record>, zero: &Value) {
     for record in records {
         map_values(record, |value| {
             if value == zero {

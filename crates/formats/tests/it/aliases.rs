@@ -109,8 +109,8 @@ fn rejects_contradictory_fields() {
     for (extra, message) in [
         (
             r#""Key":"y""#,
-            "expected a single field for the key, found a second one, `Key` (if `Key` means something else, \
-             pass `--names key=key` to ignore it)",
+            "expected a single field for the key, found a second one, `Key` (if it is the key, pass `--names key=Key`; \
+             otherwise pass `--names ignore=Key`)",
         ),
         (r#""object":"users""#, "for the key, found a second one, `object`"),
         (r#""value":2"#, "for the argument, found a second one, `value`"),

@@ -116,7 +116,7 @@ fn operations_that_need_real_time_are_rejected() {
     assert_rejected(&edn(&["0 ok append 1", "0 ok append 2", "1 ok append 1"]), "line 3");
     assert_rejected(&edn(&["0 ok write 1", "0 ok read [1]"]), "not a set or a string");
     assert_rejected(&edn(&["0 ok send [[:send \"a\" [0 1]]]"; 2]), "offsets cannot be checked");
-    assert_rejected(r#"{"client":0,"f":"write","arg":1,"t0":5,"t1":9}"#, "--names call=FIELD");
+    assert_rejected(r#"{"client":0,"f":"write","arg":1,"t0":5,"t1":9}"#, "--names call=t0,return=t1");
 }
 
 #[test]

@@ -312,9 +312,13 @@ fn accepts_log_prefixes_of_all_versions() {
         ];
         let text: String = events.iter().map(|event| format!("{prefix}{event}\n")).collect();
         let expected = ["0 : cas 1 2 failed", "0 : cas 1 2 failed", "0 : read unknown"];
-        let notes = [Note::FailedCas(vec![OperationId(0)])];
-        assert_parses_as(&text, &expected, &notes);
-        assert_parses_as(&text.replace('\t', "  "), &expected, &notes);
+        for text in [text.clone(), text.replace('\t', "  ")] {
+            assert_parses_as(&text, &expected, &[]);
+            assert_eq!(
+                anachron_formats::parse(text.as_bytes(), None).unwrap().facts.failed_cas,
+                [OperationId(0)]
+            );
+        }
     }
 }
 

@@ -55,23 +55,20 @@ fn json_events_match_edn() {
         assert_eq!(parsed.faults, edn.faults, "{text}");
         assert_eq!(parsed.history.time_unit, edn.history.time_unit);
     }
-    let failed = Note::FailedCas(vec![OperationId(2)]);
+    assert_eq!(read(LINES).facts.failed_cas, [OperationId(2)]);
     let mut reading = anachron_formats::read(LINES.as_bytes(), &ReadOptions::default()).expect("a history");
     reading.number_events();
     assert!(reading.history().records.iter().map(|record| record.call.0).eq([0, 1, 5, 7]));
     let errors = Note::UnknownErrors(vec!["timeout".to_owned()]);
-    assert_eq!(
-        read(&scientific).notes,
-        [failed.clone(), Note::NotRead(vec!["node".to_owned()]), errors.clone()]
-    );
-    assert_eq!(read(LINES).notes, [failed, errors]);
+    assert_eq!(read(&scientific).notes, [Note::NotRead(vec!["node".to_owned()]), errors.clone()]);
+    assert_eq!(read(LINES).notes, [errors]);
 }
 
 #[test]
 fn truncated_last_event_is_ignored() {
     let truncated = &LINES[..LINES.len() - 20];
     let parsed = read(truncated);
-    assert_eq!(parsed.notes, [Note::FailedCas(vec![OperationId(2)]), Note::LastLineCut { line: 9 }]);
+    assert_eq!(parsed.notes, [Note::LastLineCut { line: 9 }]);
     assert_eq!(parsed.history.records.len(), 4);
     assert_eq!(parsed.history.records[3].end, None, "the last operation is still pending");
     let error = parse(truncated.replacen("\"f\":\"read\"", "\"f\"", 1).as_bytes(), None)

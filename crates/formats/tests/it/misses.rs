@@ -76,7 +76,7 @@ fn a_delete_may_report_a_missing_key() {
 
     let text = flat(&operations.replace("ERROR", "'leveldb: not found'"));
     let options = ReadOptions::default();
-    let other = read(text.as_bytes(), &options).unwrap().ambiguities.options(&options, &[0]);
+    let other = read(text.as_bytes(), &options).unwrap().ambiguities.open[0].other.options(&options);
     let known = flat(&operations.replace("ERROR", "'key not found'"));
     assert_eq!(
         parse_with(text.as_bytes(), &other).unwrap().history.records,
@@ -116,11 +116,12 @@ fn a_zero_that_was_found_stays_a_value() {
 }
 
 #[test]
-fn only_a_stored_empty_text_explains_one() {
+fn only_an_empty_text_in_the_same_key_explains_one() {
     for (update, result) in [
         ("put b 'value':0", Value::Null),
         ("incr n 'value':1", Value::Null),
-        ("put b 'value':''", Value::from("")),
+        ("put b 'value':''", Value::Null),
+        ("put k 'value':''", Value::from("")),
     ] {
         let outcomes = outcomes(&format!("get k 'value':''; put k 'value':'a'; {update}"));
         assert_eq!(outcomes[0], Outcome::Ok(Reply::Value(result)), "{update}");
@@ -134,62 +135,46 @@ fn a_response_code_that_is_always_zero_is_a_success() {
 }
 
 #[test]
-fn a_later_occurrence_of_an_error_can_show_its_pattern() {
-    let get = "get k 'value':'','err':ERROR";
-    let start = format!("{LOST_WRITE}; {get}; {get}; get k 'value':'a','err':''");
-    let refused = "get k 'value':'','err':'connection refused'";
+fn an_opaque_error_may_be_a_miss_unless_the_file_has_another_way_to_say_that() {
     for (rest, is_doubted) in [
-        (format!("delete k 'err':''; {get}"), true),
-        (format!("{refused}; delete k 'err':''; {get}"), true),
-        (format!("delete k 'err':''; {refused}"), false),
-        (get.to_owned(), false),
+        ("get k 'value':'a','err':''", true),
+        ("get k 'value':'','err':'connection refused'", true),
+        ("get b 'value':'','err':''", false),
+        ("get b 'value':null,'err':''", false),
+        ("put k 'value':'b','err':ERROR", false),
     ] {
-        assert_eq!(doubts_error(&format!("{start}; {rest}"), "E1042"), is_doubted, "{rest}");
+        assert_eq!(doubts_error(&format!("{LOST_WRITE}; {rest}"), "E1042"), is_doubted, "{rest}");
     }
 }
 
 #[test]
-fn events_show_the_pattern_of_an_error_too() {
-    for (first_error, is_doubted) in [("E1042", true), ("timeout", false)] {
-        let operations = [("read", "null", first_error), ("write", "1", ""), ("read", "null", "E1042")];
-        let events = operations.map(|(name, value, error)| {
+fn events_doubt_an_opaque_error_too() {
+    for (error, is_doubted) in [("E1042", true), ("timeout", false)] {
+        let events = [("write", "1", ""), ("read", "null", error)].map(|(name, value, error)| {
             let fields = format!("'process':0,'f':'{name}','value':{value}");
             format!("{{'event':'invoke',{fields}}}\n{{'event':'return',{fields},'error':'{error}'}}\n")
         });
         let reading = read(events.concat().replace('\'', "\"").as_bytes(), &ReadOptions::default()).unwrap();
-        assert_eq!(reading.ambiguities.open.len(), usize::from(is_doubted), "{first_error}");
-    }
-}
-
-#[test]
-fn errors_around_the_first_write_are_no_misses_if_the_file_explains_them() {
-    for (rest, is_doubted) in [
-        ("get k 'value':'a','err':''", false),
-        ("put k 'value':'b','err':''; get k 'value':'b','err':''", true),
-        ("get k 'value':'a','err':''; get k 'value':'','err':ERROR", true),
-        ("get b 'value':'','err':''", false),
-    ] {
-        let operations = format!("get k 'value':'','err':ERROR; {LOST_WRITE}; {rest}");
-        assert_eq!(doubts_error(&operations, "E1042"), is_doubted, "{rest}");
+        assert_eq!(reading.ambiguities.open.len(), usize::from(is_doubted), "{error}");
     }
 }
 
 #[test]
 fn a_code_or_a_message_may_be_the_only_mark_of_a_timeout() {
-    for (field, success, timeout, is_assumed, rule) in [
-        ("code", "0", "4", false, "unknown if code is 4"),
-        ("code", "200", "0", false, "unknown if code is 0"),
-        ("rc", "0", "-1", false, "unknown if rc is -1"),
-        ("code", "null", "'ECONNRESET'", true, "unknown if code is ECONNRESET"),
-        ("error_msg", "''", "'EOF'", true, "unknown if error_msg is EOF"),
-        ("message", "'fine'", "'timeout'", false, "unknown if message is timeout"),
-        ("errors", "[]", "['timeout']", true, "unknown if errors is [timeout]"),
-        ("errors", "null", "[ 'EOF','retry' ]", true, "unknown if errors is \"[EOF, retry]\""),
-        ("errors", "[]", "[{'message':'timeout','code':'X'}]", true, "unknown if errors is"),
-        ("meta", "null", "{'error_msg':'EOF'}", true, "unknown if meta.error_msg is EOF"),
-        ("meta", "[]", "{'error_msg':'EOF'}", true, "unknown if meta.error_msg is EOF"),
-        ("e", "null", "'context deadline exceeded'", false, "unknown if e is \"context"),
-        ("e", "[]", "['permission denied']", false, "unknown if e is"),
+    for (field, success, timeout, rule) in [
+        ("code", "0", "4", "unknown if code is 4"),
+        ("code", "200", "0", "unknown if code is 0"),
+        ("rc", "0", "-1", "unknown if rc is -1"),
+        ("code", "null", "'ECONNRESET'", "unknown if code is ECONNRESET"),
+        ("error_msg", "''", "'EOF'", "unknown if error_msg is EOF"),
+        ("message", "'fine'", "'timeout'", "unknown if message is timeout"),
+        ("errors", "[]", "['timeout']", "unknown if errors is [timeout]"),
+        ("errors", "null", "[ 'EOF','retry' ]", "unknown if errors is \"[EOF, retry]\""),
+        ("errors", "[]", "[{'message':'timeout','code':'X'}]", "unknown if errors is"),
+        ("meta", "null", "{'error_msg':'EOF'}", "unknown if meta.error_msg is EOF"),
+        ("meta", "[]", "{'error_msg':'EOF'}", "unknown if meta.error_msg is EOF"),
+        ("e", "null", "'context deadline exceeded'", "unknown if e is \"context"),
+        ("e", "[]", "['permission denied']", "unknown if e is"),
     ] {
         let operations = format!("put k 'value':'a','{field}':{success}; get k 'value':null,'{field}':MARK");
         let read_with =
@@ -197,7 +182,6 @@ fn a_code_or_a_message_may_be_the_only_mark_of_a_timeout() {
         assert!(read_with(success).ambiguities.open.is_empty(), "{operations}");
 
         let reading = read_with(timeout);
-        assert_eq!(reading.history().records[1].outcome == Outcome::Unknown, is_assumed, "{operations}");
         assert!(reading.mapping().contains(rule), "{}", reading.mapping());
     }
 }
@@ -213,7 +197,7 @@ fn an_unwritten_zero_is_a_miss_whatever_the_store_holds() {
 #[test]
 fn a_response_that_has_only_an_error_is_not_the_value() {
     for (response, outcome) in
-        [("{'ErrMsg':'EOF'}", Outcome::Unknown), ("{'Code':0}", Outcome::Ok(Reply::Value(Value::Null)))]
+        [("{'Err':'timeout'}", Outcome::Unknown), ("{'Code':0}", Outcome::Ok(Reply::Value(Value::Null)))]
     {
         let operations = format!("put k 'value':'a','Output':{{}}; get k 'Output':{response}");
         assert_eq!(outcomes(&operations)[1], outcome, "{response}");
@@ -241,16 +225,6 @@ fn a_false_flag_beside_an_error_is_no_miss() {
 }
 
 #[test]
-fn a_value_of_another_key_does_not_explain_an_error() {
-    let failed = "get b 'value':'','err':ERROR";
-    let start = format!(
-        "put a 'value':'x','err':''; {failed}; put b 'value':'y','err':''; {failed}; get a 'value':'x','err':''"
-    );
-    assert!(doubts_error(&start, "E1042"));
-    assert!(!doubts_error(&format!("{start}; get b 'value':'y','err':''"), "E1042"));
-}
-
-#[test]
 fn the_other_reading_of_an_unfamiliar_error_covers_only_the_marked_write() {
     for (success, error) in
         [("null", "'context deadline exceeded'"), ("'<nil>'", "'EOF'"), ("[]", "['timeout']")]
@@ -262,7 +236,8 @@ fn the_other_reading_of_an_unfamiliar_error_covers_only_the_marked_write() {
         let reading = read(text.as_bytes(), &options).unwrap();
         assert!(reading.history().records.iter().all(|record| record.outcome != Outcome::Unknown), "{error}");
 
-        let other = parse_with(text.as_bytes(), &reading.ambiguities.options(&options, &[0])).unwrap();
+        let other =
+            parse_with(text.as_bytes(), &reading.ambiguities.open[0].other.options(&options)).unwrap();
         let unknown: Vec<bool> =
             other.history.records.iter().map(|record| record.outcome == Outcome::Unknown).collect();
         assert_eq!(unknown, [false, true, false], "{error}");

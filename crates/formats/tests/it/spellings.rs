@@ -252,7 +252,7 @@ fn all_jepsen_formats_give_the_same_history() {
             r#"{{"@timestamp":"2026-09-01T10:00:01Z","message":"{head}\t{value}","logger_name":"jepsen.print"}}"#
         ) + "\n"
     };
-    let notes = [Note::FailedCas(vec![anachron_vocabulary::OperationId(1)])];
+    let failed = [anachron_vocabulary::OperationId(1)];
     let noise = "{\"message\":\"Relative time begins now\",\"logger_name\":\"jepsen.util\"}\n";
     for text in [
         edn(&events),
@@ -266,7 +266,7 @@ fn all_jepsen_formats_give_the_same_history() {
             ["0 : write 1", "1 : cas 1 2 failed", "0 : read → 1"],
             "{text}"
         );
-        assert_eq!(parsed.notes, notes, "{text}");
+        assert_eq!((&*parsed.notes, &*parsed.facts.failed_cas), (&[][..], &failed[..]), "{text}");
     }
 }
 

@@ -17,7 +17,7 @@
 use std::fmt;
 
 use anachron_formats::Note;
-use anachron_report::notice::{Account, Failure, Level, Notice, Shown, Subject};
+use anachron_report::notice::{Account, Failure, Notice, Shown, Subject};
 
 use super::input::is_shown;
 use super::{AnomalyKind, Guarantee, Verdict, VerdictKind};
@@ -82,18 +82,13 @@ pub fn history_account(file: &str, summary: &str, notices: Vec<Notice>) -> Accou
     Account::of("", Subject::new(file, summary, notices).within(file, file))
 }
 
-/// Converts the notes on how a file was read. Those that a strict check with this verdict rejects are warnings.
-pub(crate) fn reader_notices(notes: &[Note], verdict: Verdict) -> Vec<Notice> {
-    let against_pass = if verdict == Verdict::Pass { Level::Warning } else { Level::Note };
-    let convert = |note: &Note| {
-        let (level, code) = match note {
-            Note::UnmatchedRule(_) => (Level::Warning, "unmatched-rule"),
-            Note::UntestedReading(_) => (against_pass, "ambiguous-field"),
-            Note::UnknownErrors(_) => (Level::Note, "unknown-errors"),
-            _ if note.is_truncation() => (against_pass, "truncated"),
-            _ => (Level::Note, "reading"),
-        };
-        Notice::new(level, code, note.to_string())
+/// Converts the notes on how a file was read.
+pub(crate) fn reader_notices(notes: &[Note]) -> Vec<Notice> {
+    let convert = |note: &Note| match note {
+        Note::UnmatchedRule(_) => Notice::warning("unmatched-rule", note.to_string()),
+        Note::UnknownErrors(_) => Notice::note("unknown-errors", note.to_string()),
+        _ if note.is_truncation() => Notice::note("truncated", note.to_string()),
+        _ => Notice::note("reading", note.to_string()),
     };
     notes.iter().filter(|note| is_shown(note)).map(convert).collect()
 }

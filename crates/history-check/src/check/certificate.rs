@@ -1,16 +1,25 @@
 //! Verifies a certificate against a history as it was recorded.
 
+use std::time::Duration;
+
 use anachron_checker::normalize;
-use anachron_formats::{Parsed, observe_failed_cas};
+use anachron_formats::Parsed;
 use anachron_report::notice::{Account, Failure, Notice, Shown};
-use anachron_vocabulary::Diagnostic;
+use anachron_sorted::SortedSet;
+use anachron_vocabulary::{Diagnostic, Value};
 
 use super::account::{history_account, reader_notices, verdict_notice};
-use super::ambiguity::Readings;
-use super::dependence::Dependence;
+use super::ambiguity::other_inputs;
 use super::ignored::IgnoredFields;
-use super::{Certificate, Checker, Error, Input, Verdict, VerdictKind, Verified, VerifyError};
-use crate::stream::memory::can_copy;
+use super::report::Conclusion;
+use super::{
+    Certificate, Checker, Error, Input, Pace, Report, Verdict, VerdictKind, Verified, VerifyError,
+    client_order,
+};
+
+/// The time for a check that only looks for failed compare-and-sets and equal timestamps that matter. A certificate must not wait
+/// for a hard search.
+const DOUBT_BUDGET: Duration = Duration::from_secs(5);
 
 /// The result of [`Checker::check_certificate`].
 #[derive(Debug)]
@@ -31,14 +40,14 @@ impl Checker {
     /// Verifies a certificate as `anachron verify` does. `file` identifies the history.
     ///
     /// A certificate is about one reading of the file. So in addition to [`verify`], this checks whether another reading has
-    /// another verdict. Only the notices depend on those checks.
+    /// another verdict.
     ///
     /// # Errors
-    /// Fails if a verdict is [expected](Self::expected) that the certificate cannot prove.
+    /// Fails if a verdict is [expected](Self::expected) that the certificate cannot prove, or if the readings disagree.
     pub fn check_certificate(
         &self,
         certificate: &Certificate,
-        mut input: Input,
+        input: Input,
         file: &str,
     ) -> Result<CertificateReport, Error> {
         let claim = certificate.verdict();
@@ -51,24 +60,38 @@ impl Checker {
         }
 
         let (notes, note_texts) = (input.0.parsed.notes.clone(), input.notes());
-        let doubts = self.with_settings_of(certificate, &input).find_dependence(claim, &mut input);
-        let result = verify_either_reading(certificate, input);
-        // Only a verified claim is a verdict.
-        let (verdict, mut dependence) =
-            if result.is_ok() { (claim.into(), doubts) } else { (Verdict::Undecided, Dependence::default()) };
+        let is_truncated = input.0.parsed.facts.is_truncated;
+        let second_check = self.with_settings_of(certificate, &input).check_doubts(claim, &input);
+        let mut result = verify_any_reading(certificate, input);
+        let mut caveats = Vec::new();
+        match second_check.filter(|_| result.is_ok()) {
+            Some(Err(error @ Error::Ambiguous(_))) => return Err(error),
+            Some(Ok(report))
+                if claim == VerdictKind::Linearizable && report.verdict() == Verdict::Violation =>
+            {
+                let reason = "the linearization reverses operations of a client that have equal timestamps";
+                result = Err(VerifyError::Rejected(reason.to_owned()));
+            }
+            Some(Ok(report)) => caveats.extend(report.failed_cas_caveat),
+            _ => {}
+        }
         if let Ok(verified) | Err(VerifyError::Inconclusive { verified, .. }) = &result
             && verified.assumes_failed_cas_observed
         {
-            dependence.add_observed_cas();
+            let text = "the certificate was made with `--failed-cas observed`: it assumes that each `cas` that failed without a \
+                        reason found a different value";
+            caveats.push(Notice::note("failed-cas", text));
         }
 
         let conclusion = if is_total { "constant total".to_owned() } else { claim.to_string() };
-        let (summary, stated_result) =
-            self.conclude(&result, claim, &(conclusion + &dependence.qualification()));
+        let (summary, stated_result) = self.conclude(&result, claim, &conclusion);
         let mut notices = Vec::from_iter(stated_result);
-        notices.extend(reader_notices(&notes, verdict));
+        if is_truncated && result.is_ok() && claim == VerdictKind::Linearizable {
+            notices.push(Notice::failure(Failure::Undecided, "undecided", Conclusion::truncated().reason));
+        }
+        notices.extend(reader_notices(&notes));
         notices.extend(IgnoredFields::from_notes(&notes).notice().map(|notice| notice.shown(Shown::Always)));
-        notices.extend(dependence.notices);
+        notices.extend(caveats);
 
         let mut account = history_account(file, &summary, notices);
         account.strict = self.read_options.strict.then_some(Failure::Invalid);
@@ -94,13 +117,16 @@ impl Checker {
         }
     }
 
-    fn find_dependence(&self, claim: VerdictKind, input: &mut Input) -> Dependence {
-        let readings = Readings::take(input);
-        let mut dependence =
-            if claim == VerdictKind::Linearizable { self.find_doubts(input) } else { Dependence::default() };
-        let is_room = || can_copy(input.history(), self.limits.memory);
-        readings.compare(self, claim.into(), is_room, &mut dependence);
-        dependence
+    /// Checks the history, if the `claim` may depend on an ambiguous field, a failed compare-and-set or equal timestamps.
+    fn check_doubts(self, claim: VerdictKind, input: &Input) -> Option<Result<Report, Error>> {
+        let checker = self.only_verdict().pace(Pace::Brief);
+        if !input.0.ambiguities.open.is_empty() {
+            return Some(checker.check_input(input.clone()));
+        }
+        let parsed = &input.0.parsed;
+        let has_doubts = !parsed.facts.failed_cas.is_empty() || client_order::may_be_hidden(parsed);
+        (claim == VerdictKind::Linearizable && has_doubts)
+            .then(|| checker.budget(DOUBT_BUDGET).check_input(Input(input.0.clone(), None)))
     }
 
     /// Returns the headline of a verification without its mark, and the notice that states it.
@@ -157,27 +183,36 @@ pub fn verify(certificate: &Certificate, input: Input) -> Result<Verified, Verif
         return Err(VerifyError::Rejected(format!("the `{}` model has no certificates", model.name())));
     }
     normalize(&mut reading.parsed.history, certificate.model());
-    // A certificate may number events by their rank or by their `:index`, and may be about the versions of registers.
-    let mut parsed = if reading.has_other_views() {
+    let is_for = |parsed: &Parsed| {
+        certificate.is_for(&parsed.history)
+            || !parsed.facts.failed_cas.is_empty() && {
+                let mut observed = parsed.clone();
+                observed.observe_failed_cas() && certificate.is_for(&observed.history)
+            }
+    };
+    // A certificate may number events by their rank or by their `:index`, may be about the versions of registers, and may have finer
+    // timestamps for one client.
+    let has_ties =
+        certificate.verdict() == VerdictKind::NotLinearizable && client_order::may_be_hidden(&reading.parsed);
+    let mut parsed = if (has_ties || reading.has_other_views()) && !is_for(&reading.parsed) {
         let mut numbered = reading.clone();
         numbered.number_events();
-        let is_for = |parsed: &Parsed| {
-            let mut observed = parsed.history.clone();
-            certificate.is_for(&observed)
-                || observe_failed_cas(&mut observed, &parsed.notes) && certificate.is_for(&observed)
-        };
-        numbered
-            .version_counters()
-            .into_iter()
-            .chain([numbered.parsed])
-            .find(is_for)
-            .unwrap_or(reading.parsed)
+        let clients: SortedSet<_> =
+            reading.history().records.iter().filter(|_| has_ties).map(|record| record.client).collect();
+        let separated = clients.into_iter().map(|client| {
+            let mut parsed = numbered.parsed.clone();
+            client_order::separate(&mut parsed, client);
+            parsed
+        });
+        let mut views =
+            numbered.version_counters().into_iter().chain([numbered.parsed.clone()]).chain(separated);
+        views.find(is_for).unwrap_or(reading.parsed)
     } else {
         reading.parsed
     };
     match certificate.verify(&parsed.history) {
         // The certificate does not record how failed compare-and-sets were interpreted.
-        Err(VerifyError::Rejected(_)) if observe_failed_cas(&mut parsed.history, &parsed.notes) => {
+        Err(VerifyError::Rejected(_)) if parsed.observe_failed_cas() => {
             let mut result = certificate.verify(&parsed.history);
             if let Ok(verified) | Err(VerifyError::Inconclusive { verified, .. }) = &mut result {
                 verified.assumes_failed_cas_observed = true;
@@ -188,14 +223,18 @@ pub fn verify(certificate: &Certificate, input: Input) -> Result<Verified, Verif
     }
 }
 
-/// Like [`verify`], but also accepts a pass of the [literal](super::ReadOptions::literal) reading, which a stored certificate
-/// may be about. That reading only adds constraints, so its pass is sound, whereas its violation may be a false alarm.
-fn verify_either_reading(certificate: &Certificate, input: Input) -> Result<Verified, VerifyError> {
-    let source = input.1.clone();
+/// Like [`verify`], but the certificate may be about another reading of an ambiguous field, or about the
+/// [literal](super::ReadOptions::literal) reading, as a stored one may be. That reading only adds constraints, so its pass is sound. Its
+/// violation may be a false alarm, unless the objects start with the zero.
+fn verify_any_reading(certificate: &Certificate, input: Input) -> Result<Verified, VerifyError> {
+    let starts_with_zero = [Value::from(0), Value::from("")].contains(&certificate.options().initial);
+    let source =
+        input.1.clone().filter(|_| certificate.verdict() == VerdictKind::Linearizable || starts_with_zero);
+    let others = other_inputs(&input);
     match verify(certificate, input) {
-        Err(error @ VerifyError::Rejected(_)) if certificate.verdict() == VerdictKind::Linearizable => {
-            let literal = source.and_then(|source| source.read(&source.options.literal()).ok());
-            literal.and_then(|input| verify(certificate, input).ok()).ok_or(error)
+        Err(error @ VerifyError::Rejected(_)) => {
+            let literal = source.into_iter().filter_map(|source| source.read(&source.options.literal()).ok());
+            others.chain(literal).find_map(|input| verify(certificate, input).ok()).ok_or(error)
         }
         result => result,
     }

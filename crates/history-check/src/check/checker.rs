@@ -7,28 +7,22 @@ use std::sync::atomic::AtomicBool;
 use std::time::Duration;
 
 use anachron_checker::{CheckOptions, normalize};
-use anachron_formats::{Note, Parsed, propose_mapping};
+use anachron_formats::{Clock, Notation, Note, Parsed, Workload, propose_mapping};
 use anachron_history::{Record, Successes};
-use anachron_report::notice::{Level, Notice};
-use anachron_report::text::sanitize;
+use anachron_report::notice::Notice;
 use anachron_vocabulary::Diagnostic;
 
 use super::account::reader_notices;
-use super::ambiguity::Readings;
-use super::dependence::Dependence;
-use super::equal_timestamps::has_only_gaps;
+use super::ambiguity::check_readings;
 use super::inference::{infer_model, widen_model};
-use super::initial::as_read;
+use super::report::Conclusion;
 use super::{
-    ConsistencyLevel, Error, Expected, FailedCas, Format, Guarantee, History, Input, IsolationLevel, Limits,
-    Model, Naming, ReadOptions, Report, Setting, Style, Syntax, Value, Verdict, caveats, pipeline,
+    Ambiguous, ConsistencyLevel, Error, Expected, FailedCas, Format, Guarantee, History, Input,
+    IsolationLevel, Limits, Model, Naming, ReadOptions, Report, Setting, Syntax, Value, Verdict, caveats,
+    pipeline, usual_words,
 };
-use crate::stream::memory::can_copy;
 
 static NEVER_INTERRUPTED: AtomicBool = AtomicBool::new(false);
-
-/// The time for a check whose only purpose is to find doubts. A mapping or a certificate must not wait for a hard search.
-const DOUBT_BUDGET: Duration = Duration::from_secs(5);
 
 /// What has been inferred about a history before it is checked.
 struct Settings {
@@ -170,6 +164,7 @@ impl Checker {
     fn inform_reader(mut self) -> Self {
         self.read_options.has_tokens = self.model == Some(Model::FencingLock);
         self.read_options.has_strings = self.model == Some(Model::KeyValue);
+        self.read_options.set_model_words(self.model.map_or(&[], usual_words::of));
         self.read_options.reads_ahead = self.limits.threads.get() > 1;
         self
     }
@@ -204,7 +199,7 @@ impl Checker {
 
     /// Sets the result that counts as a pass in [`Report::account`], as `--expect` does.
     ///
-    /// A check then fails with an error if the history cannot have a verdict of that kind, as when it lacks times.
+    /// A history without times is then undecided, unless it has a violation or a weaker guarantee is expected.
     pub fn expected(self, expected: Expected) -> Self {
         let guarantee = if let Expected::Guarantee(guarantee) = expected { Some(guarantee) } else { None };
         Self { guarantee, expected: Some(expected), ..self }
@@ -241,7 +236,7 @@ impl Checker {
     /// ```
     pub fn mapping(mut self, mapping: Naming) -> Self {
         self.read_options.names = mapping;
-        self
+        self.inform_reader()
     }
 
     /// Sets whether a field that is neither used nor declared as ignored is an error.
@@ -251,7 +246,7 @@ impl Checker {
     }
 
     /// Returns the text of the mapping with which this checker reads a file. It includes what is inferred, and declares
-    /// every ignored field. Comments state the doubts that no rule can remove, such as a truncation.
+    /// every ignored field. A comment says if the file is truncated.
     ///
     /// # Errors
     /// Fails if the bytes cannot be parsed. With a [`model_file`](Self::model_file), also fails if the check does, because
@@ -262,31 +257,9 @@ impl Checker {
         let unread = report.as_ref().map_or(&[][..], Report::undeclared_fields);
         let mapping = propose_mapping(bytes, &self.read_options, unread)?;
 
-        let checker = self.clone().strict(false);
-        let input = Input::parse(bytes, &checker.read_options)?;
-        let mut doubts = input.notices(Verdict::Pass);
-        doubts.retain(|notice| notice.level == Level::Warning);
-        doubts.extend(checker.find_doubts(&input).notices);
-        let doubts = doubts.iter().map(Notice::lines).collect::<Vec<_>>().join("\n");
-        let comment = |text: String, line| text + "# " + &sanitize(line, Style::default()) + "\n";
-        Ok(doubts.lines().fold(if doubts.is_empty() { mapping } else { mapping + "\n" }, comment))
-    }
-
-    /// Returns the doubts that only a check can find, which are failed compare-and-sets and equal timestamps.
-    pub(super) fn find_doubts(&self, input: &Input) -> Dependence {
-        let has_failed_cas = input.0.parsed.notes.iter().any(|note| matches!(note, Note::FailedCas(_)));
-        if self.is_raw(input.history()) || !has_failed_cas && has_only_gaps(input.history()) {
-            return Dependence::default();
-        }
-        let checker = self.clone().only_verdict().pace(Pace::Brief).budget(DOUBT_BUDGET);
-        // A history that cannot be checked has no verdict to doubt.
-        let Ok(mut report) = checker.check_numbered(Input(input.0.clone(), None)) else {
-            return Dependence::default();
-        };
-        if report.verdict() == Verdict::Undecided {
-            report.dependence.add_untested();
-        }
-        report.dependence
+        let input = Input::parse(bytes, &self.clone().strict(false).read_options)?;
+        let truncations = input.0.parsed.notes.iter().filter(|note| note.is_truncation());
+        Ok(truncations.fold(mapping, |text, note| format!("{text}\n# note: {note}\n")))
     }
 
     /// Returns a checker for a further check, with the time that is left after `elapsed`.
@@ -406,44 +379,40 @@ impl Checker {
     /// Checks a history that has already been read.
     ///
     /// # Errors
-    /// Fails if the model cannot be inferred, or does not support the operations, the initial value or the guarantee.
-    /// With [`verify`](Self::verify), also fails if the verifier rejects a certificate.
-    pub fn check_input(&self, mut input: Input) -> Result<Report, Error> {
-        let readings = Readings::take(&mut input);
-        input.0.number_events();
-        let event_times = std::mem::take(&mut input.0.event_times);
-        let notes = input.0.parsed.notes.clone();
-
-        let mut report =
-            self.in_textbook_terms(&input.0.parsed).as_ref().unwrap_or(self).check_numbered(input)?;
-        report.event_times = event_times;
-        report.notes.splice(..0, reader_notices(&notes, report.verdict()));
-
-        let mut dependence = std::mem::take(&mut report.dependence);
-        let is_room = || can_copy(report.history(), self.limits.memory);
-        readings.compare(&self.after(report.elapsed()), report.verdict(), is_room, &mut dependence);
-        report.dependence = dependence;
-
-        self.require_usable(&report)?;
-        Ok(report)
-    }
-
-    /// Rejects a report that a strict check must not accept, or that cannot be compared with the expectation.
-    fn require_usable(&self, report: &Report) -> Result<(), Error> {
+    /// Fails if the model cannot be inferred, or does not support the operations, the initial value or the guarantee, and if the
+    /// verdict depends on an ambiguous field. With [`verify`](Self::verify), also fails if the verifier rejects a certificate.
+    pub fn check_input(&self, input: Input) -> Result<Report, Error> {
+        let is_truncated = input.0.parsed.facts.is_truncated;
+        let mut report = check_readings(self, input)?;
+        if let Some(ambiguity) = report.misread_field() {
+            return Err(Error::Ambiguous(Ambiguous::new(std::slice::from_ref(ambiguity), true)));
+        }
         if self.expected.is_some() {
             report.require_more_than_total()?;
         }
-        // An expected violation is a success too, so it must not rest on a guess either.
-        if self.read_options.strict && (report.verdict() == Verdict::Pass || self.expected.is_some()) {
-            report.dependence.require_no_warning()?;
-        }
-        if let Some(Expected::Verdict(..)) = self.expected {
-            report.require_linearizability_verdict()?;
-        }
-        Ok(())
+
+        let is_withheld = is_truncated && report.verdict() == Verdict::Pass;
+        report.needs_real_time = matches!(self.expected, Some(Expected::Verdict(..)))
+            || self.guarantee == Some(Guarantee::LINEARIZABLE);
+        Ok(report.concluded(is_withheld.then(Conclusion::truncated)))
     }
 
-    /// Checks one reading of a history. The stages are those of ARCHITECTURE.md.
+    /// Checks a history as it was read, without regard to other readings.
+    pub(super) fn check_reading(&self, mut input: Input) -> Result<Report, Error> {
+        input.0.number_events();
+        let event_times = std::mem::take(&mut input.0.event_times);
+        let notes = reader_notices(&input.0.parsed.notes);
+
+        let mut report =
+            self.in_textbook_terms(&input.0.parsed).as_ref().unwrap_or(self).check_numbered(input)?;
+        if !report.has_finer_times {
+            report.event_times = event_times;
+        }
+        report.notes.splice(..0, notes);
+        Ok(report)
+    }
+
+    /// Checks a history whose events are numbered. The stages are those of ARCHITECTURE.md.
     fn check_numbered(&self, Input(reading, source): Input) -> Result<Report, Error> {
         let versions = if self.guarantee.is_none() { reading.version_counters() } else { None };
         let mut parsed = reading.parsed;
@@ -454,9 +423,8 @@ impl Checker {
         let examples = parsed.history.examples();
         let successes = Successes::of_examples(&examples);
         let mut assumptions =
-            reader_notices(successes.never_succeeded().map(Note::NeverSucceeded).as_slice(), Verdict::Pass);
-        let unchecked =
-            parsed.notes.iter().find(|note| matches!(note, Note::Unchecked(_))).map(ToString::to_string);
+            reader_notices(successes.never_succeeded().map(Note::NeverSucceeded).as_slice());
+        let unchecked = parsed.facts.unchecked.clone();
         if self.is_raw(&parsed.history) {
             return self.confirm_pass(
                 self.check_raw(parsed)?.qualify_pass(assumptions),
@@ -470,13 +438,18 @@ impl Checker {
         let model = self.model_for(&parsed, &examples);
         let Settings { options, notes, registers, with_tokens } =
             self.infer_settings(&mut parsed, model, &successes, &mut assumptions)?;
-        let report = if parsed.notes.contains(&Note::ProgramOrder) {
+        let lacks_read = caveats::lacks_successful_read(&parsed.history);
+        let report = if parsed.facts.clock == Clock::ProgramOrder {
             self.check_without_times(parsed, options, notes, u64::MAX)?
         } else {
             self.add_answers(pipeline::run(self.clone(), parsed, source, options, notes, false)?, registers)?
         };
 
-        let report = report.qualify_pass(assumptions).with_eventual_hint();
+        let is_empty = lacks_read && unchecked.is_none() && report.verdict() != Verdict::Violation;
+        let report = report
+            .concluded(is_empty.then(Conclusion::no_read))
+            .qualify_pass(assumptions)
+            .with_eventual_hint();
         if self.guarantee.is_some() {
             report.require_more_than_total()?;
         }
@@ -492,7 +465,7 @@ impl Checker {
         assumptions: &mut Vec<Notice>,
     ) -> Result<Settings, Error> {
         let registers = self.restore_registers(parsed);
-        let may_be_rewritten = parsed.notes.contains(&Note::ProgramOrder);
+        let may_be_rewritten = parsed.facts.clock == Clock::ProgramOrder;
         let model = if may_be_rewritten { self.resolve_model(parsed)? } else { model_as_read? };
 
         // Normalization strips the tokens unless the model uses them.
@@ -508,10 +481,13 @@ impl Checker {
         }
         if self.initial.is_none() {
             // Textbooks differ on the initial value, so a violation states it too.
-            let list = if parsed.format_name() == "textbook" { &mut notes } else { &mut *assumptions };
+            let list =
+                if parsed.facts.notation == Notation::Textbook { &mut notes } else { &mut *assumptions };
             list.extend(caveats::assumed_initial(parsed, &options, self.syntax));
         }
-        assumptions.extend(caveats::never_observed(&parsed.history));
+        if !parsed.facts.is_truncated {
+            assumptions.extend(caveats::never_observed(&parsed.history));
+        }
         Ok(Settings { options, notes, registers, with_tokens })
     }
 
@@ -520,7 +496,7 @@ impl Checker {
     fn confirm_pass(
         &self,
         report: Report,
-        unchecked: Option<String>,
+        unchecked: Option<Diagnostic>,
         versions: Option<Parsed>,
         with_tokens: Option<Input>,
     ) -> Result<Report, Error> {
@@ -529,7 +505,7 @@ impl Checker {
                 let counted = versions.map(|counters| self.check_versions(counters, &report)).transpose()?;
                 counted
                     .filter(|report| report.verdict() == Verdict::Violation)
-                    .ok_or(Error::Unchecked(reason.into()))
+                    .ok_or(Error::Unchecked(reason))
             }
             (Verdict::Pass, None, Some(input)) => {
                 let fenced = self.after(report.elapsed()).model(Model::FencingLock).check_numbered(input)?;
@@ -595,11 +571,11 @@ impl Checker {
         });
         // Ignore `Initial::Any` for a bank history. Its total balance is already inferred, and an arbitrary initial
         // state would also admit a read of a negative balance.
-        let is_bank = parsed.notes.iter().any(|note| matches!(note, Note::Bank));
+        let is_bank = parsed.facts.workload == Workload::Bank;
         let initial = self.initial.as_ref().filter(|initial| !(is_bank && matches!(initial, Initial::Any)));
         Ok(match (initial, implied) {
             (Some(Initial::Any), _) => options.any_initial(),
-            (Some(Initial::Value(initial)), _) => options.initial(as_read(initial, &parsed.notes)),
+            (Some(Initial::Value(initial)), _) => options.initial(parsed.spell_initial(initial)),
             (None, Some(initial)) => options.initial(initial),
             (None, None) => options,
         })

@@ -3,12 +3,12 @@
 use std::io;
 use std::path::PathBuf;
 
-use anachron_checker::InvalidOperation;
 use anachron_checker::proof::Flaw;
+use anachron_checker::{InvalidOperation, Problem};
 use anachron_history::Malformed;
 use anachron_vocabulary::Diagnostic;
 
-use super::{IsolationLevel, Model, OperationId, ParseError};
+use super::{Ambiguous, IsolationLevel, Model, OperationId, ParseError};
 
 /// The reason why a history has no verdict. A violation is not an error.
 ///
@@ -36,6 +36,9 @@ pub enum Error {
     /// An operation refers to a client or key that is missing from the history's name tables.
     #[error("operation {} refers to a client or key that has no name in the history", .0.0)]
     Unnamed(OperationId),
+    /// Two readings of the file have different verdicts, so the mapping must declare one.
+    #[error("{0}")]
+    Ambiguous(Ambiguous),
     /// No model was given, and the operations match none or several.
     #[error("cannot infer the model: {0}")]
     UnknownModel(Diagnostic),
@@ -76,4 +79,19 @@ impl From<ParseError> for Error {
     fn from(error: ParseError) -> Self {
         Self::Parse(Box::new(error))
     }
+}
+
+/// Describes an operation that the model rejects by its name in the file. `words` comes from [`Input::operation_words`](super::Input::operation_words).
+#[doc(hidden)] // internal, but `anachron` re-exports the module
+pub fn describe_unsupported(error: &InvalidOperation, words: &[(String, String)]) -> Diagnostic {
+    let InvalidOperation { id, name, model, problem: Problem::Unknown } = error else {
+        return error.to_string().into();
+    };
+    let word = words.iter().find(|(standard, _)| standard == name).map_or(*name, |(_, word)| word);
+    Diagnostic::new(format!("the `{model}` model does not support `{word}` (operation {})", id.0)).with_hint(
+        format!(
+            "supported operations are `{}`; if `{word}` is one of them, map it with `--names`",
+            model.operations().join("`, `")
+        ),
+    )
 }

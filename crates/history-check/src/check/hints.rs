@@ -4,7 +4,7 @@
 //! |---|---|
 //! | `read → 50` before any write | The initial value is 50 |
 //! | `write 83`, `read → "83"` | The types differ |
-//! | An ignored field has a value for each object | That field is the key |
+//! | A field such as `shard` is ignored, and has a value for each object | That field is the key |
 //! | One client acquires a lock twice | The lock is reentrant |
 //! | `write 1`, `write 2`, `read → 1` | The first write was retried |
 //!
@@ -24,6 +24,8 @@ use anachron_history::{History, Record, Timestamp};
 use anachron_report::jsonl::json_value;
 use anachron_sorted::{SortedMap, SortedSet};
 use anachron_vocabulary::{Key, Operation, OperationId, Outcome, Reply, Value};
+
+pub(super) use fields::Misreading;
 
 use super::analysis::OptionalChecks;
 use super::inference::alternatives;
@@ -55,6 +57,8 @@ pub(super) struct Hints<'a> {
     pub(super) assumed: Assumptions,
     /// Whether the history is in a textbook's notation.
     pub(super) is_exercise: bool,
+    /// Whether the history is in one of Jepsen's own formats.
+    pub(super) is_jepsen: bool,
     pub(super) checks: OptionalChecks<'a>,
     /// The configurations that may still be explored to test whether updates were retried.
     pub(super) retry_steps: Cell<u64>,
@@ -62,16 +66,15 @@ pub(super) struct Hints<'a> {
 }
 
 impl Hints<'_> {
-    /// Returns the hints that apply. `misread_field` looks for the one that needs the file.
-    pub(super) fn find(&self, misread_field: impl FnOnce() -> Option<String>) -> Vec<String> {
+    /// Returns the hints that apply. `field` is the one about an ignored field, if there is one.
+    pub(super) fn find(&self, field: Option<String>) -> Vec<String> {
         if self.options.model == Model::Transactions {
-            return self.transaction_initial_value().or_else(misread_field).into_iter().collect();
+            return self.transaction_initial_value().or(field).into_iter().collect();
         }
         let (mismatch, initial) = (self.type_mismatch(), self.initial_value());
-        let field = misread_field();
         let initial =
             initial.or_else(|| field.is_none().then(|| self.initial_value_revealing_another_violation())?);
-        let hints = [mismatch, field, initial, self.other_model()];
+        let hints = [mismatch, field, initial, self.other_model(), self.read_of_nil()];
         let hints: Vec<String> = hints.into_iter().flatten().collect();
         if hints.is_empty() { self.retries().into_iter().collect() } else { hints }
     }
@@ -251,6 +254,29 @@ impl Hints<'_> {
         ))
     }
 
+    /// States the difference from Knossos, if its models would accept the history.
+    fn read_of_nil(&self) -> Option<String> {
+        let is_nil_read = |record: &Record| {
+            record.operation == Operation::Read && record.outcome == Outcome::Ok(Reply::Value(Value::Null))
+        };
+        let (_, counterexample) = self.verdict.first_violation(self.history)?;
+        if !self.is_jepsen
+            || !matches!(self.options.model, Model::Register | Model::CasRegister)
+            || !counterexample
+                .operations
+                .iter()
+                .any(|operation| is_nil_read(self.history.record(operation.id)))
+        {
+            return None;
+        }
+        let mut lenient = self.checks.copyable(self.history)?.clone();
+        lenient.records.retain(|record| !is_nil_read(record));
+        self.checks
+            .check(&lenient, self.options)
+            .filter(|verdict| verdict.kind() == VerdictKind::Linearizable)?;
+        Some("a read of `nil` means that the register had no value; Knossos's register models allow it in any state, and would accept this history".to_owned())
+    }
+
     /// Suggests that retried updates took effect twice.
     fn retries(&self) -> Option<String> {
         self.checks.remaining()?;
@@ -302,7 +328,10 @@ impl Hints<'_> {
             let certain_at = counterexample.certain_at(&history);
             let mut updates: Vec<OperationId> =
                 counterexample.operations.iter().map(|operation| operation.id).collect();
-            updates.retain(|&id| is_blind_update(history.record(id)) && !retried.contains(&id));
+            updates.retain(|&id| {
+                let Record { operation, outcome, .. } = history.record(id);
+                is_blind_update(operation, outcome) && !retried.contains(&id)
+            });
             if updates.len() > MAX_RETRIES {
                 updates.drain(..updates.len() - LATEST_UPDATES);
             }
@@ -419,10 +448,8 @@ fn is_violation(object: &SubhistoryVerdict) -> bool {
 
 /// Returns whether an operation is a successful update that reveals nothing about the previous state. Lock operations
 /// do not count.
-pub(super) fn is_blind_update(record: &Record) -> bool {
-    record.outcome == Outcome::Ok(Reply::Done)
-        && !is_lock_operation(&record.operation)
-        && !record.operation.is_command()
+pub(super) fn is_blind_update(operation: &Operation, outcome: &Outcome) -> bool {
+    *outcome == Outcome::Ok(Reply::Done) && !is_lock_operation(operation) && !operation.is_command()
 }
 
 /// Returns the values that an operation writes.

@@ -401,6 +401,7 @@ mod tests {
                 format: Format::JsonLines,
                 initial_hint: None,
                 notes: Vec::new(),
+                facts: anachron_formats::Facts::default(),
                 faults: Vec::new(),
                 servers: anachron_history::Servers::default(),
             };

@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use anachron_checker::CheckOptions;
-use anachron_formats::{Note, Parsed, members};
+use anachron_formats::{Parsed, members};
 use anachron_history::{History, Record, Timestamp};
 use anachron_sorted::SortedSet;
 use anachron_vocabulary::command::Command;
@@ -17,11 +17,6 @@ use super::checker::Initial;
 use super::{Checker, Error, Input, Model, Setting};
 
 const OTHER_KEYS: &str = "*";
-
-/// Returns an initial value as the reader would have read it: a zero that it has replaced with "no value" becomes that too.
-pub(super) fn as_read(initial: &Value, notes: &[Note]) -> Value {
-    if notes.contains(&Note::ZeroIsAbsent(initial.clone())) { Value::Null } else { initial.clone() }
-}
 
 /// Returns the keys that a multi-key operation accesses.
 fn registers(operation: &Operation) -> Vec<Arc<str>> {
@@ -78,7 +73,7 @@ impl Checker {
         for (_, value) in &mut entries {
             checker = checker.initial(value.clone());
             checker.validate_initial(model)?;
-            *value = as_read(value, &parsed.notes);
+            *value = parsed.spell_initial(value);
         }
         let others =
             entries.iter().position(|(name, _)| name == OTHER_KEYS).map(|index| entries.remove(index).1);

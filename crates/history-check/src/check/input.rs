@@ -8,11 +8,11 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use anachron_budget::memory::{can_read_history, free_memory};
-use anachron_formats::{Note, Reading, read_merged};
+use anachron_formats::{Note, Reading, Workload, read_merged};
 use anachron_report::notice::Notice;
 
 use super::account::reader_notices;
-use super::{Error, History, ReadOptions, Verdict};
+use super::{Error, History, ReadOptions};
 use crate::stream::input::is_compressed;
 use crate::stream::memory::stored_bytes;
 
@@ -166,13 +166,19 @@ impl Input {
     /// Returns whether the history is a bank's, of which only the total is checked.
     #[doc(hidden)] // internal, but `anachron` re-exports the type
     pub fn is_bank(&self) -> bool {
-        self.0.parsed.notes.contains(&Note::Bank)
+        self.0.parsed.facts.workload == Workload::Bank
     }
 
     /// Returns whether the history is so small that no built-in model needs noticeable time for it.
     #[doc(hidden)] // internal, but `anachron` re-exports the type
     pub fn is_trivial(&self) -> bool {
         is_trivial(self.history())
+    }
+
+    /// Returns pairs of the standard name of an operation and another word that the file has for it.
+    #[doc(hidden)] // internal, but `anachron` re-exports the type
+    pub fn operation_words(&self) -> Vec<(String, String)> {
+        self.0.operation_words().map(|(name, word)| (name.to_owned(), word.to_owned())).collect()
     }
 
     /// Returns the history as it was recorded.
@@ -184,12 +190,12 @@ impl Input {
     ///
     /// [`Report::notes`]: super::Report::notes
     pub fn notes(&self) -> Vec<String> {
-        self.notices(Verdict::Undecided).into_iter().map(|notice| notice.text).collect()
+        self.notices().into_iter().map(|notice| notice.text).collect()
     }
 
-    /// Returns the [`notes`](Self::notes) as notices. Their levels are those for a history with this verdict.
-    pub fn notices(&self, verdict: Verdict) -> Vec<Notice> {
-        reader_notices(&self.0.parsed.notes, verdict)
+    /// Returns the [`notes`](Self::notes) as notices.
+    pub fn notices(&self) -> Vec<Notice> {
+        reader_notices(&self.0.parsed.notes)
     }
 }
 
@@ -220,9 +226,9 @@ fn estimate_text_length(path: &Path) -> io::Result<u64> {
     Ok(length.max(u32::from_le_bytes(bytes).into()))
 }
 
-/// Returns whether a note is shown as such. A report shows the others with the verdict, or if the verdict depends on them.
+/// Returns whether a note is shown as such. A report shows the others with the verdict.
 pub(crate) fn is_shown(note: &Note) -> bool {
-    !matches!(note, Note::FailedCas(_) | Note::Unchecked(_) | Note::NotRead(_) | Note::DeclaredIgnored(_))
+    !matches!(note, Note::NotRead(_) | Note::DeclaredIgnored(_))
 }
 
 pub(super) fn read_file(path: &Path) -> Result<Vec<u8>, Error> {

@@ -12,7 +12,7 @@ use anachron_budget::check::{Minimize, check_objects, unchecked};
 use anachron_checker::explain::{Explanation, explain_first_within};
 use anachron_checker::levels::{LevelResults, State};
 use anachron_checker::{Budget, CheckOptions, GuaranteeResult, HistoryVerdict, Limit, partition};
-use anachron_formats::{Note, Parsed};
+use anachron_formats::{Format, Notation, Parsed, Workload};
 use anachron_report::notice::Notice;
 use anachron_vocabulary::Diagnostic;
 
@@ -20,12 +20,13 @@ use super::analysis::{
     Deadline, Isolation, IsolationOptions, Verification, check_levels_within, check_levels_without_search,
     verify_objects,
 };
-use super::dependence::Dependence;
-use super::hints::{Assumptions, Hints};
+use super::client_order::{self, ClientOrder};
+use super::hints::{Assumptions, Hints, Misreading};
 use super::input::{Source, is_trivial};
+use super::report::Conclusion;
 use super::{
-    Checker, Detail, Error, Guarantee, History, Input, IsolationLevel, Model, Pace, Phase, Report,
-    VerdictKind, caveats, equal_timestamps, readings,
+    Checker, Detail, Error, Guarantee, History, Input, IsolationLevel, Model, Pace, Phase, Report, Verdict,
+    VerdictKind, caveats, readings,
 };
 
 /// The stack size of the checking thread. Some searches recurse, so it matches that of a main thread on Linux and macOS.
@@ -77,7 +78,11 @@ pub(super) struct Findings {
     /// The result for [`Task::guarantee`].
     pub(super) guarantee: Option<GuaranteeResult>,
     pub(super) verification: Option<Verification>,
-    pub(super) dependence: Dependence,
+    /// What the order of the clients does to a pass. It is `None` until that is known.
+    client_order: Option<ClientOrder>,
+    /// The caveat on compare-and-sets that failed without a reason.
+    pub(super) failed_cas: Option<Notice>,
+    pub(super) misreading: Option<Misreading>,
     pub(super) explanation: Option<Explanation>,
     /// Whether the anomaly was identified in time.
     pub(super) is_classified: bool,
@@ -141,8 +146,36 @@ pub(super) fn run(
     if task.guarantee().is_some() {
         findings.guarantee.get_or_insert(GuaranteeResult::undecided(Limit::Stopped));
     }
+
+    let (history, checker) = (&task.parsed.history, task.checker.after(task.deadline.elapsed()));
+    let has_passed =
+        findings.verdict.as_ref().is_some_and(|verdict| verdict.kind() == VerdictKind::Linearizable);
+    let conclusion = match findings.client_order.take() {
+        Some(ClientOrder::ViolatedBy(client)) => {
+            let name = history.client_name(client);
+            let text = format!(
+                "client {name} has operations with equal timestamps, which are moved apart to show their order"
+            );
+            notes.push(Notice::note("equal-timestamps", text));
+            let mut parsed = task.parsed.clone();
+            client_order::separate(&mut parsed, client);
+            return Ok(
+                run(checker, parsed, None, task.options.clone(), notes, is_excerpt)?.with_finer_times()
+            );
+        }
+        Some(ClientOrder::Violated(key)) => {
+            Some(Conclusion::client_order(Verdict::Violation, history.key_name(key)))
+        }
+        Some(ClientOrder::Undecided(key)) => {
+            Some(Conclusion::client_order(Verdict::Undecided, history.key_name(key)))
+        }
+        None if has_passed && task.needs_client_order() && client_order::may_be_hidden(&task.parsed) => {
+            Some(Conclusion::client_order(Verdict::Undecided, ""))
+        }
+        Some(ClientOrder::Kept(_)) | None => None,
+    };
     notes.extend(task.deadline.note(task.checker.syntax).map(|text| Notice::note("out-of-time", text)));
-    Ok(Report::new(task, findings, notes))
+    Ok(Report::new(task, findings, notes).concluded(conclusion))
 }
 
 impl Checker {
@@ -263,8 +296,12 @@ impl Task {
     /// Runs the phases in the order of their importance. Each publishes its result in `findings` when it ends.
     fn run_phases(&self, findings: &Shared, easy_pass: Option<HistoryVerdict>) -> Result<(), Error> {
         let Some(verdict) = self.decide(findings, easy_pass)? else { return Ok(()) };
+        let Some(verdict) = self.keep_client_order(findings, verdict) else { return Ok(()) };
         self.decide_guarantee(findings, &verdict)?;
-        self.find_doubts(findings, &verdict);
+        findings.begin("checking the failed compare-and-sets");
+        let caveat =
+            caveats::failed_cas(&self.parsed, &self.options, &verdict, &self.deadline, self.checker.syntax);
+        findings.lock().failed_cas = caveat;
         let explanation = self.explain(findings, &verdict);
         // The verifier cannot be stopped, so it must not hold up the explanation.
         self.verify(findings, &verdict)?;
@@ -319,22 +356,31 @@ impl Task {
         Ok(())
     }
 
-    /// Tests the readings that need no second look at the file.
-    fn find_doubts(&self, findings: &Shared, verdict: &HistoryVerdict) {
-        let Self { checker, parsed, options, deadline, .. } = self;
-        findings.begin("checking how the verdict depends on the input's interpretation");
-        let mut dependence = Dependence::default();
-        if let Some(other) = caveats::failed_cas(parsed, options, verdict, deadline) {
-            dependence.add_failed_cas(other, checker.syntax);
+    /// Returns whether the verdict depends on the order of a client's operations with equal timestamps. The checks of
+    /// transactions and of weaker guarantees keep that order themselves.
+    fn needs_client_order(&self) -> bool {
+        self.options.model != Model::Transactions && self.guarantee().is_none()
+    }
+
+    /// Returns the verdict, unless it is a pass that does not survive the order of the clients.
+    fn keep_client_order(
+        &self,
+        findings: &Shared,
+        verdict: Arc<HistoryVerdict>,
+    ) -> Option<Arc<HistoryVerdict>> {
+        if verdict.kind() != VerdictKind::Linearizable || !self.needs_client_order() {
+            return Some(verdict);
         }
-        if let Some(reversal) = equal_timestamps::find_reversal(&parsed.history, options, verdict, deadline) {
-            dependence.add_equal_timestamps(&parsed.history, options, reversal, checker.syntax);
-        }
-        // Both were tested for linearizability, so they cannot qualify a headline about another guarantee.
-        if self.guarantee().is_some() {
-            dependence.premises.clear();
-        }
-        findings.lock().dependence = dependence;
+        let mut order = client_order::check(&self.parsed, &self.options, &verdict, &self.deadline);
+        let kept = if let ClientOrder::Kept(better) = &mut order {
+            Some(better.take().map_or(verdict, Arc::new))
+        } else {
+            None
+        };
+        let mut findings = findings.lock();
+        findings.client_order = Some(order);
+        findings.verdict.clone_from(&kept);
+        kept
     }
 
     fn explain(&self, findings: &Shared, verdict: &HistoryVerdict) -> Option<Explanation> {
@@ -348,7 +394,7 @@ impl Task {
             let known = known.filter(|explanation| is_large || explanation.names_anomaly()).cloned();
             known.or_else(|| explain_first_within(history, &self.options, verdict, budget))
         });
-        let has_ids = self.parsed.notes.contains(&Note::UniqueIds);
+        let has_ids = self.parsed.facts.workload == Workload::UniqueIds;
         let explanation = explanation
             .map(|found| if has_ids { readings::explain_duplicate_id(history, found) } else { found });
 
@@ -379,12 +425,14 @@ impl Task {
     fn find_hints(&self, findings: &Shared, verdict: &HistoryVerdict) {
         // Any setting that explains a duplicate ID hides the one bug that such a workload can find.
         if verdict.kind() == VerdictKind::NotLinearizable
-            && !self.parsed.notes.contains(&Note::UniqueIds)
+            && self.parsed.facts.workload != Workload::UniqueIds
             && findings.lock().isolation.as_deref().is_none_or(Isolation::should_look_for_hints)
         {
             findings.begin("looking for hints");
-            let hints = self.hints(verdict);
-            findings.lock().hints = hints;
+            let (hints, misreading) = self.hints(verdict);
+            let mut findings = findings.lock();
+            findings.hints = hints;
+            findings.misreading = misreading;
         }
     }
 
@@ -454,7 +502,7 @@ impl Task {
         supervise(&self.deadline, move || task.check_levels(&verdict))
     }
 
-    fn hints(&self, verdict: &HistoryVerdict) -> Vec<String> {
+    fn hints(&self, verdict: &HistoryVerdict) -> (Vec<String>, Option<Misreading>) {
         let Self { checker, parsed, options, deadline, .. } = self;
         let assumed = Assumptions {
             model: checker.model.is_none(),
@@ -462,21 +510,24 @@ impl Task {
             // showed a negative balance, which no initial value can explain.
             initial: checker.initial.is_none()
                 && parsed.initial_hint.is_none()
-                && !parsed.notes.contains(&Note::Bank),
+                && parsed.facts.workload != Workload::Bank,
         };
         let checks = deadline.optional_checks("looking for hints");
-        let is_exercise = parsed.format_name() == "textbook";
+        let is_exercise = parsed.facts.notation == Notation::Textbook;
         let hints = Hints {
             history: &parsed.history,
             options,
             verdict,
             assumed,
             is_exercise,
+            is_jepsen: parsed.format != Format::JsonLines,
             checks,
             retry_steps: self.retry_steps(verdict).into(),
             syntax: checker.syntax,
         };
-        hints.find(|| hints.misread_field(checker, parsed, self.source.as_deref()?))
+        let misreading =
+            self.source.as_deref().and_then(|source| hints.misread_field(checker, parsed, source));
+        (hints.find(misreading.as_ref().map(Misreading::hint)), misreading)
     }
 }
 

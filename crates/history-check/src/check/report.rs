@@ -2,6 +2,7 @@
 
 mod account;
 mod bank;
+mod conclusion;
 mod guarantee;
 #[cfg(feature = "html")]
 mod html;
@@ -19,13 +20,15 @@ use std::time::Duration;
 
 use anachron_checker::levels::State;
 use anachron_checker::{CheckOptions, HistoryVerdict};
-use anachron_formats::{EventTimes, Parsed};
+use anachron_formats::{Ambiguity, EventTimes, Parsed};
 use anachron_report::ReportInput;
 use anachron_report::notice::Notice;
+use anachron_vocabulary::Outcome;
+
+pub(crate) use conclusion::Conclusion;
 
 use super::account::join_hints;
 use super::analysis::{Deadline, Levels, Verification, Wording};
-use super::dependence::Dependence;
 use super::ignored::IgnoredFields;
 use super::pipeline::{Findings, Task};
 use super::textbook::Answers;
@@ -43,9 +46,9 @@ pub enum Verdict {
     Pass,
     /// The history violates the consistency model.
     Violation,
-    /// The check ended without a verdict, usually because time or memory ran out.
+    /// The check ended without a verdict, because time or memory ran out, or the history is truncated.
     Undecided,
-    /// No operation succeeded, so there is nothing to check.
+    /// No operation succeeded, or no read did, so there is nothing to check.
     Empty,
 }
 
@@ -76,14 +79,20 @@ pub struct Report {
     findings: Findings,
     pub(super) answers: Option<Answers>,
     name: String,
-    /// The notices that are neither about the result itself nor part of the `dependence`.
+    /// The notices that are not about the result itself.
     pub(crate) notes: Vec<Notice>,
     /// The value of [`Self::notes`].
     note_texts: OnceLock<Vec<String>>,
+    /// The one of the notes that says that a pass depends on failed compare-and-sets.
+    pub(super) failed_cas_caveat: Option<Notice>,
     pub(crate) ignored: IgnoredFields,
-    pub(super) dependence: Dependence,
     elapsed: Duration,
-    is_empty: bool,
+    /// The result, if the findings do not give it.
+    conclusion: Option<Conclusion>,
+    /// Whether the caller asks about linearizability, which a history without times leaves open.
+    pub(super) needs_real_time: bool,
+    /// Whether the timestamps are finer than those of the file.
+    pub(super) has_finer_times: bool,
     /// The totals of a linearizable file that was not held in memory.
     large_file_totals: Option<Box<LargeFile>>,
     /// The location of the file, if it was not held in memory and the history is at most an excerpt of it.
@@ -95,19 +104,22 @@ pub struct Report {
 }
 
 impl Report {
-    pub(super) fn new(task: Arc<Task>, mut findings: Findings, notes: Vec<Notice>) -> Self {
+    pub(super) fn new(task: Arc<Task>, mut findings: Findings, mut notes: Vec<Notice>) -> Self {
+        notes.extend(findings.failed_cas.clone());
         let (elapsed, interrupted) = (task.deadline.elapsed(), task.deadline.is_interrupted());
         Self {
             ignored: IgnoredFields::from_notes(&task.parsed.notes),
-            dependence: std::mem::take(&mut findings.dependence),
             note_texts: OnceLock::new(),
+            failed_cas_caveat: findings.failed_cas.take(),
             task,
             findings,
             answers: None,
             name: String::new(),
             notes,
             elapsed,
-            is_empty: false,
+            conclusion: None,
+            needs_real_time: false,
+            has_finer_times: false,
             large_file_totals: None,
             large_file: None,
             event_times: EventTimes::default(),
@@ -118,14 +130,56 @@ impl Report {
 
     /// Creates the report for a history without successful operations.
     pub(super) fn empty(checker: &Checker, parsed: Parsed) -> Self {
+        let conclusion = Some(Conclusion::no_success(&parsed.history));
         let options = CheckOptions::new(checker.resolve_model(&parsed).unwrap_or(Model::Register));
         let deadline = Deadline::start(checker.limits, checker.interrupt);
         let task =
             Task { checker: checker.clone(), parsed, options, deadline, is_excerpt: false, source: None };
         Self {
-            is_empty: true,
+            conclusion,
             elapsed: Duration::ZERO,
             ..Self::new(Arc::new(task), Findings::default(), Vec::new())
+        }
+    }
+
+    /// Replaces the findings with a conclusion, if there is one.
+    pub(super) fn concluded(self, conclusion: Option<Conclusion>) -> Self {
+        if conclusion.is_none() {
+            return self;
+        }
+        Self { conclusion, findings: Findings::default(), answers: None, ..self }
+    }
+
+    pub(super) fn with_finer_times(self) -> Self {
+        Self { has_finer_times: true, ..self }
+    }
+
+    /// Returns whether the verdict has a linearization or a counterexample, or would have one with more time.
+    #[doc(hidden)] // internal, but `anachron` re-exports the type
+    pub fn has_evidence(&self) -> bool {
+        self.conclusion.is_none()
+    }
+
+    /// Returns the ignored field that would explain the violation, unless its name suggests metadata.
+    pub(super) fn misread_field(&self) -> Option<&Ambiguity> {
+        let misreading = self.findings.misreading.as_ref().filter(|misreading| !misreading.is_unlikely)?;
+        (self.verdict() == Verdict::Violation && self.task.guarantee().is_none())
+            .then_some(&misreading.ambiguity)
+    }
+
+    /// Returns whether this report suits all readings of a file better than `other`, which has the same verdict. A linearization does if
+    /// it covers more operations. A counterexample does if it is later, because an earlier one rests on its own reading.
+    pub(super) fn suits_better_than(&self, other: &Self) -> bool {
+        let successes = |report: &Self| {
+            report.history().records.iter().filter(|record| matches!(record.outcome, Outcome::Ok(_))).count()
+        };
+        let certain_at = |report: &Self| {
+            let (_, counterexample) = report.findings.verdict.as_ref()?.first_violation(report.history())?;
+            counterexample.certain_at(report.history())
+        };
+        match self.verdict() {
+            Verdict::Pass => successes(self) > successes(other),
+            _ => certain_at(self) > certain_at(other),
         }
     }
 
@@ -151,11 +205,12 @@ impl Report {
     /// For a history without times, the default is sequential consistency.
     pub fn verdict(&self) -> Verdict {
         match (self.guarantee(), self.task.isolation_level()) {
-            _ if self.is_empty => Verdict::Empty,
+            _ if let Some(conclusion) = &self.conclusion => conclusion.verdict,
+            _ if self.needs_real_time && self.is_only_sequential() => Verdict::Undecided,
             (Some((_, result)), _) => Verdict::from_level_state(result.state),
             (None, Some(level)) => self.isolation_level(level),
             (None, None) if self.has_constant_total() => Verdict::Pass,
-            (None, None) => self.linearizability().into(),
+            (None, None) => self.checked_kind().into(),
         }
     }
 
@@ -180,8 +235,17 @@ impl Report {
 
     /// Returns whether the history is linearizable, which for transactions means strictly serializable.
     ///
-    /// Unlike [`verdict`](Self::verdict), this ignores [`Checker::expect`]. It is undecided for an empty history.
+    /// Unlike [`verdict`](Self::verdict), this ignores [`Checker::expect`]. It is undecided for an empty history, and for one
+    /// without times that has no violation.
     pub fn linearizability(&self) -> VerdictKind {
+        if self.is_only_sequential() { VerdictKind::Undecided } else { self.checked_kind() }
+    }
+
+    /// Returns the verdict on the history's own timestamps. If it has none, a pass shows only that it is sequentially consistent.
+    pub(super) fn checked_kind(&self) -> VerdictKind {
+        if self.conclusion.as_ref().is_some_and(|conclusion| conclusion.verdict == Verdict::Violation) {
+            return VerdictKind::NotLinearizable;
+        }
         if self.large_file_totals.is_some() {
             return VerdictKind::Linearizable;
         }
@@ -196,8 +260,8 @@ impl Report {
 
     /// Returns the verdict on an isolation level. A level that the check did not settle is undecided.
     pub fn isolation_level(&self, level: IsolationLevel) -> Verdict {
-        match (&self.findings.isolation, self.linearizability()) {
-            _ if self.is_empty => Verdict::Empty,
+        match (&self.findings.isolation, self.checked_kind()) {
+            _ if self.is_empty() => Verdict::Empty,
             _ if self.model() != Model::Transactions => Verdict::Undecided,
             (Some(isolation), _) => isolation.verdict(level),
             (None, VerdictKind::NotLinearizable) if level != IsolationLevel::STRICT_SERIALIZABLE => {
@@ -215,7 +279,7 @@ impl Report {
         }
         match &self.findings.levels {
             Some(levels) => Verdict::from_level_state(levels.state(level)),
-            None if self.is_empty => Verdict::Empty,
+            None if self.is_empty() => Verdict::Empty,
             None => Verdict::Undecided,
         }
     }
@@ -260,8 +324,7 @@ impl Report {
 
     /// Returns caveats: how the input was interpreted, what the verdict depends on, and which phases ran out of time.
     pub fn notes(&self) -> &[String] {
-        self.note_texts
-            .get_or_init(|| self.notes.iter().chain(&self.dependence.notices).map(join_hints).collect())
+        self.note_texts.get_or_init(|| self.notes.iter().map(join_hints).collect())
     }
 
     /// Returns the paths of the file's fields that the verdict does not cover, including those declared as ignored.
@@ -287,7 +350,7 @@ impl Report {
 
     /// Returns a certificate of [`linearizability`](Self::linearizability) for the entire input.
     ///
-    /// Returns `None` if no operation succeeded, or only a custom specification or program order was checked. A large
+    /// Returns `None` if the history is empty or truncated, or only a custom specification or program order was checked. A large
     /// history may also have no certificate unless [`Checker::certify`] was set.
     pub fn certificate(&self) -> Option<Certificate> {
         let verdict = self
@@ -301,6 +364,10 @@ impl Report {
     /// Returns how long the check took, excluding the time to read the input.
     pub fn elapsed(&self) -> Duration {
         self.elapsed
+    }
+
+    fn is_empty(&self) -> bool {
+        self.conclusion.as_ref().is_some_and(|conclusion| conclusion.verdict == Verdict::Empty)
     }
 
     fn is_custom(&self) -> bool {

@@ -15,7 +15,7 @@ mod wording;
 use anachron_budget::check::unchecked;
 use anachron_checker::levels::{Evidence, Level, State, follows_from, keeps_process_order};
 use anachron_checker::{Budget, CheckOptions, GuaranteeResult, HistoryVerdict, Limit, partition};
-use anachron_formats::{Note, Parsed};
+use anachron_formats::{Clock, Notation, Parsed};
 use anachron_history::{Names, Record};
 use anachron_report::notice::Notice;
 use anachron_vocabulary::{Diagnostic, Key, Operation, Outcome, Reply, Step};
@@ -133,7 +133,7 @@ impl Task {
         verdict: &HistoryVerdict,
     ) -> Option<GuaranteeResult> {
         let level = guarantee.consistency_level().filter(|&level| !needs_real_time(level))?;
-        if self.parsed.format_name() != "textbook" {
+        if self.parsed.facts.notation != Notation::Textbook {
             return None;
         }
         let Self { parsed, options, deadline, .. } = self;
@@ -149,7 +149,7 @@ impl Checker {
         let is_causal = self.guarantee?.isolation_level() == Some(IsolationLevel::CAUSAL);
         let is_transaction = |record: &Record| matches!(record.operation, Operation::Transaction(_));
         (is_causal
-            && parsed.format_name() == "textbook"
+            && parsed.facts.notation == Notation::Textbook
             && !parsed.history.records.iter().any(is_transaction))
         .then(|| self.clone().expect(Guarantee::from(Level::CausalMemory)))
     }
@@ -172,7 +172,7 @@ impl Checker {
         self.guarantee_without_times().consistency_level()?;
         let suits_transactions = self.model.is_none()
             && self.guarantee.is_none_or(|guarantee| guarantee.applies_to(Model::Transactions));
-        if !parsed.notes.contains(&Note::SingleStepTransactions)
+        if parsed.facts.clock != Clock::SingleSteps
             || !matches!(self.model, None | Some(Model::Register | Model::CasRegister | Model::KeyValue))
             || suits_transactions
                 && !self.expects_register_level()
@@ -188,7 +188,7 @@ impl Checker {
         None
     }
 
-    /// Checks a normalized history that has [`Note::ProgramOrder`], and searches at most `configurations` for each level.
+    /// Checks a normalized history that has [`Clock::ProgramOrder`], and searches at most `configurations` for each level.
     pub(super) fn check_without_times(
         &self,
         parsed: Parsed,
@@ -236,11 +236,7 @@ impl Checker {
         }
         let checker = self.clone().expect(guarantee);
         let task = Task { checker, parsed, options, deadline, is_excerpt: false, source: None };
-        let report = Report::without_times(task, verdict, answers, notes);
-        if self.guarantee == Some(Guarantee::LINEARIZABLE) {
-            report.require_linearizability_verdict()?;
-        }
-        Ok(report)
+        Ok(Report::without_times(task, verdict, answers, notes))
     }
 
     /// Adds the textbook's answers to a report of the pipeline. `registers` comes from [`Self::restore_registers`].
@@ -268,7 +264,7 @@ impl Checker {
             // Causal transactions need not be PRAM, so only sequential consistency can stand in for a missing answer.
             let is_unproven = is_decisive
                 && report.verdict() == Verdict::Pass
-                && report.linearizability() != VerdictKind::Linearizable;
+                && report.checked_kind() != VerdictKind::Linearizable;
             if is_unproven && matches!(other, Err(Error::Guarantee(_))) {
                 return other;
             }
@@ -334,6 +330,6 @@ fn to_registers(mut parsed: Parsed) -> Option<Parsed> {
         }
     }
     parsed.history.keys = keys;
-    parsed.notes.push(Note::ProgramOrder);
+    parsed.facts.clock = Clock::ProgramOrder;
     Some(parsed)
 }

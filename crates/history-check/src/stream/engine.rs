@@ -14,12 +14,14 @@ use anachron_report::number::count;
 use anachron_vocabulary::{Diagnostic, Key, Operation, Outcome};
 
 use super::LineError;
+use super::client_order::RecentReturns;
 use super::failed::{FailedOperation, RecentFailures};
 use super::journal::{Journal, Record};
 use super::keys::Keys;
 use super::lines::syntax_error;
 use super::memory::Shares;
 use super::provisional::Provisional;
+use crate::check::caveats::observes;
 use crate::check::{Checker, Limits, Setting, Syntax};
 
 /// The time that a speculative check may use from the start, capped at a tenth of the time limit.
@@ -125,6 +127,9 @@ pub(super) struct Engine {
     pub(super) has_combined_lines: bool,
     /// Whether any operation has succeeded.
     pub(super) has_success: bool,
+    /// Whether the result of any operation has depended on the state.
+    pub(super) has_observation: bool,
+    recent_returns: RecentReturns,
     pub(super) operations: u64,
     /// The last line that was checked.
     pub(super) line: u64,
@@ -156,6 +161,8 @@ impl Engine {
             latest_event: i64::MIN,
             has_combined_lines: false,
             has_success: false,
+            has_observation: false,
+            recent_returns: RecentReturns::default(),
             operations: 0,
             line: 0,
             final_violation: None,
@@ -260,13 +267,14 @@ impl Engine {
                     self.journal.restart(&self.online);
                 }
                 self.operations += 1;
+                self.has_observation |= observes(&operation, &outcome);
                 let key = self.keys.admit(&key, line, &self.online);
-                let request =
+                let mut request =
                     StreamOperation { mark: line, client: client.into(), operation, call, answer: None };
                 if key.is_none() || outcome == Outcome::Failed {
                     self.validate(line, &request, &outcome)?;
                 }
-                let response = match outcome {
+                let mut response = match outcome {
                     Outcome::Failed => {
                         if let Some(key) = key {
                             self.failures.push(FailedOperation { key, request, end });
@@ -282,6 +290,10 @@ impl Engine {
                         Some((end.unwrap_or(call), reply))
                     }
                 };
+                if let (Some(key), Some((end, _))) = (key, &mut response) {
+                    (request.call, *end) =
+                        self.recent_returns.separate(key, &request.client, (call, *end), watermark);
+                }
                 (key.map(|key| Record::Combined(key, StreamOperation { answer: response, ..request })), call)
             }
             ParsedLine::Called { mark, client, key, operation, call } => {
@@ -297,6 +309,7 @@ impl Engine {
                 self.operations += 1;
                 let request = self.pending.remove(&mark).expect("the parser pairs each return with a call");
                 self.pending_bytes -= pending_bytes(&key, &request);
+                self.has_observation |= observes(&request.operation, &outcome);
                 let key = self.keys.find(&key);
                 if let (Outcome::Ok(_), Some(end)) = (&outcome, end) {
                     if end < watermark {

@@ -9,6 +9,7 @@ use anachron_vocabulary::Diagnostic;
 
 use crate::check::account::{history_account, verdict_notice};
 use crate::check::ignored::IgnoredFields;
+use crate::check::report::Conclusion;
 use crate::check::{self, Expected, Report, Style, Verdict, VerdictKind};
 
 /// An event that occurs while a stream is being checked.
@@ -148,6 +149,14 @@ impl Summary {
             Verdict::Pass => Self::new(verdict, progress, checked(VerdictKind::Linearizable)),
             _ => Self { undecided, ..Self::new(verdict, progress, checked(VerdictKind::Undecided)) },
         }
+    }
+
+    pub(super) fn concluded(conclusion: &Conclusion, progress: Progress) -> Self {
+        Self::new(
+            conclusion.verdict,
+            progress,
+            Some(format!("{}: {}", conclusion.summary, conclusion.reason)),
+        )
     }
 
     pub(super) fn interrupted(progress: Progress, status: &str) -> Self {

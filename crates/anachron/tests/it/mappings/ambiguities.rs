@@ -1,10 +1,9 @@
 //! Fields whose meaning depends on the entire file, or that remain ambiguous.
 
-use anachron::check::{AnomalyKind, Checker, Error, Input, ReadOptions, Style, Verdict};
-use anachron_formats::{LineReader, Note};
+use anachron::check::{AnomalyKind, Checker, Error, Input, ReadOptions, Value, Verdict};
+use anachron_formats::LineReader;
 
-use super::languages::offered_rules;
-use super::{checker, twins, verdict};
+use super::{checker, choices, offered_rules, twins, verdict, verdicts};
 use crate::results::examples::text;
 
 /// Expands twins of operations, in which `<1 true>` stands for a Go response with that `Value` and `Ok`.
@@ -22,35 +21,17 @@ fn table(header: &str, rows: &str) -> [String; 2] {
     })
 }
 
-fn is_qualified(text: &str) -> bool {
-    let report = Checker::new().check_str(text).unwrap_or_else(|error| panic!("{text}{error}"));
-    report.text(Style::default()).lines().next().unwrap().contains(", assuming that")
-}
+/// Asserts that one file simply passes, and that the other is refused with an option for a pass and one for a violation.
+fn assert_only_second_is_refused(agreeing: &str, differing: &str) {
+    assert_eq!(verdict("", agreeing), Verdict::Pass, "{agreeing}");
 
-/// Asserts that one file simply passes, and that the other offers a flag which keeps its verdict and one which changes it.
-fn assert_only_second_is_qualified(agreeing: &str, differing: &str, assumed: Verdict) {
-    assert_eq!((verdict("", agreeing), is_qualified(agreeing)), (Verdict::Pass, false), "{agreeing}");
-    assert_eq!((verdict("", differing), is_qualified(differing)), (assumed, true), "{differing}");
-
-    let report = Checker::new().check_str(differing).unwrap();
-    let verdicts = offered_rules(&report).into_iter().map(|rules| {
-        let declared =
-            checker(&rules).strict(report.ignored_fields().is_empty()).check_str(differing).unwrap();
-        assert!(offered_rules(&declared).is_empty(), "{declared}");
-        declared.verdict() == assumed
-    });
-    assert_eq!(verdicts.collect::<Vec<_>>(), [true, false], "{report}");
+    let offered = choices("", differing);
+    for expected in [Verdict::Pass, Verdict::Violation] {
+        assert!(offered.iter().any(|(_, verdict)| *verdict == expected), "{differing}{offered:?}");
+    }
 
     let mapping = Checker::new().infer_mapping(differing.as_bytes()).unwrap();
-    let mapped = checker(&mapping).check_str(differing).unwrap();
-    assert_eq!(offered_rules(&mapped), offered_rules(&report), "{mapping}");
-
-    match Checker::new().strict(true).check_str(differing) {
-        Ok(report) => assert_eq!(report.verdict(), Verdict::Violation, "{report}"),
-        Err(error) => {
-            assert!(matches!(error, Error::Unchecked(_)) || !report.ignored_fields().is_empty(), "{error}");
-        }
-    }
+    assert_eq!(choices(&mapping, differing), offered, "{mapping}");
 }
 
 #[test]
@@ -87,35 +68,31 @@ fn the_entire_file_settles_a_field() {
         twins("client,op,value,start,response_time\n0,write,1,4,5\n0,read,«1|»,6,9\n"),
     ] {
         for (text, expected) in files.iter().zip([Verdict::Pass, Verdict::Violation]) {
-            assert_eq!((verdict("", text), is_qualified(text)), (expected, false), "{text}");
+            assert_eq!(verdict("", text), expected, "{text}");
         }
     }
 }
 
 #[test]
-fn a_verdict_is_qualified_only_if_the_readings_disagree() {
+fn a_file_is_refused_only_if_the_readings_disagree() {
     let timeouts = "put 'arg':1,'ok':false; ".repeat(8);
-    for (assumed, [agreeing, differing]) in [
-        (Verdict::Pass, lines(&format!("{timeouts}put 'arg':2,'ok':false; get 'result':«2|1»,'ok':true"))),
-        (Verdict::Pass, lines("«get <0 false>; put 'arg':1,<0 true>|put 'arg':1,<0 true>; get <0 false>»")),
-        (Verdict::Pass, lines("enqueue 'arg':1,<0 true>; «dequeue <1 true>; |»dequeue <0 false>")),
-        (
-            Verdict::Pass,
-            lines("put 'arg':1,<0 true>; delete <0 true>; «|put 'arg':1,<0 true>; »delete <0 false>"),
+    for [agreeing, differing] in [
+        lines(&format!("{timeouts}put 'arg':2,'ok':false; get 'result':«2|1»,'ok':true")),
+        lines("«get <0 false>; put 'arg':1,<0 true>|put 'arg':1,<0 true>; get <0 false>»; get <1 true>"),
+        lines(
+            "enqueue 'arg':1,<0 true>; «dequeue <1 true>; |»dequeue <0 false>; enqueue 'arg':1,<0 true>; dequeue <1 true>",
         ),
-        (
-            Verdict::Pass,
-            lines(
-                "put 'arg':1,'ok':false; get 'result':«1,'ok':true|null,'ok':false»; get 'result':1,'ok':true",
-            ),
+        lines("put 'arg':1,<0 true>; delete <0 true>; «|put 'arg':1,<0 true>; »delete <0 false>"),
+        lines("put 'arg':1,'ok':false; get 'result':«1,'ok':true|null,'ok':false»; get 'result':1,'ok':true"),
+        lines("put 'arg':1,<0 false>; put 'arg':2,<0 false>; get <«2|1» true>"),
+        lines("put 'arg':1; cas 'arg':[«3|1»,2],'result':null,'ok':false"),
+        lines(
+            "put 'arg':'pending'; put 'arg':'«pending|done»'; get 'result':'pending'; put 'arg':'x'; get 'result':'x'",
         ),
-        (Verdict::Violation, lines("put 'arg':1,<0 false>; put 'arg':2,<0 false>; get <«2|1» true>")),
-        (Verdict::Violation, lines("put 'arg':1; cas 'arg':[«3|1»,2],'result':null,'ok':false")),
-        (Verdict::Pass, lines("put 'arg':'pending'; put 'arg':'«pending|done»'; get 'result':'pending'")),
-        (Verdict::Pass, table("key,op,value", "1,write,5; 1.0,«write,6|read,»")),
-        (Verdict::Violation, table("key,op,value", "1,write,5; «1.0,write,5; |»1.0,read,5")),
+        table("key,op,value", "1,write,5; 1.0,«write,6|read,»"),
+        table("key,op,value", "1,write,5; «1.0,write,5; |»1.0,read,5"),
     ] {
-        assert_only_second_is_qualified(&agreeing, &differing, assumed);
+        assert_only_second_is_refused(&agreeing, &differing);
     }
 }
 
@@ -123,51 +100,38 @@ fn a_verdict_is_qualified_only_if_the_readings_disagree() {
 fn times_with_two_readings_are_checked_with_both() {
     let never = i64::MAX;
     let events = "process,type,f,value,time";
-    for (assumed, rows) in [
-        (
-            Verdict::Pass,
-            "op,value,start_ms,end_ms,start_us,end_us; write,1,0,1,100,1200; read,«1|»,1,2,1700,2100"
+    for rows in [
+        "op,value,start_ms,end_ms,start_us,end_us; write,1,0,1,100,1200; read,«1|»,1,2,1700,2100"
                 .to_owned(),
-        ),
-        (
-            Verdict::Pass,
-            "op,value,start,end,start_ms,end_ms,start_us,end_us; write,1,7,7,0,1,100,1200; read,«1|»,7,7,1,2,1700,2100"
+        "op,value,start,end,start_ms,end_ms,start_us,end_us; write,1,7,7,0,1,100,1200; read,«1|»,7,7,1,2,1700,2100"
                 .to_owned(),
-        ),
-        (Verdict::Violation, "op,value,start,response_time; write,1,4,5; read,«1|»,6,9".to_owned()),
-        (Verdict::Violation, format!("op,value,call,return; write,1,0,«3|1»; read,,2,{never}")),
-        (
-            Verdict::Violation,
-            format!("op,value,start_ns,end_ns,start_ms,end_ms; write,1,0,«3|1»,10,«13|11»; read,,2,{never},12,{never}"),
-        ),
-        (Verdict::Violation, format!("op,value,start,end; write,1,0,«3|1»; read,,2,{never}")),
-        (
-            Verdict::Violation,
-            format!("{events}; 0,invoke,write,1,10; 0,ok,write,1,20; 1,invoke,read,,15; 1,ok,read,«1|»,25"),
-        ),
-        (
-            Verdict::Pass,
-            format!("{events}; 0,invoke,write,1,10; 1,invoke,read,,22; 0,ok,write,1,20; 1,ok,read,«1|»,25"),
-        ),
-        (Verdict::Pass, r#"op,value,start,end; write,1,0,"1,500"; read,«1|»,2,3"#.to_owned()),
-        (Verdict::Violation, "op,value,start,end; write,1,0,1.500; read,«1|»,2,3".to_owned()),
+        "op,value,start,response_time; write,1,4,5; read,«1|»,6,9".to_owned(),
+        format!("op,value,call,return; write,1,0,«3|1»; read,,2,{never}; read,1,4,5"),
+        format!("op,value,start_ns,end_ns,start_ms,end_ms; write,1,0,«3,10,13|1,10,11»; read,,2,{never},12,{never}; read,1,4,5,14,15"),
+        format!("op,value,start,end; write,1,0,«3|1»; read,,2,{never}; read,1,4,5"),
+        format!("{events}; 0,invoke,write,1,10; 0,ok,write,1,20; 1,invoke,read,,15; 1,ok,read,«1|»,25"),
+        format!("{events}; 0,invoke,write,1,10; 1,invoke,read,,22; 0,ok,write,1,20; 1,ok,read,«1|»,25"),
+        r#"op,value,start,end; write,1,0,"1,500"; read,«1|»,2,3"#.to_owned(),
+        "op,value,start,end; write,1,0,1.500; read,«1|»,2,3".to_owned(),
     ] {
         let [agreeing, differing] = twins(&(rows.replace("; ", "\n") + "\n"));
-        assert_only_second_is_qualified(&agreeing, &differing, assumed);
+        assert_only_second_is_refused(&agreeing, &differing);
     }
 }
 
 #[test]
 fn a_counter_that_returns_only_zeros_does_not_pass() {
     let increments = text(&["incr 'arg':1,'result':0"; 9].join("; "));
-    assert_eq!((verdict("", &increments), is_qualified(&increments)), (Verdict::Violation, true));
+    assert_eq!(verdicts(&increments), [Verdict::Violation, Verdict::Pass]);
 }
 
 #[test]
 fn merged_files_and_streams_report_their_ambiguity() {
     let lost_key = text("put 'arg':1,'ok':true; get 'result':0,'ok':false");
     let files: Vec<&[u8]> = lost_key.lines().map(str::as_bytes).collect();
-    let merged = Checker::new().check_input(Input::merge(&files, &ReadOptions::default()).unwrap()).unwrap();
+    let merged =
+        Checker::new().check_input(Input::merge(&files, &ReadOptions::default()).unwrap()).unwrap_err();
+    assert!(matches!(merged, Error::Ambiguous(_)), "{merged}");
     assert_eq!(offered_rules(&merged), ["read.false-means=unknown", "read.false-means=absent"]);
 
     for (rules, is_untested) in [("", true), ("false-means=absent", false)] {
@@ -175,7 +139,7 @@ fn merged_files_and_streams_report_their_ambiguity() {
         for line in &files {
             reader.read(line).unwrap();
         }
-        assert_eq!(Note::unchecked_end(&reader.notes()).is_some(), is_untested);
+        assert_eq!(!reader.ambiguities(&Value::Null).is_empty(), is_untested);
     }
 }
 

@@ -15,6 +15,17 @@ fn check(operations: &str) -> Report {
     Checker::new().check_str(&text(operations)).unwrap_or_else(|error| panic!("{operations}: {error}"))
 }
 
+/// Returns the rules that are proposed to remove a violation, either in a hint or as the last reading of a refused file.
+fn proposed(text: &str) -> Option<String> {
+    match Checker::new().check_str(text) {
+        Ok(report) => {
+            assert_eq!(report.verdict(), Verdict::Violation, "{report}");
+            report.hints().first().map(|hint| advice(hint).to_owned())
+        }
+        Err(error) => super::offered_rules(&error).pop(),
+    }
+}
+
 fn repeat(step: impl Fn(usize) -> String) -> String {
     (1..=20).map(step).collect::<Vec<_>>().join("; ")
 }
@@ -23,9 +34,12 @@ fn repeat(step: impl Fn(usize) -> String) -> String {
 fn a_field_that_behaves_like_a_result_is_refused_with_advice_that_works() {
     let lost_update = |name| repeat(|n| format!("incr '{name}':{}", if n > 12 { n - 1 } else { n }));
     for (expected, operations) in [
-        (Verdict::Pass, "put 'arg':'a','grpc_code':'OK'; get 'ret':null,'grpc_code':'DeadlineExceeded'"),
-        (Verdict::Pass, "put 'arg':'a','rpc':''; get 'ret':null,'rpc':'Unavailable'"),
-        (Verdict::Pass, "put 'arg':'a','request_state':'done'; get 'ret':null,'request_state':'timeout'"),
+        (
+            Verdict::Pass,
+            "put 'arg':'a','grpc_code':'OK'; get 'ret':null,'grpc_code':'DeadlineExceeded'; get 'ret':'a','grpc_code':'OK'",
+        ),
+        (Verdict::Pass, "put 'arg':'a','rpc':''; get 'ret':null,'rpc':'Unavailable'; get 'ret':'a','rpc':''"),
+        (Verdict::Empty, "put 'arg':'a','request_state':'done'; get 'ret':null,'request_state':'timeout'"),
         (Verdict::Violation, "incr 'total':1; get 'ret':1,'total':0; incr 'total':2; incr 'total':2"),
         (Verdict::Violation, "incr 'n':1; incr 'n':1; incr 'n':2; incr 'n':2; get 'ret':4,'n':0"),
         (Verdict::Violation, "put 'arg':'a','n':0; get 'ret':'a','n':0; delete 'n':1; delete 'n':1"),
@@ -53,9 +67,13 @@ fn declared_fields_may_be_zero_filled_omitted_or_boolean() {
         (
             "outcome=completed",
             true,
-            "put 'arg':'a','completed':true; get 'ret':null,'completed':«false|true»; put 'arg':'b','completed':false",
+            "put 'arg':'a','completed':true; get 'ret':null,'completed':«false|true»; get 'ret':'a','completed':true; put 'arg':'b','completed':false",
         ),
-        ("outcome=failed", false, "put 'arg':'a','failed':false; get 'ret':null,'failed':«true|false»"),
+        (
+            "outcome=failed",
+            false,
+            "put 'arg':'a','failed':false; get 'ret':null,'failed':«true|false»; get 'ret':'a','failed':false",
+        ),
         ("outcome=http", false, "put 'arg':'a','http':«503|200»; get 'http':404"),
         ("current=total", true, "incr 'total':1; get 'ret':1,'total':0; incr 'total':«2|1»"),
         ("existed=n", true, "put 'arg':'a','n':0; get 'ret':'a','n':0; delete 'n':1; delete 'n':«0|1»"),
@@ -83,7 +101,6 @@ fn zero_filled_and_omitted_fields_need_no_mapping() {
         "put 'value':0,'result':true; get 'value':«0|1»,'result':true",
         "put 'value':7,'result':0; get 'value':0,'result':«7|8»",
         "put 'arg':{}; get 'output':«{}|{'value':1}»",
-        "put 'value':5; delete 'value':0; get 'value':«null|5»",
         "put 'arg':1,'warm':false; get 'ret':«1|2»",
         "write :value [nil 3] => :value [1 3]; write :value [nil 4] => :value [«2|3» 4]; read :value [nil nil] => :value [nil 4]",
     ] {
@@ -165,10 +182,8 @@ fn a_hint_has_been_tried() {
             "put 'account_id':7,'arg':1; put 'account_id':8,'arg':2; get 'account_id':7,'ret':1",
         ),
         ("unknown if rc is 14", "put 'arg':1,'rc':0; get 'ret':null,'rc':14; get 'ret':1,'rc':0"),
-        ("read.zero-is-unset=value", "get 'value':null; put 'value':'a'; delete; get 'value':''"),
     ] {
-        let report = Checker::new().check_str(&shared(operations)).expect(operations);
-        assert_eq!(report.hints().first().map(|hint| advice(hint)), Some(expected), "{report}");
+        assert_eq!(proposed(&shared(operations)).as_deref(), Some(expected), "{operations}");
         assert_eq!(verdict(expected, &shared(operations)), Verdict::Pass);
     }
 }
@@ -182,9 +197,7 @@ fn a_key_that_only_one_client_uses_is_suggested_unless_it_is_named_like_metadata
         };
         let [write, read] = [r#""f":"write","arg""#, r#""f":"read","ret""#];
         let text: String = [write, write, read, read].into_iter().enumerate().map(line).collect();
-        let report = Checker::new().check_str(&text.replace(":0,\"call", ":2,\"call")).unwrap();
-        assert_eq!(report.verdict(), Verdict::Violation);
-        assert_eq!(report.hints().first().map(|hint| advice(hint)), expected, "{report}");
+        assert_eq!(proposed(&text.replace(":0,\"call", ":2,\"call")).as_deref(), expected, "{text}");
     }
 }
 

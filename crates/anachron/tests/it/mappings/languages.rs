@@ -1,16 +1,23 @@
-//! Random histories, as other languages serialize them, get the naive checker's verdict or name their ambiguity.
+//! Random histories, as other languages serialize them, get the naive checker's verdict, at once or with an option that is offered.
 
 use std::collections::{BTreeMap, VecDeque};
+use std::fmt::Write as _;
 
-use anachron::check::{Model, Report, Verdict};
+use anachron::check::{Checker, Model, Naming, Verdict};
 use anachron_checker::{CheckOptions, naive};
 use serde_json::{Value, json};
 
-use super::checker;
-use super::serializers::{Call, Kind, OPAQUE_ERROR, Serializer, UNLISTED_ERRORS, UNRELATED_ERRORS, choose};
+use super::offered_rules;
+use super::serializers::{Call, Kind, Serializer, UNLISTED_ERRORS, UNRELATED_ERRORS, choose};
 use crate::results::stores::Rng;
 
 const SEEDS: u64 = 3_000;
+
+/// The number of refused files that need a rule which no hint offers, such as one for errors inside a field of results.
+const MAX_DEAD_ENDS: u64 = 34;
+
+/// The length of the longest chain of options that is followed.
+const MAX_OPTIONS: usize = 8;
 
 /// A model, and the operations from which a history is drawn.
 const WORKLOADS: [(Model, &[Kind]); 5] = [
@@ -91,40 +98,14 @@ fn draw_calls(rng: &mut Rng, model: Model, kinds: &[Kind], serializer: &Serializ
     calls
 }
 
-/// Returns whether the lookups that `have_error` all ended before the first one found a value, which was written by then.
-fn is_outage(calls: &[Call], have_error: impl Fn(&Call) -> bool) -> bool {
-    let end = calls.iter().filter(|call| have_error(call)).map(|call| call.end).max().unwrap_or(0);
-    let Some(first) = calls.iter().filter(|call| call.found()).min_by_key(|call| call.end) else {
-        return false;
-    };
-    first.end >= end && calls.iter().any(|call| call.start < end && call.argument == first.result)
-}
-
-/// Returns whether the misses of a history have a pattern: one follows a removal directly, or precedes every success.
-fn misses_have_pattern(calls: &[Call]) -> bool {
-    let has_nothing_to_find = |miss: &Call| {
-        let successes =
-            calls.iter().filter(|call| !call.timed_out && !call.is_miss() && call.result != false);
-        let previous = successes.filter(|call| call.end < miss.start).max_by_key(|call| call.end);
-        previous.is_none_or(|call| matches!(call.kind, Kind::Delete | Kind::Dequeue))
-    };
-    calls.iter().filter(|call| call.is_miss()).any(has_nothing_to_find) && !is_outage(calls, Call::is_miss)
-}
-
-/// Returns whether a history's opaque errors could be how a store that has lost a write reports a missing key.
-fn outage_resembles_misses(calls: &[Call], serializer: &Serializer) -> bool {
-    let has_error = |call: &Call| call.is_lookup() && serializer.has_opaque_error(call);
-    // A false flag is not clearly a miss, because it may be a timeout too.
-    let has_clear_miss = calls.iter().any(Call::is_miss) && !serializer.is_flag_an_answer();
-    calls.iter().any(has_error) && !has_clear_miss && !is_outage(calls, has_error)
-}
-
 fn naive_verdict(calls: &[Call], model: Model) -> Verdict {
     let lines: String =
         calls.iter().enumerate().map(|(client, call)| call.to_native(client).to_string() + "\n").collect();
     let history = anachron_formats::parse(lines.as_bytes(), None).unwrap().history;
+    let is_observation = |call: &Call| !call.timed_out && (call.is_lookup() || call.kind == Kind::Cas);
+    let has_only_failed_lookups = calls.iter().any(Call::is_lookup) && !calls.iter().any(is_observation);
     match naive::linearization(&history, &CheckOptions::new(model)) {
-        _ if calls.iter().all(|call| call.timed_out) => Verdict::Empty,
+        _ if calls.iter().all(|call| call.timed_out) || has_only_failed_lookups => Verdict::Empty,
         Some(_) => Verdict::Pass,
         None => Verdict::Violation,
     }
@@ -133,103 +114,108 @@ fn naive_verdict(calls: &[Call], model: Model) -> Verdict {
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 enum Answer {
     Right,
-    /// The headline says that the verdict depends on a reading.
-    Qualified,
-    /// The output quotes an error whose meaning nothing in the file suggests.
-    Quoted,
-    /// An error asks for a mapping.
-    Refused,
+    /// The file is refused, and the options that are offered lead to the right verdict.
+    RightWithOption,
+    /// The file is refused, and no option leads to the right verdict.
+    DeadEnd,
     Wrong,
 }
 
-/// Returns the rules of each `--names` in the warnings about readings.
-pub(super) fn offered_rules(report: &Report) -> Vec<String> {
-    let warnings = report.notes().iter().filter(|note| note.starts_with("the verdict depends on"));
-    let options = warnings.flat_map(|warning| warning.split("`--names ").skip(1));
-    options.map(|rest| rest.split('`').next().unwrap().trim_matches('\'').replace(r"'\''", "'")).collect()
+/// A file and the model that its user would name.
+struct Case {
+    text: String,
+    model: Option<Model>,
 }
 
-/// Checks a file, and returns the answer with the output that it is based on.
-fn answer(text: &str, model: Model, expected: Verdict) -> (Answer, String) {
-    // Reads alone do not show that an object is a counter.
-    let checker =
-        |rules: &str| if model == Model::Counter { checker(rules).model(model) } else { checker(rules) };
-    let report = match checker("").check_str(text) {
-        Ok(report) => report,
-        Err(error) if error.to_string().contains("--names") => return (Answer::Refused, error.to_string()),
-        Err(error) => return (Answer::Wrong, error.to_string()),
-    };
-    let output = report.to_string();
-    if !output.lines().next().unwrap().contains("assuming") {
-        let answer = match report.verdict() {
-            verdict if verdict == expected => Answer::Right,
-            _ if report.notes().iter().any(|note| note.contains(OPAQUE_ERROR)) => Answer::Quoted,
-            _ => Answer::Wrong,
-        };
-        return (answer, output);
+impl Case {
+    fn checker(&self, mapping: Naming) -> Checker {
+        let checker = Checker::new().mapping(mapping);
+        self.model.map_or(checker.clone(), |model| checker.model(model))
     }
 
-    // The first flag of each warning keeps the verdict, and the second changes it. Neither is offered again.
-    let offered = offered_rules(&report);
-    let works = |(index, rules): (usize, &String)| {
-        checker(rules).check_str(text).is_ok_and(|declared| {
-            (declared.verdict() == report.verdict()) == (index % 2 == 0)
-                && !offered_rules(&declared).contains(rules)
-        })
-    };
-    let flags_work = !offered.is_empty() && offered.iter().enumerate().all(works);
-    let passes_strictly =
-        checker("").strict(true).check_str(text).is_ok_and(|report| report.verdict() == Verdict::Pass);
-    (if flags_work && !passes_strictly { Answer::Qualified } else { Answer::Wrong }, output)
-}
+    /// Follows every offered option to its end, adds each step to `log`, and returns the verdicts that are reached.
+    fn follow(&self, options: &[String], log: &mut String) -> Vec<Verdict> {
+        let parse =
+            |rules: &String| rules.parse::<Naming>().unwrap_or_else(|error| panic!("{rules}: {error}"));
+        let mapping = options.iter().fold(Naming::default(), |mapping, rules| mapping.merge(&parse(rules)));
+        let error = match self.checker(mapping).check_str(&self.text) {
+            Ok(report) => {
+                writeln!(log, "{options:?}: {:?}", report.verdict()).unwrap();
+                return vec![report.verdict()];
+            }
+            Err(error) => error,
+        };
+        writeln!(log, "{options:?}: {error}").unwrap();
+        let is_ready = |rules: &String| !["FIELD", "WORD", "upsert"].iter().any(|word| rules.contains(word));
+        let offered =
+            offered_rules(&error).into_iter().filter(|rules| is_ready(rules) && !options.contains(rules));
+        offered
+            .filter(|_| options.len() < MAX_OPTIONS)
+            .flat_map(|rules| self.follow(&[options, &[rules]].concat(), log))
+            .collect()
+    }
 
-/// Returns whether the printed mapping leaves the verdict and the doubts as they are.
-fn mapping_keeps_doubts(text: &str) -> bool {
-    let Ok(report) = checker("").check_str(text) else { return true };
-    let mapping = checker("").infer_mapping(text.as_bytes()).unwrap();
-    checker(&mapping).check_str(text).is_ok_and(|mapped| {
-        (mapped.verdict(), offered_rules(&mapped).len()) == (report.verdict(), offered_rules(&report).len())
-    })
+    /// Returns whether the printed mapping leaves the verdict, or its absence, as it is.
+    fn mapping_keeps_result(&self) -> bool {
+        let verdict =
+            |mapping| self.checker(mapping).check_str(&self.text).ok().map(|report| report.verdict());
+        let Ok(mapping) = self.checker(Naming::default()).infer_mapping(self.text.as_bytes()) else {
+            return true;
+        };
+        verdict(mapping.parse().unwrap()) == verdict(Naming::default())
+    }
 }
 
 #[test]
 fn no_guess_decides_the_verdict_on_a_serialized_history() {
     let mut counts: BTreeMap<Answer, u64> = BTreeMap::new();
     let mut violations = 0;
-    let mut lost_doubts = Vec::new();
+    let mut changed_by_mapping = Vec::new();
     for seed in 0..SEEDS {
         let rng = &mut Rng(seed);
         let (model, kinds) = choose(rng, &WORKLOADS);
         let zero = if model == Model::Counter { json!(0) } else { choose(rng, &[json!(0), json!("")]) };
         let serializer = Serializer::draw(rng, zero);
         let calls = draw_calls(rng, model, kinds, &serializer);
-        if serializer.loses_answers(&calls) || serializer.hides_timeouts(&calls) {
+        if serializer.loses_answers(&calls)
+            || serializer.hides_results(&calls)
+            || serializer.hides_timeouts(&calls)
+        {
             continue;
         }
-        let (text, expected) = (serializer.write(&calls), naive_verdict(&calls, model));
+        // Reads alone do not show that an object is a counter.
+        let case = Case { text: serializer.write(&calls), model: (model == Model::Counter).then_some(model) };
+        let expected = naive_verdict(&calls, model);
 
-        let (mut answer, output) = answer(&text, model, expected);
-        let may_have_miss = serializer.miss.is_some() || outage_resembles_misses(&calls, &serializer);
-        let doubts_unrelated_error = !may_have_miss && output.contains("not-found=");
-        let overlooks_pattern = answer == Answer::Quoted && misses_have_pattern(&calls);
-        if doubts_unrelated_error || overlooks_pattern {
-            answer = Answer::Wrong;
+        let mut log = String::new();
+        let verdicts = case.follow(&[], &mut log);
+        let needs_option = case.checker(Naming::default()).check_str(&case.text).is_err();
+        let answer = match (verdicts.contains(&expected), needs_option) {
+            (true, false) => Answer::Right,
+            (true, true) => Answer::RightWithOption,
+            (false, true) => Answer::DeadEnd,
+            (false, false) => Answer::Wrong,
+        };
+        if needs_option && !case.mapping_keeps_result() {
+            changed_by_mapping.push(seed);
         }
-        if answer == Answer::Qualified && !mapping_keeps_doubts(&text) {
-            lost_doubts.push(seed);
-        }
-        if answer >= Answer::Refused {
+        if answer >= Answer::DeadEnd {
             println!(
-                "=== {answer:?}: seed {seed}, expected {expected:?}, {serializer:?}\n{text}--\n{output}"
+                "=== {answer:?}: seed {seed}, expected {expected:?}, {serializer:?}\n{}--\n{log}",
+                case.text
             );
         }
         *counts.entry(answer).or_default() += 1;
         violations += u64::from(expected == Verdict::Violation);
     }
 
-    println!("{counts:?}, with {violations} violations and {} lost doubts", lost_doubts.len());
+    println!("{counts:?}, with {violations} violations");
     assert!(counts.values().sum::<u64>() > SEEDS * 97 / 100, "{counts:?}");
     assert!(!counts.contains_key(&Answer::Wrong), "{counts:?}");
-    assert!(lost_doubts.is_empty(), "the printed mapping changes the result of seeds {lost_doubts:?}");
-    assert!(counts[&Answer::Right] > SEEDS * 2 / 3 && violations > SEEDS / 5, "{counts:?}");
+    assert!(counts.get(&Answer::DeadEnd).is_none_or(|&count| count <= MAX_DEAD_ENDS), "{counts:?}");
+    assert!(
+        changed_by_mapping.is_empty(),
+        "the printed mapping changes the result of seeds {changed_by_mapping:?}"
+    );
+    assert!(counts[&Answer::Right] > SEEDS * 2 / 5 && violations > SEEDS / 5, "{counts:?}");
 }

@@ -1,14 +1,13 @@
 //! A missing key and a timeout, as programs write them.
 
-use anachron::check::{Certificate, Checker, Error, Input, ReadOptions, Verdict};
+use anachron::check::{Certificate, Checker, Error, Input, ReadOptions, Value, Verdict};
 use anachron_formats::{LineReader, Note};
 
-use super::languages::offered_rules;
 use super::serializers::{MISSING_KEY_ERRORS, OPAQUE_ERROR, UNRELATED_ERRORS};
-use super::{checker, twins};
+use super::{checker, choices, twins, verdicts};
 
 /// Writes consecutive operations of one client on the key `k`. They are separated by `; `, and each has a name and fields.
-fn flat(operations: &str) -> String {
+pub(super) fn flat(operations: &str) -> String {
     let lines = operations.split("; ").zip(1..).map(|(operation, step)| {
         let (name, fields) = operation.split_once(' ').unwrap_or((operation, "'node':'n1'"));
         let end = if fields.contains("'end'") { String::new() } else { format!(",'end':{}", 10 * step + 5) };
@@ -29,30 +28,26 @@ fn verdict(rules: &str, text: &str) -> Verdict {
 fn passes_strictly(rules: &str, text: &str) -> bool {
     match checker(rules).strict(true).check_str(text) {
         Ok(report) => report.verdict() == Verdict::Pass,
-        Err(Error::Unchecked(_)) => false,
+        Err(Error::Ambiguous(_)) => false,
         Err(error) => panic!("{rules}\n{text}{error}"),
     }
 }
 
-/// Asserts that a file passes only under an assumption, which its printed mapping leaves open and each flag settles.
+/// Asserts that a file passes in only one of two readings, which its printed mapping leaves open and each flag settles.
 fn assert_doubtful_pass(text: &str) {
     let mapping = Checker::new().infer_mapping(text.as_bytes()).unwrap();
-    for rules in ["", &mapping] {
-        assert_eq!(
-            (verdict(rules, text), passes_strictly(rules, text)),
-            (Verdict::Pass, false),
-            "{rules}{text}"
-        );
-    }
+    let offered = choices("", text);
+    assert_eq!(choices(&mapping, text), offered, "{mapping}");
 
-    let offered = offered_rules(&Checker::new().check_str(text).unwrap());
-    let [assumed, other] = &offered[..] else { panic!("{text}{offered:?}") };
-    assert!(passes_strictly(assumed, text), "{assumed}\n{text}");
-    assert_eq!(verdict(other, text), Verdict::Violation, "{other}\n{text}");
-
+    let ([(passing, Verdict::Pass), (failing, Verdict::Violation)]
+    | [(failing, Verdict::Violation), (passing, Verdict::Pass)]) = &offered[..]
+    else {
+        panic!("{text}{offered:?}")
+    };
     let uncommented = |rule: &str| mapping.replace(&format!("# {rule}  #"), &format!("{rule}  #"));
-    assert!(passes_strictly(&uncommented(assumed), text), "{mapping}");
-    assert_eq!(verdict(&uncommented(other), text), Verdict::Violation, "{mapping}");
+    assert!(passes_strictly(passing, text), "{passing}\n{text}");
+    assert!(passes_strictly(&uncommented(passing), text), "{mapping}");
+    assert_eq!(verdict(&uncommented(failing), text), Verdict::Violation, "{mapping}");
 }
 
 const LOST_WRITE: &str = "put 'value':'a','err':''; get 'value':'a','err':''; get 'value':'','err':ERROR";
@@ -61,7 +56,7 @@ const LOST_WRITE: &str = "put 'value':'a','err':''; get 'value':'a','err':''; ge
 fn an_error_for_a_missing_key_does_not_hide_a_lost_write() {
     for error in MISSING_KEY_ERRORS {
         let text = with_error(LOST_WRITE, error);
-        if verdict("", &text) != Verdict::Violation {
+        if !Checker::new().check_str(&text).is_ok_and(|report| report.verdict() == Verdict::Violation) {
             assert_doubtful_pass(&text);
         }
         let correct = with_error(
@@ -84,11 +79,11 @@ fn other_errors_are_quoted_and_pass_strictly() {
 }
 
 #[test]
-fn an_error_without_telling_words_is_judged_by_where_it_occurs() {
+fn an_error_without_telling_words_may_be_a_miss_unless_the_file_rules_that_out() {
     let before_first_write = format!("get 'value':'','err':ERROR; {LOST_WRITE}");
     assert_doubtful_pass(&with_error(&before_first_write, OPAQUE_ERROR));
+    assert_doubtful_pass(&with_error(LOST_WRITE, OPAQUE_ERROR));
     for operations in [
-        LOST_WRITE.to_owned(),
         format!("{before_first_write}; put 'value':'b','err':ERROR"),
         format!("get 'value':null,'err':''; {before_first_write}"),
     ] {
@@ -103,10 +98,8 @@ fn an_error_is_found_wherever_a_harness_puts_it() {
         "'value':null,'ok':false,'error':{'name':'ReplyError','message':'key is missing'}",
         "'result':{'Err':{'KeyMissing':'k'}}",
     ] {
-        let text = flat(&format!("put 'value':1; get {fields}"));
-        let offered = offered_rules(&Checker::new().check_str(&text).unwrap());
-        let verdicts: Vec<Verdict> = offered.iter().map(|rules| verdict(rules, &text)).collect();
-        assert_eq!(verdicts, [Verdict::Pass, Verdict::Violation], "{text}");
+        let text = flat(&format!("put 'value':1; get 'value':1; get {fields}"));
+        assert_eq!(verdicts(&text), [Verdict::Pass, Verdict::Violation], "{text}");
     }
 }
 
@@ -126,6 +119,7 @@ fn one_rule_covers_errors_that_name_their_key_or_request() {
 #[test]
 fn events_and_streams_doubt_the_same_errors() {
     let events = "{'event':'invoke','process':0,'f':'write','value':1}\n{'event':'return','process':0,'f':'write'}\n\
+        {'event':'invoke','process':0,'f':'read'}\n{'event':'return','process':0,'f':'read','value':1}\n\
         {'event':'invoke','process':0,'f':'read'}\n{'event':'return','process':0,'f':'read','value':0,'error':'redis: nil'}\n";
     assert_doubtful_pass(&events.replace('\'', "\""));
 
@@ -134,7 +128,7 @@ fn events_and_streams_doubt_the_same_errors() {
         for line in with_error(LOST_WRITE, error).lines() {
             reader.read(line.as_bytes()).unwrap();
         }
-        assert_eq!(Note::unchecked_end(&reader.notes()).is_some(), is_untested);
+        assert_eq!(!reader.ambiguities(&Value::Null).is_empty(), is_untested);
         assert!(reader.notes().contains(&Note::UnknownErrors(vec![error.to_owned()])));
     }
 }
@@ -161,7 +155,7 @@ fn the_file_settles_a_miss_or_a_timeout() {
         "get 'value':0; put 'value':1; «delete; |»get 'value':0",
         "enqueue 'value':1; «dequeue 'value':1; |»dequeue 'value':0",
         "get; put 'value':1; get 'value':1; get« 'value':1|»",
-        "get 'value':null,'status':0; put 'value':1,'status':200; get 'value':null,'status':«0|200»",
+        "get 'value':null,'status':0; put 'value':1,'status':200; get 'value':null,'status':«0|200»; get 'value':1,'status':200",
         "put 'value':1,'status_code':200; put 'value':2,'status_code':«0|200»; get 'value':1,'status_code':200",
         "put 'value':1,'error':null; cas 'old':1,'new':2,«'result':null,'error':''|'result':true»; get 'value':1",
         "put 'value':1,'expectedValue':null; cas 'value':2,'expectedValue':«1|3»,'result':true",
@@ -169,8 +163,7 @@ fn the_file_settles_a_miss_or_a_timeout() {
     for operations in timeouts.iter().map(String::as_str).chain(others) {
         let [legal, illegal] = twins(operations).map(|twin| flat(&twin));
         assert!(passes_strictly("", &legal), "{legal}");
-        let report = Checker::new().check_str(&illegal).unwrap();
-        assert_eq!((report.verdict(), offered_rules(&report)), (Verdict::Violation, vec![]), "{illegal}");
+        assert_eq!(verdict("", &illegal), Verdict::Violation, "{illegal}");
     }
 }
 

@@ -30,12 +30,12 @@ key = input.key
 call = start
 return = end
 f = input.op
-write = Set
 write.arg = input.value
 outcome = status
-read = get
+write = Set
 read.ret = output.value
 read.ret = null if output.found is false
+read = get
 
 # Not checked
 ignore = lane
@@ -53,7 +53,7 @@ fn errors_point_into_the_original_file() {
 
 #[test]
 fn a_rule_that_matches_nothing_is_named_with_its_line() {
-    let text = r#"{"op":"get","path":"/a","answer_value":1,"start":0,"end":1}"#;
+    let text = r#"{"op":"get","path":"/a","answer_value":null,"start":0,"end":1}"#;
     let error = checker("key = path\nread.ret = anwser_value\n").check_str(text).unwrap_err().to_string();
     assert!(
         error.contains("on line 2 of the mapping") && error.contains("did you mean `answer_value`?"),

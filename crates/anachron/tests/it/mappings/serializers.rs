@@ -195,7 +195,88 @@ pub(super) struct Serializer {
     /// Whether a Go program has no objects for the request and the response.
     is_flat: bool,
     /// The error that a lookup reports if it finds nothing.
-    pub(super) miss: Option<&'static str>,
+    miss: Option<&'static str>,
+    /// The habits of a program that builds its own records. A Go program has none.
+    habits: Habits,
+}
+
+/// Departures from the usual flat record.
+#[derive(Debug, Default)]
+struct Habits {
+    /// What a lookup returns in the place of `null`.
+    miss_result: Option<Value>,
+    has_numbers_as_text: bool,
+    /// The name of an object that holds the operation, its key and its arguments.
+    request: Option<&'static str>,
+    /// Unfamiliar names for the call time, the return time, the operation, the argument and the result.
+    names: [Option<&'static str>; 5],
+}
+
+impl Habits {
+    fn draw(rng: &mut Rng, is_table: bool, reports_misses: bool) -> Self {
+        let word: String =
+            (0..3 + rng.below(5)).map(|_| choose(rng, &['x', 'q', 'z', 'K', 'w', '_'])).collect();
+        let results = [
+            json!("NotFound"),
+            json!("(nil)"),
+            json!("no such key"),
+            json!("<nil>"),
+            json!(-1),
+            json!(-999),
+            json!(word),
+        ];
+        let miss_result = sometimes(rng, 3, &results).filter(|_| !reports_misses);
+        let names = [
+            ["t0", "issued", "before_ns"],
+            ["t1", "done_ns", "after_ns"],
+            ["what", "instr", "opcode"],
+            ["datum", "written", "blob"],
+            ["got", "seen", "observed"],
+        ];
+        Self {
+            miss_result,
+            has_numbers_as_text: rng.below(4) == 0,
+            request: sometimes(rng, 4, &["op", "operation", "cmd", "job"]).filter(|_| !is_table),
+            names: names.map(|names| sometimes(rng, 8, &names)),
+        }
+    }
+
+    fn apply(&self, mut record: Value, call: &Call) -> Value {
+        const USUAL: [&[&str]; 5] = [
+            &["start", "startNanos", "start_ns", "startTime"],
+            &["end", "endNanos", "end_ns", "endTime"],
+            &["op", "operation"],
+            &["value"],
+            &["result"],
+        ];
+        if let Some(result) = self.miss_result.as_ref().filter(|_| call.is_miss()) {
+            record["result"] = result.clone();
+        } else if self.has_numbers_as_text && call.result.is_number() {
+            record["result"] = json!(call.result.to_string());
+        }
+
+        let Value::Object(mut fields) = record else { unreachable!() };
+        let mut request = Map::new();
+        for (index, (usual, name)) in USUAL.into_iter().zip(self.names).enumerate() {
+            let usual = usual.iter().find(|usual| fields.contains_key(**usual)).unwrap();
+            let value = fields.remove(*usual).unwrap();
+            let is_in_request = self.request.is_some() && matches!(index, 2 | 3);
+            let name = name.unwrap_or(if is_in_request && index == 2 { "kind" } else { usual });
+            if is_in_request { &mut request } else { &mut fields }.insert(name.to_owned(), value);
+        }
+        if let Some(name) = self.request {
+            request.extend(
+                ["key", "expected", "expectedValue"].iter().filter_map(|name| fields.remove_entry(*name)),
+            );
+            fields.insert(name.to_owned(), Value::Object(request));
+        }
+        Value::Object(fields)
+    }
+}
+
+/// Returns one of the choices in one of `times` draws.
+fn sometimes<T: Clone>(rng: &mut Rng, times: usize, choices: &[T]) -> Option<T> {
+    (rng.below(times) == 0).then(|| choose(rng, choices))
 }
 
 pub(super) fn choose<T: Clone>(rng: &mut Rng, choices: &[T]) -> T {
@@ -278,7 +359,7 @@ impl Serializer {
         let timeout = choose(rng, timeouts);
         let has_errors = matches!(timeout, T::Error | T::ErrorWithoutEnd | T::EmptyError | T::Message);
         let miss = if rng.below(3) == 0 { OPAQUE_ERROR } else { choose(rng, &MISSING_KEY_ERRORS) };
-        Self {
+        let mut serializer = Self {
             language,
             zero,
             flag: choose(rng, flags),
@@ -289,17 +370,21 @@ impl Serializer {
             is_table: language == Language::Python && timeout != T::EmptyError && rng.below(2) == 0,
             is_flat: rng.below(2) == 0,
             miss: (has_errors && rng.below(2) == 0).then_some(miss),
+            habits: Habits::default(),
+        };
+        if language != Language::Go {
+            let has_found = language == Language::Java && serializer.has_found;
+            let reports_misses = serializer.miss.is_some()
+                || serializer.is_flag_an_answer()
+                || has_found
+                || timeout == T::StatusZero;
+            serializer.habits = Habits::draw(rng, serializer.is_table, reports_misses);
         }
+        serializer
     }
 
     pub(super) fn can_time_out(&self) -> bool {
         self.timeout != Timeout::Unmarked || self.flag == Flag::Success
-    }
-
-    /// Returns whether the file's error for a call that timed out has no telling words.
-    pub(super) fn has_opaque_error(&self, call: &Call) -> bool {
-        let has_number = matches!(self.timeout, Timeout::Code("0", _));
-        call.timed_out && (has_number || UNLISTED_ERRORS.contains(&call.error))
     }
 
     /// Returns whether a stored zero value looks different from no value. Otherwise, no reader could recover the history.
@@ -321,6 +406,15 @@ impl Serializer {
             && !calls.iter().any(Call::swapped)
     }
 
+    /// Returns whether the results have an unfamiliar name and are all zero. The file then has the same bytes as one with a
+    /// zero-filled field that nothing uses.
+    pub(super) fn hides_results(&self, calls: &[Call]) -> bool {
+        let is_zero = |call: &Call| call.result == self.zero || call.result == false;
+        self.habits.names[4].is_some()
+            && calls.iter().any(is_zero)
+            && calls.iter().all(|call| is_zero(call) || call.result.is_null())
+    }
+
     /// Returns whether timeouts are marked only by what they lack, and no update shows what that is.
     pub(super) fn hides_timeouts(&self, calls: &[Call]) -> bool {
         let is_blank = match self.timeout {
@@ -334,7 +428,7 @@ impl Serializer {
             && !calls.iter().any(|call| is_update(call) && !call.timed_out)
     }
 
-    pub(super) fn is_flag_an_answer(&self) -> bool {
+    fn is_flag_an_answer(&self) -> bool {
         matches!(self.flag, Flag::Answer | Flag::AnswerOrDone)
     }
 
@@ -382,12 +476,15 @@ impl Serializer {
 
     pub(super) fn write(&self, calls: &[Call]) -> String {
         // A client goes on after a timeout.
-        let records = (0..3).cycle().zip(calls).map(|(client, call)| match self.language {
-            Language::Go => self.go_operation(client, call),
-            Language::Python => self.python_dictionary(client, call),
-            Language::Java => self.java_bean(client, call),
-            Language::Rust => self.rust_struct(client, call),
-            Language::JavaScript => self.javascript_object(client, call),
+        let records = (0..3).cycle().zip(calls).map(|(client, call)| {
+            let record = match self.language {
+                Language::Go => return self.go_operation(client, call),
+                Language::Python => self.python_dictionary(client, call),
+                Language::Java => self.java_bean(client, call),
+                Language::Rust => self.rust_struct(client, call),
+                Language::JavaScript => self.javascript_object(client, call),
+            };
+            self.habits.apply(record, call)
         });
         if self.is_table {
             return data_frame(&records.collect::<Vec<_>>());
@@ -397,7 +494,9 @@ impl Serializer {
 
     fn without_unset(&self, mut record: Value) -> Value {
         let Some(fields) = record.as_object_mut().filter(|_| self.omits) else { return record };
-        fields.retain(|name, value| !value.is_null() || name == "endTime");
+        fields.retain(|name, value| {
+            !value.is_null() || name == "endTime" || Some(name.as_str()) == self.habits.names[1]
+        });
         record
     }
 

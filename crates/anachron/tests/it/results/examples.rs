@@ -166,7 +166,10 @@ fn a_delete_result_that_may_be_unset_has_advice_that_checks_it() {
         (&format!("put 'arg':5,{absent}"), &format!("delete {absent}"), &format!("get {absent}")),
     ] {
         let broken = [put, delete, get].join("; ");
-        let rule = advice(&check("", &broken).unwrap()).expect(&broken);
+        let rule = match check("", &broken) {
+            Err(Error::Ambiguous(ambiguous)) => ambiguous.choices[1].rules.clone(),
+            report => advice(&report.unwrap()).expect(&broken),
+        };
         for (operations, expected) in
             [([delete, get, put].join("; "), Verdict::Pass), (broken, Verdict::Violation)]
         {

@@ -10,7 +10,7 @@
 
 use std::path::Path;
 
-use anachron::check::{Model, Naming, Report, Verdict};
+use anachron::check::{Model, Naming, Report};
 use anachron_report::notice::Notice;
 use anachron_report::{Style, text};
 
@@ -51,10 +51,10 @@ impl EvidenceFiles {
     ) -> Result<(), CliError> {
         let style = output.style;
         let name = history_name(path, args, style);
-        if report.verdict() == Verdict::Empty && self.certificate.take().is_some() {
+        if !report.has_evidence() && self.certificate.take().is_some() {
             output.notify(Notice::note(
                 "no-certificate",
-                "no certificate was written, because there is no verdict to prove",
+                "no certificate was written, because the result has no evidence to save",
             ));
         }
         let certificate_result = self.certificate.map(|target| {

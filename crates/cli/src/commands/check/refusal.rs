@@ -10,7 +10,7 @@
 use std::io;
 use std::path::Path;
 
-use anachron::check::history_account;
+use anachron::check::{Ambiguous, history_account};
 use anachron_report::jsonl;
 use anachron_report::notice::{Notice, Shown};
 use serde_json::json;
@@ -37,6 +37,19 @@ impl Refusal {
     /// Creates a refusal that has a JSON record.
     pub(crate) fn new(error: CliError, record: String) -> Self {
         Self { record: Some(record), ..error.into() }
+    }
+
+    /// Refuses the history in `file`, which is called `name`, because its readings disagree.
+    pub(crate) fn ambiguous(ambiguous: &Ambiguous, file: &str, name: &str) -> Self {
+        let readings: Vec<_> = ambiguous
+            .choices
+            .iter()
+            .map(|choice| json!({ "meaning": choice.premise, "names": choice.rules }))
+            .collect();
+        let fields = json!({
+            "file": file, "message": ambiguous.to_string(), "ambiguous_fields": ambiguous.fields, "readings": readings,
+        });
+        Self::new(CliError::usage(ambiguous.diagnostic().within(name)), jsonl::line("error", fields))
     }
 
     /// Adds the history to the account and prints the error. Returns its exit code.

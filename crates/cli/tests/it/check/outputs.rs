@@ -1,7 +1,5 @@
 //! Every output of `check` and `verify` states the same doubts and the same failures.
 
-use std::fmt::Write as _;
-
 use serde_json::Value as Json;
 
 use super::{LINEARIZABLE, STALE};
@@ -24,12 +22,6 @@ const FAILED_CAS: &str = "{:process 0, :type :invoke, :f :write, :value 1}
 {:process 0, :type :ok, :f :read, :value 1}
 ";
 
-/// The client misses its own write, unless the read is concurrent with it.
-const TIE: &str = r#"{"client":"A","f":"write","arg":1,"call":0,"return":1}
-{"client":"A","f":"write","arg":2,"call":2,"return":3}
-{"client":"A","f":"read","ret":1,"call":3,"return":4}
-"#;
-
 /// Undoes the wrapping of lines.
 fn unwrapped(text: &str) -> String {
     text.split_whitespace().collect::<Vec<_>>().join(" ")
@@ -46,42 +38,82 @@ fn codes(output: &TestOutput, level: &str) -> Vec<String> {
 }
 
 #[test]
-fn each_doubt_reaches_each_output() {
-    // The premise is in the headlines, and the flag that leads to the other reading is wherever there is room for it.
-    for (history, code, level, premise, flag) in [
-        (AMBIGUOUS, "ambiguous-field", "warning", "is the outcome of", "absent"),
-        (FAILED_CAS, "failed-cas", "note", "was not executed", "--failed-cas observed"),
-        (TIE, "equal-timestamps", "note", "may be concurrent", "--levels"),
+fn an_ambiguous_file_has_no_verdict_in_any_output() {
+    let dir = TestDir::new();
+    dir.write("h", AMBIGUOUS).write("plain", LINEARIZABLE);
+    let options = [("read.false-means=unknown", 0), ("read.false-means=absent", 1)];
+    for (file, is_large) in [("h", false), ("-", false), ("-", true)] {
+        let run = |options: &str| {
+            let command = dir.anachron(&format!("check {file} {options}"));
+            if is_large { as_large(command) } else { command }.stdin(AMBIGUOUS).run()
+        };
+        let refused = run("--output jsonl --junit j.xml").assert_code(2);
+        let error = refused.json_objects().pop().unwrap();
+        assert_eq!(error["ambiguous_fields"], serde_json::json!(["ok"]));
+        for (index, (rules, code)) in options.into_iter().enumerate() {
+            assert_eq!(error["readings"][index]["names"], rules);
+            assert!(
+                refused.stderr.contains(rules) && dir.read("j.xml").contains(rules),
+                "{}",
+                refused.stderr
+            );
+            run(&format!("--names {rules}")).assert_code(code);
+        }
+    }
+
+    dir.anachron("check h plain").run().assert_code(2).assert_stdout_has("1 linearizable");
+    dir.anachron("check h --print-mapping").run().assert_code(0).assert_stdout_has(options[1].0);
+    dir.anachron(&format!("check h --certificate c --names {}", options[0].0)).run().assert_code(0);
+    dir.anachron(&format!("verify c h --names {}", options[0].0)).run().assert_code(0);
+    dir.anachron("verify c h").run().assert_code(2).assert_stderr_has(options[1].0);
+}
+
+#[test]
+fn a_failed_compare_and_set_is_a_note_in_each_output() {
+    let (dir, flag) = (TestDir::new(), "--failed-cas observed");
+    dir.write("h", FAILED_CAS);
+    let run = |arguments: &str| dir.anachron(arguments).run().assert_code(0);
+    run("check h --certificate c --report report.html --small --junit j.xml")
+        .assert_stdout_has("✓ LINEARIZABLE\n")
+        .assert_stderr_has(flag);
+    for text in [report_data(&dir).0.to_string(), dir.read("j.xml")] {
+        assert!(unwrapped(&text).contains(flag), "{text}");
+    }
+    for command in ["check h", "verify c h"] {
+        let output = run(&format!("{command} --strict --output jsonl"));
+        assert!(codes(&output, "note").iter().any(|code| *code == "failed-cas"), "{}", output.stdout);
+    }
+}
+
+#[test]
+fn a_file_and_a_stream_of_any_size_have_one_result() {
+    let line = |step: u8, fields: &str| {
+        format!(r#"{{"client":0,{fields},"start":{},"end":{}}}"#, 2 * step, 2 * step + 1) + "\n"
+    };
+    let get = |step, value: &str| line(step, &format!(r#""op":"get","value":{value}"#));
+    let put = line(1, r#""op":"put","value":7"#);
+    let native = r#"{"client":0,"f":"write","arg":1,"call":0,"return":1}
+{"client":0,"f":"read","ret":null,"call":2,"return":null}
+"#;
+    for (history, options, code) in [
+        (get(0, "0") + &put + &get(2, "7"), "", 0),
+        (get(0, "0") + &put + &get(2, "7"), "--initial 0", 0),
+        (get(0, "0") + &put + &get(2, "0"), "", 1),
+        (get(0, "-1") + &put + &get(2, "7"), "", 2),
+        (get(0, "-1") + &put + &get(2, "7"), "--initial -1", 0),
+        (get(0, "-1") + &put + &get(2, "7"), "--names no-value=-1", 0),
+        (get(0, "-1") + &put + &get(2, "7"), "--names no-value=", 1),
+        (get(0, "null") + &put + &get(2, "-1"), "", 1),
+        (put.clone() + &get(2, "\"7\""), "", 2),
+        (put.clone() + &get(2, "\"7\""), "--names digits=number", 0),
+        (put.clone() + &get(2, "7") + r#"{"client":0,"o"#, "", 3),
+        (native.to_owned(), "", 5),
     ] {
         let dir = TestDir::new();
-        dir.write("h", history).write("plain", LINEARIZABLE);
-        let run = |arguments: &str| dir.anachron(arguments).run().assert_code(0);
-        let assert_has = |name: &str, text: &str, part: &str| {
-            assert!(unwrapped(text).contains(part), "{code}: {name} lacks {part:?}:\n{text}");
-        };
-
-        let single = run("check h --certificate c --report report.html --small");
-        let headline = single.stdout.split("\n\n").next().unwrap();
-        assert_has("the headline", headline, "LINEARIZABLE, assuming that");
-        assert_has("the headline", headline, premise);
-        assert_has("stderr", &single.stderr, flag);
-        assert_has("HTML", &report_data(&dir).0.to_string(), premise);
-
-        let list = run("check h plain --junit j.xml").stdout;
-        let (entry, rest) = list.split_once('\n').unwrap();
-        assert!(!entry.contains("assuming"), "the assumption is not about the time: {entry}");
-        assert_has("the list", rest, premise);
-        let junit = dir.read("j.xml");
-        let (own, other) = junit.split_once("</testsuite>").unwrap();
-        assert_has("JUnit", own, flag);
-        assert!(!other.contains(flag), "{junit}");
-
-        assert_has("verify", &run("verify c h").stdout, premise);
-        assert_has("the mapping", &run("check h --print-mapping").stdout, flag);
-        for command in ["check h", "verify c h"] {
-            assert!(codes(&run(&format!("{command} --output jsonl")), level).contains(&code.to_owned()));
-            let strict_code = if level == "warning" { 2 } else { 0 };
-            dir.anachron(&format!("{command} --strict")).run().assert_code(strict_code);
+        dir.write("h", &history);
+        for (file, is_large) in [("h", false), ("h", true), ("-", false), ("-", true)] {
+            let command = dir.anachron(&format!("check {file} {options}"));
+            if is_large { as_large(command) } else { command }.stdin(&*history).run().assert_code(code);
         }
     }
 }
@@ -100,52 +132,34 @@ fn a_plain_pass_has_no_notice() {
     }
 }
 
-/// Returns a register history with one flaw for each set bit, and the warnings that its pass deserves.
-fn flawed_history(flaws: u32) -> (String, Vec<&'static str>) {
-    let has = |bit: u32| flaws >> bit & 1 == 1;
-    let mut text = String::new();
-    let mut add = |time: u32, fields: &str| {
-        writeln!(text, r#"{{"client":0,"key":"x",{fields},"start":{time},"end":{}}}"#, time + 10).unwrap();
-    };
-    add(
-        0,
-        if has(0) {
-            r#""op":"put","value":"a","ok":true,"host":"n1""#
-        } else {
-            r#""op":"put","value":"a","ok":true"#
-        },
-    );
-    if has(1) {
-        add(20, r#""op":"get","value":"","ok":false"#);
-    }
-    if has(2) {
-        // The next read is called when this write returns, and misses it.
-        add(40, r#""op":"put","value":"b","ok":true"#);
-    }
-    add(50, r#""op":"get","value":"a","ok":true"#);
-    if has(3) {
-        text += r#"{"client":0,"ke"#;
-    }
-    let warnings = [(1, "ambiguous-field"), (0, "ignored-fields"), (3, "truncated")];
-    (text, warnings.into_iter().filter(|&(bit, _)| has(bit)).map(|(_, code)| code).collect())
-}
-
 #[test]
 fn a_warning_is_what_strict_rejects() {
-    for flaws in 0..16 {
-        let (history, warnings) = flawed_history(flaws);
+    let with_host = LINEARIZABLE.replace('}', r#","host":"n1"}"#);
+    for (history, warnings) in [(LINEARIZABLE, vec![]), (&with_host, vec!["ignored-fields"])] {
         let dir = TestDir::new();
-        dir.write("h", &history);
+        dir.write("h", history);
         dir.anachron("check h --certificate c").run().assert_code(0);
         for command in ["check h", "check -", "verify c h"] {
-            let run = |options: &str| dir.anachron(&format!("{command} {options}")).stdin(&*history).run();
-            let mut found = codes(&run("--output jsonl").assert_code(0), "warning");
-            found.sort();
-            assert_eq!(found, warnings, "{command}\n{history}");
+            let run = |options: &str| dir.anachron(&format!("{command} {options}")).stdin(history).run();
+            assert_eq!(
+                codes(&run("--output jsonl").assert_code(0), "warning"),
+                warnings,
+                "{command}\n{history}"
+            );
             assert_eq!(run("").stdout.contains("warning"), !warnings.is_empty(), "{command}\n{history}");
             run("--strict").assert_code(if warnings.is_empty() { 0 } else { 2 });
         }
     }
+}
+
+#[test]
+fn a_certificate_does_not_pass_a_truncated_history() {
+    let dir = TestDir::new();
+    dir.write("h", LINEARIZABLE).write("cut", format!("{}\n{{\"client\":", LINEARIZABLE.trim_end()));
+    dir.anachron("check h --certificate c").run().assert_code(0);
+    dir.anachron("verify c cut").run().assert_code(3);
+    dir.anachron("check cut --report report.html --small").run().assert_code(3);
+    assert!(report_data(&dir).0.to_string().contains("The history is truncated"));
 }
 
 #[test]

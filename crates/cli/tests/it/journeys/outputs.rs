@@ -193,15 +193,6 @@ fn compare(shell: &Shell, command: &str, is_repeatable: bool, cells: &mut Cells)
         }
     }
 
-    // Python states the assumptions of a verdict from this field.
-    for record in records(&json.output.stdout, "verdict").iter().filter(|_| is_repeatable) {
-        let assumptions = letters(&all_strings(&record["assumptions"]));
-        let is_stated = !assumptions.is_empty() && terminal.contains(&format!("assumingthat{assumptions}"));
-        let is_alone = command.matches(".jsonl").count() == 1;
-        let agrees = is_stated || assumptions.is_empty() && !(is_alone && terminal.contains("assumingthat"));
-        cells.add(agrees, || "the JSON output and the headline differ in their assumptions".to_owned());
-    }
-
     // Standard output alone shows no bare pass.
     let stdout = &text.output.stdout;
     let has_other_mark =
@@ -376,17 +367,6 @@ fn every_output_of_a_command_says_the_same() {
     println!("{} cells agree, and {} do not", cells.agreeing, cells.wrong.len());
     assert!(cells.wrong.is_empty(), "the messages above name the cells");
     assert!(cells.agreeing > 500, "too few facts were provoked");
-}
-
-#[test]
-fn a_page_has_the_whole_of_a_long_headline() {
-    let shell = Shell::new(standard_executable(), "");
-    shell.dir.write("tie.jsonl", HISTORIES[2].1);
-    shell.dir.anachron("check tie.jsonl --small --report tie.html").run().assert_code(0);
-    assert_eq!(
-        page_data(&shell.dir.read("tie.html"))["views"][0]["status"],
-        "✓ LINEARIZABLE, assuming that a client's operations with equal timestamps may be concurrent"
-    );
 }
 
 #[test]

@@ -17,7 +17,7 @@ use crate::details::{Flag, Role, Side, as_bool, boolean, is_zero_value};
 use crate::dialect::{Dialect, ExtraField};
 use crate::guesses::{Look, Meaning};
 use crate::json_fields::{Field, ReportedOutcome};
-use crate::naming::Form;
+use crate::naming::{Form, option};
 use crate::raw::to_json;
 use crate::response::SuccessFlag;
 use crate::results::is_http_success;
@@ -266,9 +266,11 @@ impl Line<'_, '_> {
         if let (Some(previous), Some(previous_index)) = (self.fields.implied_outcome, previous_index)
             && (previous == ReportedOutcome::Ok) != is_true
         {
+            let [first, second] = [previous_index, index]
+                .map(|index| option("outcome", self.dialect.path(self.extras[index].name)));
             return Err(RawError::expected(node.name_at, "a single outcome")
                 .found(format!("{} and {}", quote_field(self.extras[previous_index].node), quote_field(node)))
-                .note("select the outcome field with `--names outcome=FIELD`"));
+                .note(format!("pass {first} or {second} to select the outcome")));
         }
         self.fields.implied_outcome = self.fields.implied_outcome.max(Some(word));
         Ok(())

@@ -17,7 +17,7 @@ use crate::aliases::normalize_name;
 use crate::details::{Role, is_zero_value};
 use crate::dialect::{Dialect, ExtraField, Scope};
 use crate::json_fields::{Field, ReportedOutcome};
-use crate::naming::option;
+use crate::naming::{advise_or_ignore, candidates, option};
 use crate::verb::{ArgumentShape, ResultShape, Verb};
 
 impl Line<'_, '_> {
@@ -165,21 +165,27 @@ impl Line<'_, '_> {
     fn contradiction(&self, extra: &ExtraField<'_>, field: Field) -> RawError {
         let path = self.dialect.names.name(extra.name);
         if field == Field::F && self.fields.at(field).is_none() {
-            return Verb::unknown_name_error(extra.node.at);
+            let error = Verb::unknown_name_error(extra.node.at, &format!("{path} is {}", extra.node.word()));
+            return candidates::for_operation(error, self.row, &self.dialect.naming, false);
         }
         let (name, standard) = (quoted(path), field.name());
         if self.fields.at(field).is_some() {
             RawError::expected(extra.node.name_at, format!("a single field for the {}", field.description()))
                 .found(format!("a second one, {name}"))
-                .note(format!(
-                    "if {name} means something else, pass `--names {standard}={standard}` to ignore it"
-                ))
+                .note(advise_or_ignore(&format!("is the {}", field.description()), standard, path))
         } else if field == Field::Outcome {
             RawError::expected(extra.node.at, format!("a valid outcome in {name}")).note(format!(
                 "map its values with `--names ok=WORD,fail=WORD,unknown=WORD`; if {name} is not the outcome, \
                      pass {}",
                 option("ignore", path)
             ))
+        } else if field == Field::Ret {
+            // Advice to ignore a result could hide a violation.
+            let expected = match self.verb.map(Verb::result_shape) {
+                Some(ResultShape::OptionalInteger) => "an integer",
+                _ => "`true` or `false`",
+            };
+            RawError::expected(extra.node.at, format!("{expected} as the result in {name}"))
         } else {
             RawError::expected(extra.node.at, format!("a valid {} in {name}", field.description()))
                 .note(format!("if {name} means something else, pass `--names {standard}=` to ignore it"))

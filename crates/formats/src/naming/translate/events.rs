@@ -11,7 +11,7 @@ use super::super::rule::Source;
 use super::record::{Found, Record};
 use super::tree::Mark;
 use crate::details::MAX_NAMES;
-use crate::dialect::Scope;
+use crate::dialect::{Scope, may_hold_request};
 use crate::json_fields::Field;
 use crate::pairer::{Caller, Pairer};
 use crate::pairing::EventType;
@@ -163,11 +163,15 @@ impl Events {
 
     /// Finds the member that names the operation, in the record or in its request.
     fn infer_operation<'a>(&mut self, naming: &Naming, record: &mut Record<'a>) -> Option<Found<'a>> {
-        let request = record.infer(0, |name, _, _| (name.scope == Some(Scope::Input)).then_some(()));
+        let request = record.infer(0, |name, tree, node| {
+            let is_named = name.scope == Some(Scope::Input);
+            (tree.value(node).is_map() && (is_named || may_hold_request(&name.ranks))).then_some(!is_named)
+        });
         let rules = record.rules;
         let node = [Some(0), request].into_iter().flatten().find_map(|parent| {
             record.infer(parent, |name, tree, node| {
-                let rank = name.ranks[Field::F as usize]?;
+                let is_request = Some(node) == request && tree.only_member(node).is_none();
+                let rank = name.ranks[Field::F as usize].filter(|_| !is_request)?;
                 let kind = self.kind(naming, &tree.word(node));
                 let is_known = Verb::from_name(&kind).is_some()
                     || rules.iter().any(|rule| rule.kind.as_ref() == Some(&kind));

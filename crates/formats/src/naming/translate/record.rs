@@ -10,7 +10,7 @@ use super::super::rule::{Part, Rule, Source, Test};
 use super::tree::{Mark, Tree};
 use crate::aliases::{Ranks, ranks, timestamp_rank};
 use crate::details::MAX_NAMES;
-use crate::dialect::Scope;
+use crate::dialect::{Scope, may_hold_request};
 use crate::events::type_rank;
 use crate::json_fields::Field;
 use crate::verb::{ArgumentShape, ResultShape, Verb};
@@ -124,8 +124,8 @@ impl<'a> Record<'a> {
     /// Returns whether a reader may take a node for a standard field that the record needs and that no rule provides.
     pub(super) fn is_inferable(&mut self, node: usize) -> bool {
         let (name, parent) = (self.name(node), self.tree.nodes[node].parent);
-        let is_visible =
-            parent == 0 || self.tree.nodes[parent].parent == 0 && self.name(parent).scope.is_some();
+        let is_known = |object: Name| object.scope.is_some() || may_hold_request(&object.ranks);
+        let is_visible = parent == 0 || self.tree.nodes[parent].parent == 0 && is_known(self.name(parent));
         let verb = || Verb::from_name(&self.kind).filter(|verb| *verb != Verb::Transfer);
         // Readers check what an update returns, unless the field is also that of an argument.
         let is_result = name.ranks[Field::Arg as usize].is_none() && !self.tree.is_zero(node);

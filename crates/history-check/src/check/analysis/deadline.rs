@@ -12,8 +12,7 @@ use anachron_budget::check::{Limits, check_history};
 use anachron_budget::clock::Instant;
 use anachron_budget::runs::{Holds, first_violation};
 use anachron_checker::explain::{AnomalyKind, Explanation, explain_within};
-use anachron_checker::levels::{State, keeps_process_order};
-use anachron_checker::{Budget, CheckOptions, HistoryVerdict, Subhistory, VerdictKind, extent_within};
+use anachron_checker::{Budget, CheckOptions, HistoryVerdict, VerdictKind, extent_within};
 use anachron_history::History;
 
 use crate::check::{Setting, Syntax};
@@ -300,11 +299,6 @@ impl OptionalChecks<'_> {
     pub(crate) fn run<T>(&self, work: impl FnOnce(&mut Budget<'_>) -> T) -> T {
         let mut stop = || self.remaining().is_none();
         work(&mut Budget::with_stop(&mut stop).memory(self.deadline.memory()))
-    }
-
-    /// Returns whether an object has a linearization that keeps each client's order.
-    pub(crate) fn keeps_process_order(&self, history: &History, object: &Subhistory<'_>) -> State {
-        self.run(|budget| keeps_process_order(history, std::slice::from_ref(object), budget))
     }
 
     /// Checks a history. Returns `None` if it is invalid or undecided, or if time ran out while checking a violation.

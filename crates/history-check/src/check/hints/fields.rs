@@ -3,51 +3,58 @@
 //! Any history passes if each operation has its own key or an unknown outcome. A reading therefore counts only if the
 //! history supports it, and still has something to check.
 
-use anachron_formats::{Alternative, AlternativeKind, Parsed, alternatives, names_option, parse_with};
+use anachron_formats::{
+    Alternative, AlternativeKind, Ambiguity, Parsed, alternatives, names_option, parse_with,
+};
 use anachron_history::{History, Record};
 use anachron_sorted::SortedSet;
-use anachron_vocabulary::{Operation, Outcome, Reply, Value};
+use anachron_vocabulary::{Outcome, Reply, Value};
 
-use super::{Hints, written_values};
+use super::Hints;
 use crate::check::Checker;
 use crate::check::input::Source;
 
+/// A meaning of an ignored field with which the file is linearizable.
+pub(in crate::check) struct Misreading {
+    pub(in crate::check) ambiguity: Ambiguity,
+    /// Whether the field is named like metadata, so that the violation stands.
+    pub(in crate::check) is_unlikely: bool,
+}
+
+impl Misreading {
+    pub(in crate::check) fn hint(&self) -> String {
+        let other = &self.ambiguity.other;
+        format!("{} makes the history linearizable; pass it if {}", names_option(&other.rules), other.premise)
+    }
+}
+
 impl Hints<'_> {
-    /// Suggests a rule with which the file is linearizable.
+    /// Finds a rule with which the file is linearizable.
     pub(in crate::check) fn misread_field(
         &self,
         checker: &Checker,
         parsed: &Parsed,
         source: &Source,
-    ) -> Option<String> {
+    ) -> Option<Misreading> {
         self.checks.remaining()?;
         let bytes = source.small_file()?;
         let checker = checker.clone().model(self.options.model);
-        let passes = |Alternative { rule, kind, .. }: &Alternative| {
+        let passes = |Alternative { ambiguity, kind }: &Alternative| {
             self.checks.remaining()?;
-            (*kind != AlternativeKind::Absence || reads_unwritten_zero(self.history)).then_some(())?;
-            let mut options = source.options.clone();
-            options.names = options.names.merge(&rule.parse().ok()?);
+            let options = ambiguity.other.options(&source.options);
             let mut other = parse_with(bytes, &options).ok()?;
             let options = checker.prepare_keys(&mut other).ok()?;
             let is_plausible = match kind {
                 AlternativeKind::Key => has_objects(&other.history),
                 AlternativeKind::UnlikelyKey => has_objects(&other.history) && has_shared_key(&other.history),
                 AlternativeKind::Outcome => keeps_observations(self.history, &other.history),
-                AlternativeKind::Absence => true,
+                AlternativeKind::Result => !other.history.is_vacuous(),
             };
             is_plausible.then(|| self.passing_verdict(&other.history, &options))?
         };
-        let Alternative { field, rule, kind } =
+        let Alternative { ambiguity, kind } =
             alternatives(bytes, &source.options, parsed).into_iter().find(|other| passes(other).is_some())?;
-        let premise = match kind {
-            AlternativeKind::Key | AlternativeKind::UnlikelyKey => {
-                format!("the ignored field `{field}` names the object")
-            }
-            AlternativeKind::Outcome => format!("the ignored field `{field}` reports errors"),
-            AlternativeKind::Absence => format!("a zero value in `{field}` means that the key is absent"),
-        };
-        Some(format!("{} makes the history linearizable; pass it if {premise}", names_option(&rule)))
+        Some(Misreading { ambiguity, is_unlikely: kind == AlternativeKind::UnlikelyKey })
     }
 }
 
@@ -61,14 +68,6 @@ fn observed(record: &Record) -> Option<&Value> {
         Outcome::Ok(Reply::Value(value)) if *value != Value::Null => Some(value),
         _ => None,
     }
-}
-
-/// Returns whether a read returned 0 or `""` although the history writes other values only.
-fn reads_unwritten_zero(history: &History) -> bool {
-    let records = || history.records.iter();
-    records().any(|record| record.operation == Operation::Read && observed(record).is_some_and(is_zero))
-        && records().any(|record| matches!(record.operation, Operation::Write(_)))
-        && !records().any(|record| written_values(&record.operation).iter().any(is_zero))
 }
 
 /// Returns whether several keys are updated, and an update is seen.

@@ -23,31 +23,35 @@ impl Report {
         let verification = self.verification().map(Verification::messages).unwrap_or_default();
         let mut notices = Vec::from_iter(self.result_notice());
         notices.extend(self.ignored.notice());
-        notices.extend(self.notes.iter().chain(&self.dependence.notices).cloned());
+        notices.extend(self.notes.iter().cloned());
         notices.extend(verification.into_iter().map(|message| Notice::note("verification", message)));
         let hints = self.hints().iter();
         notices.extend(hints.map(|hint| Notice::note("possible-cause", hint).shown(Shown::InResult)));
         history_account(file, &self.summary(), notices)
     }
 
-    /// Returns the result in a few words, if its verdict alone would mislead: it has an assumption or a warning, or another
+    /// Returns the result in a few words, if its verdict alone would mislead: it has a warning, or another
     /// verdict was expected.
     pub(super) fn qualified_summary(&self) -> Option<String> {
         if let Some(unmet) = self.result_notice().filter(|notice| notice.shown != Shown::InResult) {
             return Some(unmet.text);
         }
         let warnings = self.account("").warning_clause();
-        (!warnings.is_empty() || !self.dependence.premises.is_empty()).then(|| self.summary() + &warnings)
+        (!warnings.is_empty()).then(|| self.summary() + &warnings)
     }
 
-    /// Returns the verdict and its assumptions in a few words.
+    /// Returns the verdict in a few words.
     fn summary(&self) -> String {
         let verdict = match (self.verdict(), self.task.checker.guarantee) {
-            (Verdict::Empty, _) => "no successful operations".to_owned(),
+            _ if let Some(conclusion) = &self.conclusion => conclusion.summary.to_owned(),
+            (Verdict::Undecided, _) if self.is_only_sequential() => {
+                "sequentially consistent, but without times".to_owned()
+            }
             (Verdict::Pass, Some(guarantee)) => format!("`{guarantee}` holds"),
             (Verdict::Violation, Some(guarantee)) => format!("`{guarantee}` is violated"),
             (Verdict::Undecided, Some(guarantee)) => format!("`{guarantee}` is undecided"),
             _ if self.has_constant_total() => "constant total".to_owned(),
+            _ if self.is_only_sequential() => "sequentially consistent".to_owned(),
             _ => self.linearizability().to_string(),
         };
         // An explanation may have a more specific title than its kind, as that of a sibling read does.
@@ -55,7 +59,7 @@ impl Report {
         let title =
             self.anomaly().map(|kind| explanation.map_or(kind.title(), |explanation| explanation.title()));
         let anomaly = title.map_or_else(String::new, |title| format!(": {}", title.to_lowercase()));
-        verdict + &anomaly + &self.dependence.qualification()
+        verdict + &anomaly
     }
 
     fn result_notice(&self) -> Option<Notice> {

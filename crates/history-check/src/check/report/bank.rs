@@ -1,6 +1,6 @@
 //! Reports on a bank whose reads all have the same total, which is a weaker property than linearizability.
 
-use anachron_formats::Note;
+use anachron_formats::Workload;
 use anachron_report::text::paragraph;
 use anachron_vocabulary::Diagnostic;
 
@@ -13,7 +13,7 @@ impl Report {
     /// Returns whether the history is a bank's and has passed. That shows only that every read has the same total, so
     /// [`linearizability`](Self::linearizability) is undecided.
     pub fn has_constant_total(&self) -> bool {
-        self.task.parsed.notes.contains(&Note::Bank)
+        self.task.parsed.facts.workload == Workload::Bank
             && self
                 .findings
                 .verdict

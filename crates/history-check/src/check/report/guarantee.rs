@@ -79,6 +79,16 @@ impl Report {
     /// Returns the verdict that an HTML report shows in place of the one on linearizability.
     #[cfg(feature = "html")]
     pub(crate) fn guarantee_ruling(&self) -> Option<anachron_page::PropertyVerdict> {
+        // The page has its own words for a history without a successful operation.
+        if let Some(conclusion) = self.conclusion.as_ref().filter(|_| !self.history().is_vacuous()) {
+            let capitalize = |text: &str| text[..1].to_uppercase() + &text[1..];
+            return Some(anachron_page::PropertyVerdict {
+                is_right: (conclusion.verdict == Verdict::Violation).then_some(false),
+                headline: capitalize(conclusion.summary),
+                sentences: vec![capitalize(&conclusion.reason) + "."],
+                operations: Vec::new(),
+            });
+        }
         if let Some(ruling) = self.main_answer_ruling() {
             return Some(ruling);
         }

@@ -44,9 +44,12 @@ impl Report {
         let mut coverage = Coverage::default();
         coverage.isolation_levels =
             settled.map(|(title, verdict)| (title.to_owned(), verdict == Verdict::Pass)).collect();
-        // The page shows the first line by itself, and the text of an empty check is one sentence.
-        let style =
-            if self.is_empty { Style { width: usize::MAX, ..Style::default() } } else { Style::default() };
+        // The page shows the first line by itself, and the text of a conclusion is one sentence.
+        let style = if self.has_evidence() {
+            Style::default()
+        } else {
+            Style { width: usize::MAX, ..Style::default() }
+        };
         coverage.text = fold(&self.text(style), style.width).into_owned();
         coverage.account = self.account("");
         coverage.event_times = self.event_times.clone();
@@ -128,9 +131,9 @@ impl Report {
             coverage.overview = Some(overview);
             return write(sample.input(self), (file.size.operations, file.size.clients), coverage, None);
         }
-        // If no operation succeeded, no object was checked, and the page says so.
+        // A conclusion has no verdict on any object, and the page says so.
         let unchecked = HistoryVerdict::default();
-        let verdict = if self.is_empty { Some(&unchecked) } else { self.findings.verdict.as_deref() };
+        let verdict = if self.has_evidence() { self.findings.verdict.as_deref() } else { Some(&unchecked) };
         let verdict = verdict.ok_or_else(|| io::Error::other("the history has no verdict to show"))?;
         // Checking an edited excerpt would say nothing about the entire input.
         let is_editable = editable && !self.task.is_excerpt && history.records.len() <= MAX_EDITABLE;

@@ -65,12 +65,12 @@ impl Report {
         records.extend(self.guarantee_json(file));
         let mut verdict = jsonl::file_verdict_fields(&jsonl::FileVerdict {
             file,
-            model: if self.is_empty && checker.model.is_none() { "" } else { self.model_name() },
+            model: if self.is_empty() && checker.model.is_none() { "" } else { self.model_name() },
             operations: self
                 .large_file_totals
                 .as_ref()
                 .map_or(history.records.len(), |file| usize::try_from(file.operations).unwrap_or(usize::MAX)),
-            verdict: if self.is_empty {
+            verdict: if self.is_empty() {
                 "nothing-observed"
             } else if self.has_constant_total() {
                 "constant-total"
@@ -82,7 +82,6 @@ impl Report {
             check_ms: self.elapsed.as_secs_f64() * 1e3,
         });
         self.ignored.add_to(&mut verdict);
-        self.dependence.add_to(&mut verdict);
         records.push(jsonl::line("verdict", verdict));
         records.into_iter().try_for_each(emit)
     }

@@ -8,7 +8,7 @@ use anachron_report::number::{count, format_elapsed, thousands};
 use anachron_report::text::paragraph;
 use anachron_report::verdict::footer;
 
-use super::{Report, Verdict};
+use super::Report;
 use crate::check::account::reader_notices;
 use crate::check::analysis::Deadline;
 use crate::check::pipeline::{Findings, Task};
@@ -31,7 +31,7 @@ impl Report {
             (CheckOptions::new(file.model), Deadline::start(checker.limits, checker.interrupt));
         let task =
             Task { checker: checker.clone(), parsed, options, deadline, is_excerpt: true, source: None };
-        let notes = reader_notices(file.note.as_slice(), Verdict::Pass);
+        let notes = reader_notices(file.note.as_slice());
         let report =
             Self::new(Arc::new(task), Findings::default(), notes).with_large_file(file.location.clone());
         Self { elapsed: file.elapsed, large_file_totals: Some(Box::new(file)), ..report }

@@ -25,17 +25,13 @@ impl Report {
     /// the history alone shows.
     pub(crate) fn text_with_cause(&self, cause: &[CauseLine], style: Style) -> String {
         let mut text = self.text_without_fields(cause, style);
-        if !self.is_empty {
-            let qualification = text::sanitize(&self.dependence.qualification(), style);
-            text.insert_str(text.find('\n').unwrap_or(text.len()), &qualification);
-        }
         text.insert_str(split(&text).0.len(), &self.ignored.text("  ", style));
         text
     }
 
     fn text_without_fields(&self, cause: &[CauseLine], style: Style) -> String {
-        if self.is_empty {
-            return self.empty_text(&self.dependence.qualification(), style);
+        if let Some(conclusion) = &self.conclusion {
+            return conclusion.text("", style);
         }
         if let Some(file) = &self.large_file_totals {
             return self.passing_large_file_text(file, style);
@@ -107,8 +103,8 @@ impl Report {
         let caveats =
             self.qualified_summary().map_or_else(String::new, |summary| paragraph("    ", &summary, style))
                 + &self.ignored.text("    ", style);
-        if self.is_empty {
-            return self.empty_text(&format!("  {}", self.name), style) + &caveats;
+        if let Some(conclusion) = &self.conclusion {
+            return conclusion.text(&format!("  {}", self.name), style) + &caveats;
         }
         if let Some(file) = &self.large_file_totals {
             let (sign, operations) = (style.verdict(true), count(file.operations, "operation"));
@@ -123,7 +119,7 @@ impl Report {
             return answer + &caveats + &levels.unwrap_or_default();
         }
         let wording = self.wording(style);
-        let kind = if self.has_constant_total() { VerdictKind::Linearizable } else { self.linearizability() };
+        let kind = if self.has_constant_total() { VerdictKind::Linearizable } else { self.checked_kind() };
         let sign = match kind {
             VerdictKind::Undecided => "?",
             decided => style.verdict(decided == VerdictKind::Linearizable),
@@ -131,7 +127,11 @@ impl Report {
         let line = format!(
             "{} {:<16}  {}  {:>16}  {:>9}",
             text::pad(sign, if style.ascii { 2 } else { 1 }),
-            if self.has_constant_total() { "constant total".to_owned() } else { kind.to_string() },
+            match kind {
+                _ if self.has_constant_total() => "constant total".to_owned(),
+                _ if self.is_only_sequential() => "sequential".to_owned(),
+                _ => kind.to_string(),
+            },
             text::pad(&self.name, name_width),
             self.operations_label(),
             format_elapsed(self.elapsed)
@@ -200,19 +200,6 @@ impl Report {
             Some(model) => format!("model {model}"),
             None => format!("model {} (inferred)", self.model()),
         }
-    }
-
-    fn empty_text(&self, label: &str, style: Style) -> String {
-        let reason = match self.history().records.len() as u64 {
-            0 => "the history contains no client operations".to_owned(),
-            1 => "the only operation did not succeed".to_owned(),
-            total => format!("none of the {} succeeded", count(total, "operation")),
-        };
-        paragraph(
-            "",
-            &format!("? no successful operations{label}: {reason}, so there is nothing to check."),
-            style,
-        )
     }
 
     /// Renders the verdict, the timeline of a violation, the evidence and the hints.
@@ -301,7 +288,11 @@ impl Report {
     /// Explains why the report lacks levels that it would otherwise show.
     pub(super) fn missing_levels_note(&self) -> Option<String> {
         let Self { task, findings, .. } = self;
-        if self.is_empty || self.lacks_times() || findings.isolation.is_some() || findings.levels.is_some() {
+        if !self.has_evidence()
+            || self.lacks_times()
+            || findings.isolation.is_some()
+            || findings.levels.is_some()
+        {
             return None;
         }
         if self.has_constant_total() {
@@ -320,7 +311,7 @@ impl Report {
         let is_requested = task.checker.all_levels
             || task.isolation_level().is_some() && self.verdict() == Verdict::Undecided;
         let reason = match &findings.isolation_undefined {
-            Some(reason) if is_requested || self.linearizability() != VerdictKind::Linearizable => {
+            Some(reason) if is_requested || self.checked_kind() != VerdictKind::Linearizable => {
                 reason.clone()
             }
             None if is_requested => stopped(),

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use anachron_checker::levels::{Evidence, Level, State};
 use anachron_checker::{CheckOptions, GuaranteeResult, HistoryVerdict};
-use anachron_formats::Note;
+use anachron_formats::{Clock, Notation};
 use anachron_history::Timestamp;
 use anachron_report::jsonl;
 use anachron_report::levels::{LevelRow, format_levels};
@@ -46,21 +46,17 @@ impl Report {
     /// Returns whether only program order was checked. The times in [`history`](Self::history) then serve only for drawing it.
     #[doc(hidden)] // internal, but `anachron` re-exports the type
     pub fn lacks_times(&self) -> bool {
-        !self.is_empty && self.task.parsed.notes.contains(&Note::ProgramOrder)
+        self.has_evidence() && self.task.parsed.facts.clock == Clock::ProgramOrder
     }
 
     /// Returns whether the history is sequentially consistent, so that its missing times would decide its linearizability.
     #[doc(hidden)] // internal, but `anachron` re-exports the type
     pub fn is_only_sequential(&self) -> bool {
-        self.lacks_times() && self.consistency_level(Level::Sequential) == Verdict::Pass
-    }
-
-    /// Rejects a report that leaves linearizability open for lack of times.
-    ///
-    /// # Errors
-    /// If the history [is only known to be sequentially consistent](Self::is_only_sequential).
-    pub(in crate::check) fn require_linearizability_verdict(&self) -> Result<(), Error> {
-        if self.is_only_sequential() { Err(missing_times("linearizability")) } else { Ok(()) }
+        match self.task.parsed.facts.clock {
+            Clock::RealTime => false,
+            Clock::Sessions | Clock::SingleSteps => self.checked_kind() == VerdictKind::Linearizable,
+            Clock::ProgramOrder => self.consistency_level(Level::Sequential) == Verdict::Pass,
+        }
     }
 
     /// Rejects a report that has no certificate for lack of times.
@@ -74,8 +70,10 @@ impl Report {
 
     /// Returns the options and the verdict of a history in textbook notation with real time.
     pub(in crate::check) fn textbook_verdict(&self) -> Option<(&CheckOptions, &HistoryVerdict)> {
-        let has_times = |note: &Note| matches!(note, Note::Intervals | Note::EventOrder | Note::Drawing);
-        if !self.task.parsed.notes.iter().any(has_times) || self.task.options.model == Model::Transactions {
+        let facts = &self.task.parsed.facts;
+        if (facts.notation, facts.clock) != (Notation::Textbook, Clock::RealTime)
+            || self.task.options.model == Model::Transactions
+        {
             return None;
         }
         Some((&self.task.options, self.findings.verdict.as_deref()?))

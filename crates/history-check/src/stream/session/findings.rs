@@ -1,20 +1,29 @@
 //! Turns the state of a stream into events and a summary.
 
 use anachron_checker::bulk::Prefilter;
-use anachron_formats::{Note, parse_with};
+use anachron_formats::{Effect, Note, parse_with};
 use anachron_report::number::thousands;
 
 use super::{End, Session};
 use crate::check::account::reader_notices;
 use crate::check::ignored::IgnoredFields;
-use crate::check::{self, Verdict};
+use crate::check::report::Conclusion;
+use crate::check::{self, Ambiguous, Verdict};
 use crate::stream::buffer::Buffer;
 use crate::stream::engine::{Engine, EngineError};
-use crate::stream::{Error, Event, Progress, Summary, json_lines_options};
+use crate::stream::{Error, Event, LineError, Progress, Summary, json_lines_options};
 
 impl Session {
     /// Queues the events for the latest findings, and returns `Some` if they end the check.
     pub(super) fn poll(&mut self) -> Result<Option<End>, Error> {
+        // If another reading may explain a violation, the input needs the check of a file.
+        if self.has_final_violation()
+            && let Some(ambiguous) = self.untested_readings(Effect::Stricter)
+            && let Some(violation) = self.engine.as_mut().and_then(|engine| engine.final_violation.take())
+        {
+            self.engine_error =
+                Some(EngineError::NotIncremental(LineError::new(violation.line, ambiguous.diagnostic())));
+        }
         if let Some(engine) = &mut self.engine
             && let Some(violation) = engine.final_violation.take()
         {
@@ -60,6 +69,14 @@ impl Session {
             self.events.push_back(Event::Progress(progress));
         }
         Ok(None)
+    }
+
+    /// Returns the fields whose other reading may change the verdict, which one with the `irrelevant` effect cannot. A stream is read
+    /// only once, so that reading cannot be checked.
+    fn untested_readings(&self, irrelevant: Effect) -> Option<Ambiguous> {
+        let mut open = self.parser.reader.ambiguities(&self.options.as_ref()?.initial);
+        open.retain(|field| field.effect != irrelevant);
+        (!open.is_empty()).then(|| Ambiguous::new(&open, false))
     }
 
     /// Falls back to buffering the entire input if that can still give a verdict. Otherwise ends the check, either
@@ -136,7 +153,7 @@ impl Session {
         }
 
         let mut summary = self.summarize_verdict(end)?;
-        let (ignored, notes) = (IgnoredFields::from_notes(&notes), reader_notices(&notes, summary.verdict));
+        let (ignored, notes) = (IgnoredFields::from_notes(&notes), reader_notices(&notes));
         match &mut summary.report {
             Some(report) if is_streamed => {
                 report.ignored = ignored;
@@ -150,7 +167,8 @@ impl Session {
 
     fn summarize_verdict(mut self, end: End) -> Result<Summary, Error> {
         let progress = self.progress();
-        let unchecked_end = Note::unchecked_end(&self.notes());
+        let untested = self.untested_readings(Effect::Weaker);
+        let is_truncated = self.is_truncated() || self.parser.reader.is_truncated();
         // Make room for the explanation.
         self.engine.iter_mut().for_each(Engine::clear_objects);
         let engine = self.engine.as_ref();
@@ -174,13 +192,17 @@ impl Session {
                     (true, true) => Verdict::Pass,
                     (true, false) => Verdict::Undecided,
                 };
-                if verdict == Verdict::Pass
-                    && self.checker.read_options.strict
-                    && let Some(reason) = unchecked_end
-                {
-                    return Err(check::Error::Unchecked(reason.to_string().into()).into());
+                if let Some(ambiguous) = untested.filter(|_| verdict != Verdict::Undecided) {
+                    return Err(check::Error::Ambiguous(ambiguous).into());
                 }
-                Summary::without_violation(verdict, progress, undecided)
+
+                let lacks_read = self.parser.reader.successes().lacks_observation()
+                    && !engine.is_some_and(|engine| engine.has_observation);
+                match verdict {
+                    Verdict::Pass if lacks_read => Summary::concluded(&Conclusion::no_read(), progress),
+                    Verdict::Pass if is_truncated => Summary::concluded(&Conclusion::truncated(), progress),
+                    _ => Summary::without_violation(verdict, progress, undecided),
+                }
             }
             End::Interrupted => {
                 let status = match progress.checked_until {

@@ -1,0 +1,184 @@
+//! Proposes rules for a record that lacks a field, from the members that it has instead.
+//!
+//! ```text
+//! {"op":"put","value":7,"invoke_ns":100,"done_ns":140}      if `done_ns` is the return time, pass `--names return=done_ns`
+//! ```
+
+use anachron_syntax::error::{RawError, quoted};
+use anachron_syntax::node::{Node, Row};
+use anachron_syntax::timestamp::is_time;
+
+use super::{Naming, names_option, quote_path, quote_value};
+use crate::aliases::ranks;
+use crate::details::{is_typical_of_metadata, words};
+use crate::json_fields::{Field, Fields};
+use crate::verb::{ResultShape, Verb};
+
+/// The number of rules that one hint proposes.
+const MAX_PROPOSED: usize = 3;
+
+/// Returns the path and the node of each member that is not an object with members, and that `fields` does not use.
+fn leaves<'r>(members: &'r [Node<'r>], prefix: &str, fields: &Fields<'_>) -> Vec<(String, &'r Node<'r>)> {
+    let expand = |member: &'r Node<'r>| match format!("{prefix}{}", member.name) {
+        _ if fields.holds(member) && !member.is(fields.at(Field::F)) => Vec::new(),
+        path if member.is_map() => leaves(member.children(), &(path + "."), fields),
+        path => vec![(path, member)],
+    };
+    members.iter().flat_map(expand).collect()
+}
+
+fn is_named_like(field: Field, path: &str) -> bool {
+    ranks(path.rsplit('.').next().unwrap_or(path)).is_some_and(|ranks| ranks[field as usize].is_some())
+}
+
+/// Joins the advice for each path that may have this `meaning`. `rule` formats the rule for a quoted path.
+fn advise(
+    paths: impl Iterator<Item = String>,
+    meaning: &str,
+    rule: impl Fn(&str) -> String,
+) -> Option<String> {
+    let advice = |path: String| {
+        format!("if {} is {meaning}, pass {}", quoted(&path), names_option(&rule(&quote_path(&path))))
+    };
+    Some(paths.take(MAX_PROPOSED).map(advice).collect::<Vec<_>>().join("; ")).filter(|text| !text.is_empty())
+}
+
+/// Returns the paths of the unused members that may hold an argument or a result, with the likeliest first.
+fn value_paths(row: &Row<'_>, fields: &Fields<'_>, field: Field, allows_null: bool) -> Vec<String> {
+    let mut members = leaves(&row.members, "", fields);
+    members.retain(|(_, node)| !node.is(fields.at(Field::F)) && (allows_null || !node.is_null()));
+    if members.iter().any(|(path, _)| is_named_like(field, path)) {
+        members.retain(|(path, _)| is_named_like(field, path));
+    } else {
+        members.retain(|(_, node)| !is_typical_of_metadata(&node.name) && ranks(&node.name).is_none());
+    }
+    anachron_sorted::by_cached_key(&mut members, |(_, node)| (node.is_null(), node.flag().is_some()));
+    members.into_iter().map(|(path, _)| path).collect()
+}
+
+/// Proposes the members that may hold the argument of an operation.
+pub(crate) fn for_argument(row: &Row<'_>, fields: &Fields<'_>, verb: Verb) -> Option<String> {
+    let paths = value_paths(row, fields, Field::Arg, true).into_iter();
+    let members = leaves(&row.members, "", &Fields::default());
+    let expected = members.iter().find(|(path, _)| is_named_like(Field::Expected, path));
+    match expected {
+        // A record with a place for the expected value has one for the new value of both kinds of update.
+        Some((expected, _)) if matches!(verb, Verb::Write | Verb::CompareAndSet) => {
+            advise(paths, "the new value", |path| {
+                format!("write.arg={path},cas.expected={},cas.new={path}", quote_path(expected))
+            })
+        }
+        _ if verb == Verb::CompareAndSet => None,
+        _ => advise(paths, "the argument", |path| format!("{verb}.arg={path}")),
+    }
+}
+
+/// Returns the rule for a result at `path` that may be omitted.
+pub(crate) fn result_rule(verb: Verb, path: &str) -> String {
+    let default = if verb.result_shape() == ResultShape::Bool { "false" } else { "null" };
+    format!("{verb}.ret={path} or {default}")
+}
+
+/// Proposes the members that may hold the result of an operation. They may be `null` if that is allowed.
+pub(crate) fn for_result(
+    row: &Row<'_>,
+    fields: &Fields<'_>,
+    verb: Verb,
+    allows_null: bool,
+) -> Option<String> {
+    let paths = value_paths(row, fields, Field::Ret, allows_null);
+    advise(paths.into_iter(), "the result", |path| result_rule(verb, path))
+}
+
+/// Returns the path of a member that is `true`, preferably of one that is named like `found`.
+pub(crate) fn true_flag(row: &Row<'_>, fields: &Fields<'_>) -> Option<String> {
+    let flags = leaves(&row.members, "", fields).into_iter().filter(|(_, node)| node.flag() == Some(true));
+    flags.map(|(path, _)| path).min_by_key(|path| !words(path).iter().any(|word| word == "found"))
+}
+
+/// Proposes meanings for the `null` that an operation with a boolean result has at `path`.
+pub(crate) fn for_null_answer(row: &Row<'_>, fields: &Fields<'_>, verb: Verb, path: &str) -> String {
+    let flags = leaves(&row.members, "", fields).into_iter().filter(|(_, node)| node.flag().is_some());
+    let mut advice = Vec::from_iter(advise(flags.map(|(path, _)| path), "the result", |path| {
+        format!("{verb}.ret={path}")
+    }));
+    let unknown = names_option(&format!("{verb}.unknown if {} is null", quote_path(path)));
+    advice.push(format!("if the operation has no result because its outcome is unknown, pass {unknown}"));
+    if verb == Verb::CompareAndSet {
+        let previous = |path: &str| format!("cas.previous={path}");
+        advice.extend(advise([path.to_owned()].into_iter(), "the value that the key had before", previous));
+    }
+    advice.join("; ")
+}
+
+/// Proposes the members that may hold the times which a record lacks.
+pub(crate) fn for_times(row: &Row<'_>, fields: &Fields<'_>) -> Option<String> {
+    let size = |node: &Node<'_>| (node.word().split('.').next().map(str::len), node.word().into_owned());
+    let mut times = leaves(&row.members, "", fields);
+    let is_unset =
+        |(path, node): &&(String, &Node<'_>)| node.is_null() && !path.contains('.') && ranks(path).is_none();
+    let unset: Vec<String> = times.iter().filter(is_unset).map(|(path, _)| path.clone()).collect();
+    times.extend(fields.at(Field::Ret).map(|node| (node.name.to_string(), node)));
+    times.retain(|(_, node)| is_time(node));
+    // Times are usually the greatest numbers of a record.
+    anachron_sorted::by_cached_key(&mut times, |(_, node)| size(node));
+    let latest_first = times.iter().rev();
+    match (fields.at(Field::Call), fields.at(Field::Return)) {
+        (Some(call), _) => {
+            let later =
+                latest_first.filter(|(_, node)| size(node) >= size(call)).map(|(path, _)| path.clone());
+            advise(later.chain(unset), "the return time", |path| format!("return={path}"))
+        }
+        (None, Some(_)) => {
+            advise(latest_first.map(|(path, _)| path.clone()), "the call time", |path| format!("call={path}"))
+        }
+        (None, None) => {
+            let unreturned =
+                times.last().into_iter().flat_map(|(call, _)| unset.iter().map(move |end| (call, end)));
+            let pairs = times.windows(2).rev().map(|pair| (&pair[0].0, &pair[1].0)).chain(unreturned);
+            let advice = pairs.take(MAX_PROPOSED).map(|(call, end)| {
+                let rules = format!("call={},return={}", quote_path(call), quote_path(end));
+                format!(
+                    "if {} and {} are the times, pass {}",
+                    quoted(call),
+                    quoted(end),
+                    names_option(&rules)
+                )
+            });
+            advice.reduce(|text, more| text + "; " + &more)
+        }
+    }
+}
+
+/// Adds advice to the `error` for a record without a known operation. The record `is_event` if it has one value for both directions.
+#[cold]
+pub(crate) fn for_operation(error: RawError, row: &Row<'_>, naming: &Naming, is_event: bool) -> RawError {
+    let members = leaves(&row.members, "", &Fields::default());
+    let is_operation = |word: &str| Verb::from_alias(naming.operation(word)).is_some();
+    let names = members.iter().filter(|(path, node)| {
+        node.text().is_some_and(is_operation)
+            && !is_named_like(Field::Arg, path)
+            && !is_named_like(Field::Key, path)
+    });
+    // The key and the value are likely to stand beside the name.
+    let rules = |path: &str| {
+        let parent = &path[..path.rfind('.').map_or(0, |at| at + 1)];
+        let sibling = |(target, field): (&str, Field)| {
+            let mut paths = members.iter().map(|(path, _)| path).filter(|_| !parent.is_empty());
+            Some(format!(
+                ",{target}={}",
+                paths.find(|other| other.starts_with(parent) && is_named_like(field, other))?
+            ))
+        };
+        let targets = [("key", Field::Key)].into_iter().chain(is_event.then_some(("value", Field::Arg)));
+        targets.filter_map(sibling).fold(format!("f={path}"), |rules, rule| rules + &rule)
+    };
+    if let Some(advice) = advise(names.map(|(path, _)| path.clone()), "the operation", rules) {
+        return error.note(advice);
+    }
+
+    let unknown = members.iter().find(|(path, node)| node.text().is_some() && is_named_like(Field::F, path));
+    let Some((path, node)) = unknown.filter(|_| !is_event) else { return error };
+    let word = quote_value(&node.word());
+    Verb::unknown_name_error(node.at, &format!("{} is {word}", quote_path(path)))
+}
