@@ -54,8 +54,8 @@ def check(
     field that is neither used nor declared as ignored is an error. `options` are extra arguments for
     `anachron check`.
 
-    Raises `InputError` if the history is invalid, or its subclass `UncertainValue` if a type conversion may
-    have altered a value, as when pandas rounds a number.
+    Raises `InputError` if the history is invalid or its verdict depends on an ambiguous field, or the subclass
+    `UncertainValue` if a type conversion may have altered a value, as when pandas rounds a number.
     """
     arguments = ["check"]
     if isinstance(model, str):
@@ -185,7 +185,7 @@ class Verdict(Renderable):
     def verdict(self) -> str:
         """`linearizable`, `not-linearizable`, `undecided`, `nothing-observed` or a bank's `constant-total`.
 
-        A sequentially consistent history in textbook notation without times is `sequential`.
+        A sequentially consistent history without times is `sequential`.
         """
         return str(self.facts["verdict"])
 
@@ -266,9 +266,7 @@ class Verdict(Renderable):
 
     def __repr__(self) -> str:
         count = sum(notice.level == "warning" for notice in self.notices)
-        assumptions = " and ".join(self.facts.get("assumptions", []))
-        doubts = f", assuming that {assumptions}" if assumptions else ""
-        doubts += f", with {count} warning{'s' * (count > 1)}" if count else ""
+        doubts = f", with {count} warning{'s' * (count > 1)}" if count else ""
         if self.guarantee is not None:
             return f"<{self.guarantee['guarantee']}: {self.guarantee['state']}{doubts}>"
         summary = (

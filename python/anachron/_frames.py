@@ -112,6 +112,7 @@ def to_json_lines(frame: pd.DataFrame, declared: Mapping[str, str] | None = None
     key = next((name for name in [*(declared or {}), "key"] if fields.get(name) == "key"), None)
     columns = [_Column(name, fields[name], frame[name]) for name in names]
     _reject_mixed_types([frame[name] for name in names if fields[name] in VALUE_COLUMNS])
+    _reject_lost_nulls(frame, fields)
     # The location of the first timestamp with a time zone (`True`) and of the first without one (`False`).
     zone_locations: dict[bool, str] = {}
     key_presence: set[bool] = set()
@@ -131,6 +132,25 @@ def to_json_lines(frame: pd.DataFrame, declared: Mapping[str, str] | None = None
         keys = columns[names.index(key)]
         row = next(row for row, text in enumerate(keys.serialize(0, {}, len(frame))) if text is None)
         raise UncertainValue(f"row {row}, {key}: missing, although other rows have a key")
+
+
+def _reject_lost_nulls(frame: pd.DataFrame, fields: Mapping[str, str]) -> None:
+    """Raises if a write has no argument in a column of strings, where pandas turns `None` into NaN."""
+    import pandas as pd
+
+    columns = {field: name for name, field in fields.items()}
+    if "f" not in columns or "arg" not in columns:
+        return
+    arguments = frame[columns["arg"]]
+    if not isinstance(arguments.dtype, pd.StringDtype):
+        return
+    is_lost = arguments.isna().to_numpy() & frame[columns["f"]].isin(["write", "put"]).to_numpy(bool)
+    if is_lost.any():
+        raise UncertainValue(
+            f"row {is_lost.argmax()}, {columns['arg']}: missing in a write\n"
+            "hint: pandas turns `None` into NaN in a column of strings; to write `null`, create the frame "
+            "with `dtype=object`"
+        )
 
 
 def _null_columns(frame: pd.DataFrame, fields: Mapping[str, str]) -> Collection[str] | None:

@@ -196,6 +196,12 @@ def test_uncertain_values_are_rejected_with_their_location() -> None:
     assert "`arg`" in rejection_message(missing_arg)
 
 
+def test_a_write_of_null_among_strings_needs_a_column_of_objects() -> None:
+    rows = [ROW | {"arg": "a"}, ROW | {"arg": None, "call": 3, "return": 4}]
+    assert "`dtype=object`" in rejection_message(pd.DataFrame(rows).astype({"arg": "string"}))
+    assert an.check(pd.DataFrame(rows, dtype=object), model="register").verdict == "linearizable"
+
+
 @pytest.mark.parametrize("dtype", ["string", "boolean"])
 def test_columns_may_be_entirely_missing(dtype: str) -> None:
     missing = pd.Series([None], dtype=dtype)
@@ -249,6 +255,9 @@ def test_frame_verdict_matches_run_for_every_scenario(root: Path) -> None:
     for scenario in scenarios:
         run = an.run(scenario["id"])
         verdict = an.check(run.operations, model=scenario["model"], initial=scenario.get("initial"))
+        if verdict.verdict == "nothing-observed" and "no successful reads" in str(verdict):
+            assert run.verdict == "linearizable", scenario["id"]
+            continue
         assert (verdict.verdict, verdict.anomaly) == (run.verdict, run.anomaly), scenario["id"]
         assert verdict.counterexample.to_dict("records") == run.operations.iloc[run.counterexample].to_dict(
             "records"

@@ -1,7 +1,5 @@
 """`check` with a guarantee other than linearizability."""
 
-from pathlib import Path
-
 import pytest
 
 import anachron as an
@@ -29,37 +27,36 @@ def test_a_guarantee_of_another_model_is_an_error() -> None:
         an.check(stale_read("B"), expect="at-least-once")
 
 
-def test_a_doubtful_pass_shows_its_warning() -> None:
+def test_an_ambiguous_history_is_refused_with_a_rule_for_each_reading() -> None:
     history: list[dict[str, object]] = [
         {"client": 0, "op": "put", "value": "a", "ok": True, "start": 0, "end": 10},
         {"client": 1, "op": "get", "value": "", "ok": False, "start": 20, "end": 30},
         {"client": 1, "op": "get", "value": "a", "ok": True, "start": 40, "end": 50},
     ]
-    verdict = an.check(history)
-    [warning] = [notice for notice in verdict.notices if notice.level == "warning"]
-    assert verdict
-    assert warning.code == "ambiguous-field"
-    assert warning.text in str(verdict)
-    assert warning.text in verdict._repr_html_()
-    assert "with 1 warning" in repr(verdict)
+    with pytest.raises(an.InputError) as error:
+        an.check(history)
+    for meaning, verdict in [("unknown", "linearizable"), ("absent", "not-linearizable")]:
+        rule = f"read.false-means={meaning}"
+        assert rule in str(error.value)
+        assert an.check(history, options=["--names", rule]).verdict == verdict
 
 
-def test_repr_states_the_doubts_that_are_only_notes(tmp_path: Path) -> None:
-    tie = an.check(
-        [
-            {"client": 1, "f": "write", "arg": 1, "call": 0, "return": 10},
-            {"client": 1, "f": "write", "arg": 2, "call": 10, "return": 20},
-            {"client": 1, "f": "read", "ret": 1, "call": 20, "return": 30},
-        ]
-    )
-    assert "assuming that a client's operations with equal timestamps" in repr(tie)
+@pytest.mark.parametrize(("result", "verdict"), [(1, "not-linearizable"), (2, "linearizable")])
+def test_a_client_keeps_its_order_at_equal_timestamps(result: int, verdict: str) -> None:
+    history: list[dict[str, object]] = [
+        {"client": 1, "f": "write", "arg": 1, "call": 0, "return": 10},
+        {"client": 1, "f": "write", "arg": 2, "call": 10, "return": 20},
+        {"client": 1, "f": "read", "ret": result, "call": 20, "return": 30},
+    ]
+    assert an.check(history).verdict == verdict
 
-    events = ["invoke :f :write :value 1", "ok :f :write :value 1"]
-    events += ["invoke :f :cas :value [1 2]", "fail :f :cas :value [1 2]"]
-    file = tmp_path / "failed-cas.edn"
-    file.write_text("".join(f"{{:process 0 :type :{event}}}\n" for event in events))
-    assert "assuming that a compare-and-set that failed" in repr(an.check(file))
-    assert "assuming" not in repr(an.check([{"client": 1, "f": "write", "arg": 1, "call": 0, "return": 10}]))
+
+def test_a_history_without_times_is_only_sequential() -> None:
+    history: list[dict[str, object]] = [
+        {"client": 1, "f": "write", "arg": 1},
+        {"client": 2, "f": "read", "ret": 1},
+    ]
+    assert an.check(history).verdict == "sequential"
 
 
 def test_an_unmet_expectation_is_a_notice() -> None:
