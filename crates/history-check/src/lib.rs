@@ -12,7 +12,7 @@
 //! |---|---|
 //! | The stages of a check | `check/pipeline.rs` |
 //! | Inferring the model | `check/inference.rs` |
-//! | The doubts that qualify a verdict | `check/dependence.rs` |
+//! | The other readings of an ambiguous file | `check/ambiguity.rs` |
 //! | The text, JSON and HTML of a result | `check/report/` |
 
 #[cfg(feature = "html")]

@@ -163,7 +163,7 @@ impl Checker {
 /// # use anachron_history_check as anachron;
 /// use anachron::check::{Checker, Input, VerdictKind, verify};
 ///
-/// let report = Checker::new().check_str(r#"{"client": 0, "operation": "read", "result": 7, "call": 0, "return": 1}"#)?;
+/// let report = Checker::new().check_str(r#"{"client": 0, "f": "read", "ret": 7, "call": 0, "return": 1}"#)?;
 /// let certificate = report.certificate().unwrap();
 /// assert_eq!(certificate.verdict(), VerdictKind::NotLinearizable);
 /// let verified = verify(&certificate, Input::new(report.history().clone())?)?;

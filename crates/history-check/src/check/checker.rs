@@ -41,7 +41,7 @@ struct Settings {
 /// # use anachron_history_check as anachron;
 /// use anachron::check::{Checker, Model};
 ///
-/// let history = r#"{"client": "A", "operation": "read", "result": 7, "call": 0, "return": 10}"#;
+/// let history = r#"{"client": "A", "f": "read", "ret": 7, "call": 0, "return": 10}"#;
 /// Checker::new().model(Model::Register).initial(7).check_str(history)?.assert();
 /// # Ok::<(), anachron::check::Error>(())
 /// ```
