@@ -260,8 +260,14 @@ impl Screen<'_> {
             Outcome::Ok(Reply::Answer(answer)) => boolean(*answer) == detail.value,
             _ => false,
         };
+        // `"seen":false` may be the answer, whereas `"conflict":false` confirms a success.
+        let is_unfamiliar = detail.role == Role::Other
+            && detail.side == Side::Line
+            && !super::words(&detail.path)
+                .iter()
+                .any(|word| matches!(&**word, "conflict" | "rejected" | "aborted"));
         let may_deny = self.verb.result_shape() == ResultShape::Bool
-            && detail.role == Role::Result
+            && (detail.role == Role::Result || is_unfamiliar)
             && detail.value == boolean(false);
         // A count or an observed value that equals an argument is exactly what a lost update produces.
         let may_echo = match self.verb {

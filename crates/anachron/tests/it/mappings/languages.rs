@@ -14,7 +14,7 @@ use crate::results::stores::Rng;
 const SEEDS: u64 = 3_000;
 
 /// The number of refused files that need a rule which no hint offers, such as one for errors inside a field of results.
-const MAX_DEAD_ENDS: u64 = 34;
+const MAX_DEAD_ENDS: u64 = 30;
 
 /// The length of the longest chain of options that is followed.
 const MAX_OPTIONS: usize = 8;
