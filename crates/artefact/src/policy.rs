@@ -116,7 +116,7 @@ const COMMANDS: [(&str, Arguments); 11] = [
             (Output, "--out"),
             (
                 Value,
-                "--variant --timeouts --crashes --clocks --elected --in-order --only-clients --set --inject-bug",
+                "--variant --strategy --timeouts --crashes --clocks --elected --in-order --only-clients --set --inject-bug",
             ),
         ],
     ),

@@ -74,6 +74,8 @@ pub(super) fn check(
         text.lines().next().and_then(|line| serde_json::from_str(line).ok()).unwrap_or_default();
     let mut options = ReadOptions::default();
     options.negative_balances = header.negative_balances;
+    // A client reports a missing value as null, so an unwritten value is an anomaly.
+    options.names = "no-value=".parse().expect("a valid rule");
     let declared = header.model.as_deref().and_then(ClientModel::from_name);
     let mut checker = Checker::new()
         .read_options(options)

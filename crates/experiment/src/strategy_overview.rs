@@ -127,6 +127,9 @@ A strategy's guarantee depends on its options, so each row describes one *mode*:
 assume an asynchronous network, in which messages may be dropped, delayed, duplicated or reordered, and any set of links may fail.
 They also assume that synced data is durable. A node stops if it cannot write to its disk.
 
+A Lamport clock that receives a higher counter takes that value. In the lecture it takes that value plus one, which can change which of
+two concurrent writes wins. The option `lamport_rule=max-plus-one` selects the lecture's rule.
+
 The columns of the first table give the remaining assumptions:
 
 - *guarantee*: **linearizable under timing assumptions** applies to locks without fencing. In the lock modes, a *worker* is a node that

@@ -160,9 +160,9 @@ impl Cluster {
             }
             Input::Postpone(index) => {
                 let elapsed = self.times[usize::from(index)].since(VirtualTime::ZERO);
-                machine.now = machine.now + elapsed;
+                machine.now += elapsed;
                 for (_, deadline) in &mut machine.timers {
-                    *deadline = *deadline + elapsed;
+                    *deadline += elapsed;
                 }
                 return;
             }

@@ -420,7 +420,6 @@ impl<'r> Completion<'_, 'r> {
     #[inline]
     fn outcome(
         &self,
-
         verb: Verb,
         operation: &Operation,
         reported: Reported<'_>,
@@ -502,41 +501,56 @@ impl<'r> Completion<'_, 'r> {
             {
                 Outcome::Ok(Reply::Answer(self.implied_answer(verb, dialect)?))
             }
-            (Some(ReportedOutcome::Ok) | None, Some(_)) => match (found, verb.result_shape(), ret) {
-                (Some(true), _, None) if verb == Verb::Exists => Outcome::Ok(Reply::Answer(true)),
-                (Some(false), ResultShape::Value, _) => self.not_found_outcome()?,
-                (Some(true), ResultShape::Value, None) => {
-                    dialect.omitted_zero = Some(verb);
-                    return Err(self.missing_result(verb).note(format!(
+            (Some(ReportedOutcome::Ok) | None, Some(_)) => {
+                self.successful_outcome(verb, operation, found, ret, dialect)?
+            }
+        })
+    }
+
+    /// Determines the outcome of a successful operation from its result, and from whether it `found` a value.
+    #[inline]
+    fn successful_outcome(
+        &self,
+        verb: Verb,
+        operation: &Operation,
+        found: Option<bool>,
+        ret: Option<&Node<'_>>,
+        dialect: &mut Dialect,
+    ) -> ParseResult<Outcome> {
+        let Self { row, fields } = self;
+        Ok(match (found, verb.result_shape(), ret) {
+            (Some(true), _, None) if verb == Verb::Exists => Outcome::Ok(Reply::Answer(true)),
+            (Some(false), ResultShape::Value, _) => self.not_found_outcome()?,
+            (Some(true), ResultShape::Value, None) => {
+                dialect.omitted_zero = Some(verb);
+                return Err(self.missing_result(verb).note(format!(
                         "if the file omits a stored zero value, such as 0 or \"\", pass `--names '{verb}.ret=FIELD or 0,{verb}.ret=null if not FOUND'` \
                          with the fields of the value and of the flag"
                     )));
-                }
-                (None, _, None)
-                    if verb.is_lookup()
-                        && (fields.is_response_empty
-                            || dialect.guesses.assumes(&Meaning::OmittedIsAbsent)) =>
-                {
-                    Outcome::Ok(Reply::Value(Value::Null))
-                }
-                _ if let Some(results) = self.inline_results(operation, dialect)? => {
-                    Outcome::Ok(Reply::Value(results))
-                }
-                (_, ResultShape::Bool, Some(ret))
-                    if ret.is_null() && (dialect.has_inferred_result() || dialect.has_naming()) =>
-                {
-                    let declared = dialect.naming().result_field();
-                    let path = declared.as_ref().map_or(dialect.result_path(), |field| &field.path);
-                    let advice = candidates::for_null_answer(row, fields, verb, path);
-                    parse_result(verb, operation, ret, dialect).map_err(|error| error.note(advice))?
-                }
-                (.., Some(ret)) => parse_result(verb, operation, ret, dialect)?,
-                (_, ResultShape::Value | ResultShape::Values, None) => {
-                    dialect.omitted_value = verb.is_lookup().then_some(verb);
-                    return Err(self.missing_result(verb));
-                }
-                (.., None) => Outcome::Ok(Reply::Done),
-            },
+            }
+            (None, _, None)
+                if verb.is_lookup()
+                    && (fields.is_response_empty || dialect.guesses.assumes(&Meaning::OmittedIsAbsent)) =>
+            {
+                Outcome::Ok(Reply::Value(Value::Null))
+            }
+            _ if let Some(results) = self.inline_results(operation, dialect)? => {
+                Outcome::Ok(Reply::Value(results))
+            }
+            (_, ResultShape::Bool, Some(ret))
+                if ret.is_null() && (dialect.has_inferred_result() || dialect.has_naming()) =>
+            {
+                let declared = dialect.naming().result_field();
+                let path = declared.as_ref().map_or(dialect.result_path(), |field| &field.path);
+                let advice = candidates::for_null_answer(row, fields, verb, path);
+                parse_result(verb, operation, ret, dialect).map_err(|error| error.note(advice))?
+            }
+            (.., Some(ret)) => parse_result(verb, operation, ret, dialect)?,
+            (_, ResultShape::Value | ResultShape::Values, None) => {
+                dialect.omitted_value = verb.is_lookup().then_some(verb);
+                return Err(self.missing_result(verb));
+            }
+            (.., None) => Outcome::Ok(Reply::Done),
         })
     }
 

@@ -223,7 +223,7 @@ impl fmt::Display for Note {
                 let texts: Vec<String> = texts.iter().map(|text| format!("{text:?}")).collect();
                 write!(f, "errors that count as unknown outcomes: {}", format_list(&texts))
             }
-            Self::ZeroIsAbsent(zero) => write!(f, "{zero} was returned but never written, so it is read as \"no value\""),
+            Self::ZeroIsAbsent(zero) => write!(f, "{zero} was returned for a key to which nothing writes it, so it is read as \"no value\""),
             Self::SplitPuts { puts, .. } => write!(f, "each put with the result \"maybe\" is checked as two operations ({puts} in the file)"),
             Self::UniqueIds => f.write_str("generating an ID is checked as adding it to a set that must not contain it"),
             Self::OtherOutcomes(words) => write!(f, "`*` in the mapping matched {}", quote_list(words)),

@@ -619,7 +619,7 @@ impl EventCollector {
         {
             parsed.initial_hint = Some(Value::from(""));
         }
-        parsed.faults = if parsed.facts.clock != Clock::RealTime { Vec::new() } else { faults };
+        parsed.faults = if parsed.facts.clock == Clock::RealTime { faults } else { Vec::new() };
         if is_one_sequence {
             reading.event_indices = self.indices.with_gaps();
         }

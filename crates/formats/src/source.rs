@@ -19,6 +19,7 @@ const SAMPLED_RECORDS: usize = 1_024;
 pub(super) type Visit<'v> = &'v mut dyn FnMut(&mut Row<'_>) -> ParseResult<()>;
 
 /// A file whose syntax has records with named fields.
+#[allow(clippy::large_enum_variant)] // There is one for each file or block.
 pub(super) enum Syntax<'a> {
     Json(JsonFile<'a>),
     Edn(&'a str),

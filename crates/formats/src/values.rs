@@ -10,7 +10,7 @@
 //! The field `ret` of the native format needs none, because that format says how it spells values.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
+use std::hash::{BuildHasher, BuildHasherDefault};
 
 use anachron_history::{History, Record, Timestamp, returns_element};
 use anachron_sorted::SortedSet;
@@ -177,7 +177,7 @@ pub(super) fn apply_rules(naming: &Naming, record: &mut Record) -> Option<Value>
     }
     if naming.declares(Convention::DigitsAreNumbers) {
         map_values(record, |value| {
-            *value = parse_digits(value).map_or_else(|| value.clone(), Value::Integer)
+            *value = parse_digits(value).map_or_else(|| value.clone(), Value::Integer);
         });
     }
     miss
@@ -328,8 +328,9 @@ pub(super) struct StreamValues {
     pub(super) absent_zeros: BTreeSet<Value>,
 }
 
+#[allow(clippy::disallowed_types)] // The hashes are neither stored nor shown.
 fn hash(value: impl std::hash::Hash) -> u64 {
-    BuildHasherDefault::<DefaultHasher>::default().hash_one(value)
+    BuildHasherDefault::<std::hash::DefaultHasher>::default().hash_one(value)
 }
 
 impl StreamValues {

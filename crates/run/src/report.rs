@@ -320,6 +320,8 @@ impl<'a> Report<'a> {
 
     /// Returns a strategy that has been seen to prevent a script's violation without skipping a step.
     pub fn strategy_to_try(&self) -> Option<Suggestion> {
+        #[allow(clippy::redundant_closure_for_method_calls)]
+        // The method is not general enough in its lifetime.
         advice::suggest(self, |suggester| suggester.fix())
     }
 

@@ -348,6 +348,9 @@ impl Render for Exploration<'_> {
             verdict,
         ];
         if let Some(Ok(script)) = &self.script {
+            if self.scope.steps.as_ref().is_some_and(|steps| steps.is_written_order) {
+                lines.push("Reduced to what the failure needs:".to_owned());
+            }
             lines.extend(script_listing(script, style).lines().map(str::to_owned));
         } else {
             let steps = search.path.iter().zip(1..);

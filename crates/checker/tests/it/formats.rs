@@ -72,7 +72,11 @@ fn generate(rng: &mut TestRng) -> Vec<Access> {
     let mut accesses: Vec<Access> = Vec::new();
     for step in 0..4 + rng.index(12) {
         let key = rng.choose(&keys);
-        let written: Vec<&Access> = accesses.iter().filter(|access| !access.is_read).collect();
+        // On a key that never holds it, a zero means "no value".
+        let is_foreign_zero =
+            |access: &Access| access.key != key && access.value.is_some_and(|value| value.parse() == Ok(0.0));
+        let written: Vec<&Access> =
+            accesses.iter().filter(|access| !access.is_read && !is_foreign_zero(access)).collect();
         let is_stale = !written.is_empty() && rng.permille(200);
         let observed = if is_stale {
             rng.choose(&written).value

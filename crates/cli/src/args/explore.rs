@@ -29,7 +29,7 @@ pub(crate) struct ExploreArgs {
     /// Scenario variant to explore [default: the first]
     #[arg(long, value_name = "NAME")]
     pub variant: Option<String>,
-    /// Strategy or mode that replaces the scenario's own
+    /// Strategy or mode that replaces that of the scenario
     #[arg(long, value_name = "NAME", conflicts_with = "variant")]
     pub strategy: Option<String>,
     /// Changes to the scenario.

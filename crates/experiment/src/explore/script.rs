@@ -41,7 +41,7 @@ pub(super) struct ScriptModel {
 #[derive(Clone, Debug, Default)]
 #[non_exhaustive]
 pub struct ScriptScope {
-    /// The number of `promote` steps.
+    /// The number of `promote` steps that have an effect in the written order.
     pub promotions: usize,
     /// The number of `timeout` steps.
     pub elections: usize,
@@ -73,17 +73,19 @@ impl ScriptModel {
 
         let mut scope = ScriptScope::default();
         let mut incidents = Vec::new();
-        for step in &script.steps {
+        let mut command = 0;
+        for (index, step) in script.steps.iter().enumerate() {
             match step.action {
                 StepAction::Promote(node) => {
                     // A strategy without that command starts an election instead.
-                    let command = u16::try_from(scope.promotions).expect("a script has few steps");
                     let has_timed_out = timer_between(&events, step.at, step.end).is_some();
                     incidents.push((
                         node,
                         if has_timed_out { Incident::Timeout } else { Incident::Command(command) },
                     ));
-                    scope.promotions += 1;
+                    command += 1;
+                    let outcome = written.run.step_outcomes.get(index);
+                    scope.promotions += usize::from(outcome != Some(&Some(StepOutcome::NoEffect)));
                 }
                 StepAction::Timeout(node) => {
                     incidents.push((node, Incident::Timeout));

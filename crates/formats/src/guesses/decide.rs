@@ -40,7 +40,7 @@ impl Guesses {
                 (Sign::FlagIsFalse, _) => decider.flag_of_update(verb, path),
                 (Sign::KnownFlagIsFalse, _) if verb.is_lookup() => decider.flag_of_known_lookup(verb, path),
                 (Sign::FlagIsTrue, _) if is_update(verb) && !is_plain_update(verb) => {
-                    decider.true_flag_of_update(verb, path)
+                    decider.true_flag_of_update(verb, path);
                 }
                 (Sign::Zero, ResultShape::Bool) => decider.zero_of_condition(verb, path),
                 (Sign::Zero, _) => decider.zero_of_update(verb, path),

@@ -179,7 +179,9 @@ pub(super) fn separate(parsed: &mut Parsed, client: ClientId) {
         Some(decimals) if history.time_decimals + decimals <= i64::MAX.ilog10() => {
             history.time_unit = TimeUnit::Unstated;
             history.time_decimals += decimals;
-            faults.iter_mut().for_each(|fault| fault.at.0 = fault.at.0.saturating_mul(10_i64.pow(decimals)));
+            for fault in faults {
+                fault.at.0 = fault.at.0.saturating_mul(10_i64.pow(decimals));
+            }
         }
         _ => {
             history.time_unit = TimeUnit::Unstated;

@@ -198,7 +198,9 @@ impl Runner<'_> {
             has_anomaly: Some(is_anomaly),
             anomaly: run.anomaly.filter(|_| is_anomaly),
             invariant: violation.map(|violation| violation.invariant),
-            guarantee: level.filter(|_| run.level == Some(State::Violated)).map(|level| level.name()),
+            guarantee: level
+                .filter(|_| run.level == Some(State::Violated))
+                .map(anachron_checker::levels::Level::name),
             cause: cause.filter(|_| is_anomaly),
             needs_bugs: false,
         };

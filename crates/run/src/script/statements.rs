@@ -64,7 +64,7 @@ pub(super) fn complete(judge: &mut Judge<'_>, draft: &Draft, names: &Names) -> O
         trial.has_true_statements() && warnings.is_empty()
     };
     let is_verified = runs.into_iter().all(|is_control| judge.run(&lines, is_control).is_some_and(is_sound));
-    is_verified.then(|| WrittenScript { lines, steps: draft.steps.len(), anomaly: trial.run.anomaly })
+    is_verified.then_some(WrittenScript { lines, steps: draft.steps.len(), anomaly: trial.run.anomaly })
 }
 
 /// Removes the options without which the runs are the same. Any other option may be the reason why the user has chosen the strategy,

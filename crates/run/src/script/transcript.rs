@@ -211,7 +211,7 @@ impl Reader<'_> {
             EventKind::Delivered { message } => self.receive(message, None),
             EventKind::Lost { message, why } => self.receive(message, Some(why)),
             EventKind::Timer { node, ref label } => {
-                _ = self.add(Input::Timer(label.clone()), Some(node), None)
+                _ = self.add(Input::Timer(label.clone()), Some(node), None);
             }
             EventKind::Appended { node, .. } => {
                 self.appender[node.index()] = self.latest[node.index()];
@@ -238,7 +238,7 @@ impl Reader<'_> {
                     .for_each(|moment| moment.is_elected |= leads && before != Some(term));
             }
             EventKind::FaultBegins { fault, ref separates, ref cuts, .. } => {
-                self.begin_fault(fault, separates, cuts)
+                self.begin_fault(fault, separates, cuts);
             }
             EventKind::FaultEnds { fault } => self.end_fault(fault),
             EventKind::Operator { node, ref command, .. } => {
@@ -280,7 +280,7 @@ impl Reader<'_> {
                 self.add(Input::Message(index, loss), loss.is_none().then_some(to), sent_at);
             }
             (Some(Packet::Request(operation, node)), None) => {
-                _ = self.add(Input::Request(operation), Some(node), None)
+                _ = self.add(Input::Request(operation), Some(node), None);
             }
             (Some(Packet::Response(moment)), None) => self.transcript.moments[moment].loses_response = false,
             _ => {}
