@@ -218,6 +218,7 @@ pub fn render_markdown(rows: &[ModeCosts]) -> String {
             push_line(format!("- *{}*: {reason}.", mode.name));
         }
     }
+    push_line(SIMPLIFICATIONS.to_owned());
     push_line("\n## Counterexamples for the weaker modes\n".to_owned());
     push_line(
         "Each command replays a run that is not linearizable and prints its timeline and counterexample.\n"
@@ -242,3 +243,17 @@ pub fn render_markdown(rows: &[ModeCosts]) -> String {
     }
     out
 }
+
+const SIMPLIFICATIONS: &str = "
+## Simplifications
+
+- Processing takes no time unless a fault says so, a disk has no queue, and each protocol retransmits lost messages itself.
+- Without `pipelining`, `raft` has one batch in flight per follower, so a write may wait for the previous one. The strategies that
+  are built on Raft never pipeline. A snapshot is one message.
+- `multi-paxos` and `viewstamped` have no batching or leases, so linearizable reads go through the log. `viewstamped` never waits
+  for a disk, and a view change transfers its whole log.
+- `chain` and `craq` have no leases, so every read contacts the master, and reads do not scale as in the CRAQ paper. Updates wait
+  while a node joins.
+- `single-leader` and `multi-paxos` have no snapshots. `multi-leader`, `total-order` and `transactions` never truncate their logs,
+  and `leaderless` never changes its ring or prunes its vectors.
+- `abd` always writes a read's value back. The locks protect one resource, and their waiters retry instead of queueing.";

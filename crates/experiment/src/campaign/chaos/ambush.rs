@@ -2,6 +2,9 @@
 //!
 //! The simulator chooses those faults in a *rehearsal* of the run, and the scenario lists them like any others. Everything that
 //! replays, explains, saves or shrinks a run therefore needs to know nothing about ambushes.
+//!
+//! Most ambushes also focus on one feature, such as purging deleted keys. A quarter of them end their workload early, because later
+//! requests could repair a stall before it is noticed.
 
 use std::sync::atomic::AtomicBool;
 
