@@ -167,7 +167,7 @@ fn short_events_respect_ulimit() {
     let dir = TestDir::new();
     dir.write("short.edn", read.repeat(132_000) + "{:process 0 :ty");
 
-    for (limit, expected) in [(70, 70), (250, 0)] {
+    for (limit, expected) in [(70, 70), (250, 3)] {
         let Measurement { code, printed, .. } = measure(with_ulimit(limit, &dir, "check short.edn"));
         assert_eq!(code, Some(expected), "{limit} MB: {printed}");
     }

@@ -212,7 +212,7 @@ test("the page has every hint, note and level of the terminal", async () => {
     assert.ok((await page.innerText(".head")).includes(remark), remark);
     if (command.startsWith("run ")) await page.getByText("Full result").click();
     const shown = squeeze(await page.innerText("main"));
-    const [result] = stdout.slice(stdout.search(/^[✓✗]/mu)).split(/^Try /m);
+    const [result] = stdout.slice(stdout.search(/^[✓✗?]/mu)).split(/^Try /m);
     // The page is about one history, so its remarks do not name the file.
     const remarks = stderr.replaceAll(/^(\w+: )history: /gm, "$1");
     const lines = (result + remarks).replaceAll(/^history: |· checking took.*/gm, "").split("\n");

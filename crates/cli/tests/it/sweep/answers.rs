@@ -30,7 +30,7 @@ fn a_note_depends_on_the_runs_and_on_the_selected_metric() {
         ("--strategy abd --faults crash --metric completed", &[]),
         ("--strategy raft --faults crash --metric latency.write.ok.mean", &[]),
         ("--strategy abd --loss 30% --metric latency.write.ok.mean", &[]),
-        ("--strategy abd --latency 200ms --metric throughput", &["late-responses"]),
+        ("--strategy abd --latency 200ms --duration 4s --metric throughput", &["late-responses"]),
         ("--strategy abd --metric latency,throughput", &[]),
     ] {
         assert_eq!(omissions(flags), expected.iter().copied().collect(), "{flags}");
@@ -123,7 +123,7 @@ fn a_plot_names_the_rows_whose_fault_had_no_effect() {
 #[test]
 fn a_throughput_says_when_it_omits_late_responses() {
     let note = |latency: &str, metrics: &str| {
-        let flags = format!("--strategy abd --benchmark --faults none --latency {latency} --seed-count 2");
+        let flags = format!("--strategy abd --duration 4s --faults none --latency {latency} --seed-count 2");
         let row = summaries(&format!("sweep {flags} --metric {metrics}")).remove(0);
         row["notices"].as_array().unwrap().iter().find(|notice| notice["code"] == "late-responses").cloned()
     };
