@@ -2,7 +2,7 @@
 
 use std::sync::atomic::AtomicBool;
 
-use anachron_environment::Fault;
+use anachron_environment::FaultEffect;
 use anachron_experiment::check::Limits;
 use anachron_experiment::{Experiment, RunResult};
 use anachron_scenario::{ExpectedVerdict, StepOutcome, Strategy, Variant};
@@ -172,7 +172,7 @@ impl Suggester<'_> {
         let changes_clock = |step: usize| {
             let mut faults = self.run.scenario.faults.iter().filter(|it| it.at == script.steps[step].at);
             faults.any(|scheduled| {
-                matches!(scheduled.fault, Fault::ClockStep { .. } | Fault::ClockFreeze { .. })
+                matches!(scheduled.fault.effect(), Some(FaultEffect::WallClock | FaultEffect::ClockRate))
             })
         };
         has_passed(other)

@@ -15,6 +15,7 @@
 //! | `crates/scenario/src/steps/clauses.rs`, `crates/scenario/src/steps/expectations.rs` | The clauses that it accepts, such as `reaching`, and the outcomes that a script may state for it |
 //! | `crates/scenario/src/steps/canonical.rs`, `crates/scenario/src/steps/names.rs` | Which spellings mean the same in a baseline, and whether the step may elect a leader |
 //! | `crates/sim/src/simulation/script.rs`, `crates/sim/src/simulation/script/outcomes.rs` | Its effect, and the comparison with a stated outcome |
+//! | `crates/experiment/src/explore/script.rs` | What the step allows `explore` to do |
 //! | `crates/report/src/script/` | The sentence that describes the step, and its drawing |
 //! | `crates/page/web/src/script/notation.ts`, `crates/page/web/src/script/suggestions.ts` | The editor's help, and the menu of a node |
 //! | `docs/scripts.md` | Its row in the grammar |

@@ -49,6 +49,7 @@ mod rerun;
 mod result;
 mod run;
 pub mod shrink;
+mod statements;
 pub mod strategy_overview;
 pub mod swarm;
 pub mod sweep;

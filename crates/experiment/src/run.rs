@@ -8,10 +8,9 @@ use anachron_checker::{CheckOptions, Model};
 use anachron_findings::coverage::{Checklist, Coverage, NamedSubjects};
 use anachron_monitor::RunObserver;
 use anachron_monitor::metrics::{MetricsCollector, TraceMetrics};
-use anachron_scenario::{Alternative, Endpoint, Expectation, Scenario, Variant};
+use anachron_scenario::{Endpoint, Expectation, Scenario, Variant};
 use anachron_sim::plan::{FaultPlan, RandomSchedule, Topology};
 use anachron_sim::{ClientPlan, Environment, FinalProbes, Run, SimulationSettings};
-use anachron_strategies::obligations::script_expects_obligation;
 use anachron_strategies::{Mode, OptionError, Strategy, StrategyEntry, did_you_mean};
 use anachron_trace::{BoundedRecorder, NoopObserver};
 use anachron_vocabulary::{Diagnostic, VirtualDuration, VirtualTime};
@@ -276,46 +275,6 @@ impl Experiment {
     /// Declares that this is not the strategy whose outcomes a script states, so that a difference is no failure.
     pub fn waive_stated_outcomes(&mut self) {
         self.checklist.waive_stated_outcomes();
-    }
-
-    /// Selects the statements of a script that apply to this experiment's `strategy`. `own` is that of the script's own lines, and
-    /// the names of both have been resolved with `strategies`.
-    pub fn select_statements(
-        &mut self,
-        strategies: &[StrategyEntry],
-        scenario: &Scenario,
-        [strategy, own]: [&anachron_scenario::Strategy; 2],
-    ) {
-        if strategy != own {
-            self.waive_stated_outcomes();
-        }
-        let mut alternatives = Self::alternatives(strategies, scenario, own).into_iter();
-        let Some(Alternative { script, .. }) = alternatives.find(|other| other.variant.strategy == *strategy)
-        else {
-            return;
-        };
-
-        let settings = &mut self.world.settings;
-        if script_expects_obligation(&script) {
-            (settings.check_obligations, settings.duties) = (true, self.strategy.declared().duties);
-        }
-        self.checklist.adopt_statements(script.clone());
-        settings.script = Some(script);
-    }
-
-    /// Returns the other strategies about which a script makes statements, with their names resolved.
-    pub fn alternatives(
-        strategies: &[StrategyEntry],
-        scenario: &Scenario,
-        own: &anachron_scenario::Strategy,
-    ) -> Vec<Alternative> {
-        let mut alternatives = scenario.alternatives(own);
-        for Alternative { variant, .. } in &mut alternatives {
-            if let Some(resolved) = Self::resolve_strategy(strategies, &variant.strategy, scenario) {
-                variant.strategy = resolved;
-            }
-        }
-        alternatives
     }
 
     /// Returns the user's faults, commands and injected bugs. A bug has no effect only if it `can_act` in no drawn scenario.

@@ -17,6 +17,7 @@ use anachron_explore::{Incident, MAX_INCIDENTS};
 use anachron_node::{Request, RequestId};
 use anachron_scenario::{Scenario, Script, Variant};
 use anachron_sim::Fault;
+use anachron_sim::plan::FaultEffect;
 use anachron_sim::script::{ScriptStep, StepAction, StepOutcome};
 use anachron_trace::{Event, EventKind};
 use anachron_vocabulary::{ClientId, Endpoint, NodeId, Operation, VirtualTime};
@@ -156,7 +157,7 @@ fn ensure_supported(scenario: &Scenario, script: &Script, start: VirtualTime) ->
             StepAction::Duplicate(_) => Some("a duplicated message"),
             _ => faults.find_map(|scheduled| match scheduled.fault {
                 Fault::ClockStep { .. } if step.at > start => Some("a clock that jumps after the start"),
-                Fault::ClockFreeze { .. } => Some("a frozen clock"),
+                ref fault if fault.effect() == Some(FaultEffect::ClockRate) => Some("a frozen clock"),
                 Fault::Crash { wipe: true, .. } => Some("a crash that loses the disk"),
                 _ => None,
             }),

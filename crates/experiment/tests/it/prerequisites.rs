@@ -99,7 +99,7 @@ fn follow(file: &Json, variant: &Variant, remedy: &str) -> Scenario {
             _ if step.starts_with("pass") => quoted.replace("--set", "").replace('"', ""),
             "read" | "delete" => format!("clients.c.workload.mix.{quoted}=1"),
             "txn" => r#"model=transactions clients.c.workload={"operations":25}"#.to_owned(),
-            "transfer" | "remove" => operator(json!("n2")),
+            "promote" | "transfer" | "remove" => operator(json!("n2")),
             "voters" => operator(json!(["n2"])),
             "learners" => r#"variants.v.strategy.options.learners=["n4","n5"]"#.to_owned(),
             "cluster.nodes" => "cluster.nodes=6".to_owned(),

@@ -17,6 +17,9 @@ use crate::verb::{ResultShape, Verb};
 /// The number of rules that one hint proposes.
 const MAX_PROPOSED: usize = 3;
 
+/// A longer path is no name of a field, and its rule would fill the screen.
+const MAX_PATH_BYTES: usize = 150;
+
 /// Returns the path and the node of each member that is not an object with members, and that `fields` does not use.
 fn leaves<'r>(members: &'r [Node<'r>], prefix: &str, fields: &Fields<'_>) -> Vec<(String, &'r Node<'r>)> {
     let expand = |member: &'r Node<'r>| match format!("{prefix}{}", member.name) {
@@ -40,6 +43,7 @@ fn advise(
     let advice = |path: String| {
         format!("if {} is {meaning}, pass {}", quoted(&path), names_option(&rule(&quote_path(&path))))
     };
+    let paths = paths.filter(|path| path.len() <= MAX_PATH_BYTES);
     Some(paths.take(MAX_PROPOSED).map(advice).collect::<Vec<_>>().join("; ")).filter(|text| !text.is_empty())
 }
 

@@ -169,7 +169,7 @@ fn rules(subject: Subject<'_>) -> Rules {
 const PREREQUISITES: &[Rule] = &[
     (&["followers"], &[Is("replication", &["semi-synchronous"])]),
     (&["heartbeat_interval", "suspicion_timeout", "sl-promote-any"], &[AUTOMATIC]),
-    (&["after_promotion=serve-alone"], &[Is("failover", &["manual"]), WAITS_FOR_FOLLOWERS, NEW_LEADER]),
+    (&["after_promotion=serve-alone"], &[Is("failover", &["manual"]), WAITS_FOR_FOLLOWERS, PROMOTION]),
     (&["fencing=false", "rejoin=merge", "sl-old-primary-not-fenced"], &[FAILOVER]),
     (&["sl-old-primary-not-fenced"], &[Is("fencing", &["true"])]),
     (&["fallback_timeout"], &[Bug("sl-semisync-timeout-fallback")]),
@@ -186,9 +186,13 @@ const WAITS_FOR_DISK: Need = Is("durability", &["sync-then-acknowledge"]);
 
 const NEW_LEADER: Need = Feature {
     what: "automatic failover or a `promote` command",
-    is_present: |subject| {
-        AUTOMATIC.is_met(subject) || subject.has_command(|command| *command == OperatorCommand::Promote)
-    },
+    is_present: |subject| AUTOMATIC.is_met(subject) || PROMOTION.is_met(subject),
+    remedy: |subject| subject.add_command("promote"),
+};
+
+const PROMOTION: Need = Feature {
+    what: "a `promote` command",
+    is_present: |subject| subject.has_command(|command| *command == OperatorCommand::Promote),
     remedy: |subject| subject.add_command("promote"),
 };
 
