@@ -77,7 +77,7 @@ def test_latency_is_measured_from_the_arrival(tmp_path, rate, streams):
         / MS,
     }
     assert [found[name] for name in expected] == pytest.approx(list(map(float, expected.values())))
-    assert ("overloaded" in str(an.sweep(scenario, seeds=2))) == (streams < 100)
+    assert ("overloaded" in str(an.sweep(scenario, seeds=2, metric="completed"))) == (streams < 100)
 
 
 def test_backoff_grows_up_to_its_limit():

@@ -16,6 +16,7 @@
 //! | `crates/scenario/src/steps/canonical.rs`, `crates/scenario/src/steps/names.rs` | Which spellings mean the same in a baseline, and whether the step may elect a leader |
 //! | `crates/sim/src/simulation/script.rs`, `crates/sim/src/simulation/script/outcomes.rs` | Its effect, and the comparison with a stated outcome |
 //! | `crates/experiment/src/explore/script.rs` | What the step allows `explore` to do |
+//! | `crates/findings/src/coverage/steps.rs` | Whether the step is a failover, after which a script should read something |
 //! | `crates/report/src/script/` | The sentence that describes the step, and its drawing |
 //! | `crates/page/web/src/script/notation.ts`, `crates/page/web/src/script/suggestions.ts` | The editor's help, and the menu of a node |
 //! | `docs/scripts.md` | Its row in the grammar |

@@ -17,6 +17,7 @@
 //! | `crates/sim/src/`, which reads `Environment::settings`, or a strategy's `configure` | Its effect |
 //! | `crates/experiment/src/explore/scope.rs` | Its name, only if `explore` ignores it |
 //! | `crates/strategies/src/built_in/` | A condition, only if it lets an option act |
+//! | `crates/strategies/src/benchmark.rs` | Its value, only if the standard clients need it |
 //!
 //! Shrinking, saved files, custom strategies and the browser then have it too. Add it to
 //! `crates/scenario/tests/data/everything.json`, and describe it in `docs/scenarios.md`.
