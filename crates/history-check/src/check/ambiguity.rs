@@ -11,8 +11,8 @@
 
 use std::fmt;
 use std::sync::Arc;
-use std::time::Instant;
 
+use anachron_budget::clock::Instant;
 use anachron_formats::{Ambiguity, Effect, Naming, ReadOptions, names_option};
 use anachron_history::{History, Record};
 use anachron_vocabulary::{Diagnostic, Outcome, Reply};

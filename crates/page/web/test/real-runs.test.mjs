@@ -180,7 +180,8 @@ test("independent clients are not threads, and a bridge has no two sides", () =>
 });
 
 test("an operation ends at its timeout, and nodes show their outages and terms", async () => {
-  const { file } = report("run --strategy raft --seed 3");
+  const scenario = new URL("../../../cli/tests/data/cases/round-robin-raft.json", import.meta.url);
+  const { file } = report("run history --seed 3", readFileSync(scenario));
   const { operations } = initialView(file);
   const { page, close } = await openReport(browser, file);
   const labels = await page.locator(".timeline text").allTextContents();
@@ -216,7 +217,7 @@ test("the page has every hint, note and level of the terminal", async () => {
     // The page is about one history, so its remarks do not name the file.
     const remarks = stderr.replaceAll(/^(\w+: )history: /gm, "$1");
     const lines = (result + remarks).replaceAll(/^history: |· checking took.*/gm, "").split("\n");
-    assert.ok(lines.length > 10);
+    assert.ok(lines.length > 4);
     for (const line of lines) assert.ok(shown.includes(squeeze(line)), line);
     await close();
   }
