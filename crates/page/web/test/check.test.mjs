@@ -179,9 +179,12 @@ test("a file gets the command line's result, and stays in the browser", async (c
         stderr,
       );
       const text = await page.textContent(".result > pre");
-      if (expected === "error")
-        assert.ok(stderr.includes(text.split("\n")[0].split(": ").at(-1)), `${text}\n${stderr}`);
-      else assert.equal(text.trim(), stdout.replace(/( · |\n)checking took .*/, "").trim());
+      if (expected === "error") {
+        // The terminal shows the advice in parentheses as a hint.
+        const message = text.split("\n")[0].split(": ").at(-1);
+        for (const part of message.replace(/\)$/, "").split(" ("))
+          assert.ok(stderr.includes(part), `${text}\n${stderr}`);
+      } else assert.equal(text.trim(), stdout.replace(/( · |\n)checking took .*/, "").trim());
       if (status < 2) await page.locator(".result .timeline svg").first().waitFor();
       assert.equal(await page.locator(".result :is(img, script)").count(), 0);
     });
