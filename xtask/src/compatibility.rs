@@ -68,7 +68,7 @@ pub(crate) fn check_dependents(root: &Path, counts: &mut Counts) -> Result<(), S
     let cargo_command =
         |subcommand: &str, dir: &str| external_cargo(root, subcommand, &root.join(dir).join("Cargo.toml"));
     // The default features are covered by the examples below.
-    check_features(root, &["", "html,serde", "programs", "clusters", "site"], counts)?;
+    check_features(root, &["", "html,serde", "artefacts", "programs", "clusters", "site"], counts)?;
     for example in EXAMPLE_WORKSPACES {
         run_tests(&mut cargo_command("test", example), counts)?;
     }

@@ -3,14 +3,17 @@
 use std::collections::BTreeSet;
 use std::process::Command;
 
-/// The packages that only node programs, clusters and the site need.
-const OPTIONAL_PACKAGES: [&str; 10] = [
+/// The packages that only the optional commands need.
+const OPTIONAL_PACKAGES: [&str; 13] = [
+    "anachron-artefact",
     "anachron-cluster",
     "anachron-cluster-output",
     "anachron-program",
     "anachron-program-output",
     "anachron-site",
     "anachron-supervisor",
+    "clap_complete",
+    "clap_mangen",
     "httparse",
     "iced-x86",
     "pulldown-cmark",

@@ -68,7 +68,8 @@
 //! |-|-|-|
 //! | (none) | | [`check`], [`record`] and [`stream`] |
 //! | `html` | yes | HTML reports |
-//! | `simulation` | yes | The simulator: [`strategy`], [`scenarios`], [`runs`], [`sweeps`], [`studies`] and [`artefact`] |
+//! | `simulation` | yes | The simulator: [`strategy`], [`scenarios`], [`runs`], [`sweeps`] and [`studies`] |
+//! | `artefacts` | yes | [`artefact`], which packages and reproduces experiments |
 //! | `programs` | no | `programs`, which tests Maelstrom-compatible nodes written in any language |
 //! | `clusters` | no | `cluster`, which tests unmodified database servers |
 //! | `site` | no | `site`, which builds the course website |
@@ -86,7 +87,7 @@ struct Readme;
 #[doc = include_str!("../../../docs/rust.md")]
 struct Guide;
 
-#[cfg(feature = "simulation")]
+#[cfg(feature = "artefacts")]
 pub mod artefact;
 #[cfg(feature = "clusters")]
 pub mod cluster;

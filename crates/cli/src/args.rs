@@ -13,7 +13,6 @@ use anachron::check::Limits;
 use anachron::memory::memory_allowance;
 use anachron::{ENGINE, LATEST_ENGINE};
 use clap::{Args, FromArgMatches as _, Parser, Subcommand, ValueEnum};
-use clap_complete::Shell;
 
 mod campaign;
 mod catalogue;
@@ -376,8 +375,9 @@ impl Budget {
 #[derive(Args, Debug)]
 pub(crate) struct CompletionsArgs {
     /// Shell to generate the script for
+    #[cfg(feature = "shell")]
     #[arg(value_enum)]
-    pub shell: Shell,
+    pub shell: clap_complete::Shell,
 }
 
 /// Arguments of `man`.

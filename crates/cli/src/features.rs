@@ -5,9 +5,13 @@ use std::ffi::OsString;
 use clap::error::ErrorKind;
 
 /// Each optional command, its feature, and whether this build has that feature.
-const OPTIONAL_COMMANDS: [(&str, &str, bool); 5] = [
+const OPTIONAL_COMMANDS: [(&str, &str, bool); 9] = [
+    ("artefact", "artefacts", cfg!(feature = "artefacts")),
     ("cluster", "clusters", cfg!(feature = "clusters")),
+    ("completions", "shell", cfg!(feature = "shell")),
     ("grade", "programs", cfg!(feature = "programs")),
+    ("man", "shell", cfg!(feature = "shell")),
+    ("reproduce", "artefacts", cfg!(feature = "artefacts")),
     ("serve", "programs", cfg!(feature = "programs")),
     ("site", "site", cfg!(feature = "site")),
     ("test", "programs", cfg!(feature = "programs")),

@@ -21,7 +21,7 @@
 
 // Some helpers serve only optional commands. The build with all features finds the code that is really unused.
 #![cfg_attr(
-    not(all(feature = "clusters", feature = "programs", feature = "site")),
+    not(all(feature = "artefacts", feature = "clusters", feature = "programs", feature = "shell", feature = "site")),
     allow(dead_code, unused_imports)
 )]
 
@@ -252,16 +252,20 @@ fn dispatch(cli: &Cli, output: &mut Output) -> Result<Exit, CliError> {
         Some(Command::Explore(args)) => commands::explore::explore(args, output),
         Some(Command::Sweep(args)) => commands::sweep::sweep(args, output),
         Some(Command::Compare(args)) => commands::compare::compare(args, output),
+        #[cfg(feature = "artefacts")]
         Some(Command::Artefact(args)) => commands::artefact::artefact(args, output),
         Some(Command::Merge(args)) => commands::merge::merge(args, output),
         Some(Command::Mutants(args)) => commands::mutants::mutants(args, output),
+        #[cfg(feature = "artefacts")]
         Some(Command::Reproduce(args)) => commands::reproduce::reproduce(args, output),
         Some(Command::Shrink(args)) => commands::shrink::shrink(args, output),
         Some(Command::Campaign(args)) => commands::campaign::campaign(args, output),
         Some(Command::Matrix(args)) => commands::matrix::matrix(args, output),
+        #[cfg(feature = "shell")]
         Some(Command::Completions(args)) => commands::shell::completions(args, output),
+        #[cfg(feature = "shell")]
         Some(Command::Man(args)) => commands::shell::man(args, output),
-        #[cfg(not(all(feature = "clusters", feature = "programs", feature = "site")))]
+        #[cfg(not(all(feature = "artefacts", feature = "clusters", feature = "programs", feature = "shell", feature = "site")))]
         Some(_) => unreachable!("the parser refuses the commands that this build lacks"),
     }
 }

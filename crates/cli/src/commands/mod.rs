@@ -1,5 +1,6 @@
 //! The commands, and the formatting that they share.
 
+#[cfg(feature = "artefacts")]
 pub(crate) mod artefact;
 pub(crate) mod campaign;
 pub(crate) mod catalogue;
@@ -17,10 +18,12 @@ pub(crate) mod merge;
 mod metrics;
 pub(crate) mod mutants;
 pub(crate) mod new;
+#[cfg(feature = "artefacts")]
 pub(crate) mod reproduce;
 pub(crate) mod run;
 #[cfg(feature = "programs")]
 pub(crate) mod serve;
+#[cfg(feature = "shell")]
 pub(crate) mod shell;
 pub(crate) mod shrink;
 #[cfg(feature = "site")]

@@ -153,8 +153,8 @@ version = "0.1.0"
 edition = "2024"
 
 [dependencies]
-anachron = {{ path = {library} }}
-# To get `--bin`, `test`, `grade` and `serve`, add `features = ["programs"]`. The features "clusters" and "site" add `cluster` and `site`.
+anachron = {{ path = {library}, default-features = false, features = ["simulation"] }}
+# To get `--bin`, `test`, `grade` and `serve`, add `features = ["programs"]`. Omit `default-features` to get every command.
 anachron-cli = {{ path = {cli}, default-features = false, optional = true }}
 
 # The test does not need the command line, so `cargo test --no-default-features` builds less.
