@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Searches for a random sample of mechanical mutants with `--chaos=3`, and prints the score of each strategy.
+"""Searches for a random sample of mechanical mutants with the default search, and prints the score of each strategy.
 
 Run it from the repository root, with a binary that was built from the output of mutate.py. Each outcome is
 appended to RESULTS, and a mutant that is already there is not searched again. The same command therefore resumes
@@ -73,7 +73,7 @@ SURVIVED, NOT_REACHED, NO_VERDICT, FALSE_ALARM = MISSES = (
 
 def search(anachron: str, modes: list[str], seeds: range, mutant: Mutant | None) -> str:
     """Return the cause of a campaign's first failure, or one of the MISSES."""
-    command = [*LIMITS, anachron, "campaign", *modes, "--chaos=3", f"--seeds={seeds.start}..{seeds.stop}"]
+    command = [*LIMITS, anachron, "campaign", *modes, f"--seeds={seeds.start}..{seeds.stop}"]
     command += ["--fail-fast", "--threads=1", "--output=jsonl"]
     environment = {**os.environ, "MUTANT": str(mutant.number) if mutant else ""}
 

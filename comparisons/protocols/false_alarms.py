@@ -40,7 +40,7 @@ def main() -> None:
     for index in range(int(first), int(end)):
         rng = random.Random(index)
         seeds = f"{index * SEEDS_PER_COMBINATION}..{(index + 1) * SEEDS_PER_COMBINATION}"
-        command = ["sweep", "--chaos=3", "--strategy", rng.choice(modes), "--seeds", seeds]
+        command = ["sweep", "--chaos", "--strategy", rng.choice(modes), "--seeds", seeds]
         for flag in rng.sample(list(FLAGS), rng.randint(1, 4)):
             command += [flag, rng.choice(FLAGS[flag].split())]
 

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Counts the injectable bugs that a sweep finds in 1,000 seeds.
 
-Usage, from the repository root: injected_bugs.py ANACHRON --chaos=3 [--file] [--weak] [FLAG ...]
+Usage, from the repository root: injected_bugs.py ANACHRON --chaos [--file] [--weak] [FLAG ...]
 
 With `--file`, each sweep starts from a small scenario file that names only the mode, its nodes and three clients.
 With `--weak`, it searches for every bug of the leaderless and multi-leader strategies, in all their modes, instead of

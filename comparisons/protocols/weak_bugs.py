@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Counts the bugs of weak_bugs.tsv that a campaign finds in 1,000 seeds.
 
-Usage: weak_bugs.py ANACHRON --chaos=3
+Usage: weak_bugs.py ANACHRON --chaos
 
 ANACHRON must be built with weak_bugs.patch, which enables the bug that the variable MUTANT names.
 """

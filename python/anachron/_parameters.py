@@ -120,13 +120,16 @@ def encode(value: object) -> str:
     return json.dumps(value, default=_to_json)
 
 
+CHAOS_NUMBER = 3
+
+
 def chaos_arguments(chaos: int) -> list[str]:
-    """Returns the argument for `True`, which selects the current version of chaos, or for the number of a version."""
+    """Returns the argument for `True` or 3, which mean the same. The command refuses any other number."""
     # NumPy's booleans are not instances of `bool`.
     version = json.loads(encode(chaos))
     if not version:
         return []
-    return ["--chaos"] if version is True else [f"--chaos={version}"]
+    return ["--chaos"] if version is True or version == CHAOS_NUMBER else [f"--chaos={version}"]
 
 
 def set_arguments(fields: Mapping[str, object] | None) -> list[str]:

@@ -42,8 +42,7 @@ def run(
     `set` overrides scenario fields, for example `{"cluster.network.latency": "5ms"}`. `inject_bug` names one
     or more bugs to inject into the strategy. `options` are extra arguments for `anachron run`.
 
-    With `chaos`, the seed draws everything that the scenario and `set` do not name. `True` selects the current
-    version of the generator, and a number selects that version.
+    With `chaos`, the seed draws everything that the scenario and `set` do not name.
 
     `program` is a node program to run as the strategy, such as `"./node"` or `["python3", "raft.py"]`.
     """

@@ -61,7 +61,7 @@ def sweep(
 
     `scenario`, `flags`, `set`, `chaos` and `program` are as for `run`. A program runs beside the scenario's variants,
     and workers need its files at the same paths. A flag may have a list of values, as in `nodes=[3, 5]`, and every
-    combination is a row. With `chaos=True`, a `directory` continues under the version of its saved results.
+    combination is a row.
 
     `seeds` is a range, or a count starting from seed 0. `vary` maps fields to the values to try, for example
     `{"cluster.network.latency": ["1ms", "5ms"]}`, and every combination is run. The scenario's `settings`
@@ -107,9 +107,7 @@ def sweep(
     temporary = Directory() if directory is None else None
     output_dir = Path(temporary.name if temporary else os.fspath(directory or ".")).resolve()
     output_dir.mkdir(parents=True, exist_ok=True)
-    version = _saved_chaos_version(output_dir)
-    arguments = _with_chaos_version(arguments, version)
-    first_range = _claim_directory(output_dir, arguments, version)
+    first_range = _claim_directory(output_dir, arguments)
     file = output_dir / "all.jsonl"
     with Progress(len(seed_range), show=progress) as bar:
         if executor is None:
@@ -163,34 +161,18 @@ def _saved_seeds(file: Path) -> range:
         raise InputError(f"`{file}` is not the file of a sweep\nhint: use another directory") from None
 
 
-def _saved_chaos_version(output_dir: Path) -> int | None:
-    """Returns the version of `--chaos` that the results in a directory have, if there are any."""
-    for file in [output_dir / "all.jsonl", *output_dir.glob("shard-*.jsonl")]:
-        # The command reports a damaged file.
-        with contextlib.suppress(OSError, ValueError, KeyError, TypeError), file.open("rb") as lines:
-            return int(json.loads(lines.readline())["chaos"])
-    return None
-
-
-def _with_chaos_version(arguments: list[str], version: int | None) -> list[str]:
-    """Gives a bare `--chaos` a version, which a shard would otherwise take from the build that runs it."""
-    if version is None:
-        return arguments
-    return [f"--chaos={version}" if word == "--chaos" else word for word in arguments]
-
-
 def _with_seeds(arguments: list[str], seeds: range) -> list[str]:
     position = arguments.index("--seeds") + 1
     return [*arguments[:position], f"{seeds.start}..{seeds.stop}", *arguments[position + 1 :]]
 
 
-def _claim_directory(output_dir: Path, arguments: list[str], chaos_version: int | None) -> range:
+def _claim_directory(output_dir: Path, arguments: list[str]) -> range:
     """Marks a directory as belonging to this sweep, or raises if it has another. Returns the seeds of its first call."""
     manifest = output_dir / "sweep.json"
     _files.ensure_replaceable(manifest, MANIFEST)
     if not manifest.exists() or manifest.stat().st_size == 0:
         _files.write(manifest, json.dumps(arguments).encode(), MANIFEST)
-    existing = _with_chaos_version(json.loads(manifest.read_text(encoding="utf-8")), chaos_version)
+    existing = json.loads(manifest.read_text(encoding="utf-8"))
     first_range = _shards.seeds_of(existing)
     if existing != _with_seeds(arguments, _shards.seeds_of(arguments)[: len(first_range)]):
         raise InputError(

@@ -20,7 +20,7 @@ const OTHER_SEEDS: u64 = 2_000;
 /// The option that selects each generator, and the number of seeds in each mode.
 const GENERATORS: [(&str, u64); 4] = [
     ("--generator=full", MAIN_SEEDS),
-    ("--chaos=3", MAIN_SEEDS),
+    ("--chaos", MAIN_SEEDS),
     ("--generator=swarm", OTHER_SEEDS),
     ("--generator=classic", OTHER_SEEDS),
 ];

@@ -92,7 +92,7 @@ fn regenerate_long_reports(root: &Path, _: &mut Counts) -> Result<(), String> {
     }
 
     for arguments in [
-        "mutants --seeds 100 --max-seeds 8000 --report reports/injected-bugs.md",
+        "mutants --generator full --seeds 100 --max-seeds 8000 --report reports/injected-bugs.md",
         "campaign --seeds 0..10_000 --report reports/strategy-campaign.md",
     ] {
         run_command(Command::new(&anachron).current_dir(root).args(arguments.split(' ')))?;

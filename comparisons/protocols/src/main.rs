@@ -13,7 +13,7 @@ use anachron::strategy::{
     Campaign, Declared, Failure, Generator, Mode, Quorums, Replica, VirtualDuration, campaign,
 };
 
-const USAGE: &str = "usage: protocol-benchmarks [--undeclared] chaos3 TIMEOUT_MS SEEDS \
+const USAGE: &str = "usage: protocol-benchmarks [--undeclared] chaos TIMEOUT_MS SEEDS \
                      [original | blind | unseen] [PROTOCOL [BUG | none]]";
 
 /// The flag that withholds the optional declarations of every protocol.

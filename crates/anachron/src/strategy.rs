@@ -83,7 +83,7 @@
 //!   generator stays within these limits.
 //!
 //! `Declared::checks` lists the liveness checks that a protocol must pass: `StableLeader`, `CatchUp`, `Completion` and
-//! `Membership`. `--chaos` also runs those that are left out, and prints their results, but they cannot fail a run.
+//! `Membership`. A campaign also runs those that are left out, and prints their results, but they cannot fail a run.
 //! `Declared::vary` lists options and their values, from which each seed draws. Use it to turn off a redundant repair mechanism,
 //! which could otherwise hide a bug in another. For the command line, let the entry's `configure` function return
 //! `DECLARED.attach(strategy)`, or give it a [`description`], as the starter crate does.

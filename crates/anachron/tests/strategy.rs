@@ -9,6 +9,9 @@ mod starter {
     pub(crate) mod replica;
 }
 
+#[path = "strategy/declarations.rs"]
+mod declarations;
+
 use std::collections::BTreeMap;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::process::Command;

@@ -35,7 +35,7 @@ use serde::{Deserialize, Serialize};
 /// The file whose presence makes a directory an artefact.
 const MANIFEST: &str = "artefact.json";
 /// The revision of human-readable output. Increase it when wording or layout changes without a new version number.
-const TEXT_FORMAT: u32 = 15;
+const TEXT_FORMAT: u32 = 16;
 
 /// An error from creating or reproducing an artefact.
 #[derive(Debug, thiserror::Error)]

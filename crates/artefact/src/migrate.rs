@@ -30,6 +30,8 @@ const CHAOS_3: u32 = 12;
 const SUMMARIES: u32 = 14;
 /// The first text format in which `--seeds N` is always a count, and the exit code of `merge` is that of the search.
 const COUNTED_SEEDS: u32 = 15;
+/// The first text format in which campaigns use `--chaos` by default.
+const ONE_SEARCH: u32 = 16;
 
 const REWRITE_SCENARIO: &str = "`compare --rewrite-scenario`";
 
@@ -64,6 +66,9 @@ pub(super) fn read_command(
         "campaign" | "mutants" if text_format < SWARM && !approved.has("--generator") => {
             &["--generator", "classic"]
         }
+        "campaign" | "mutants" if text_format < ONE_SEARCH && !approved.has("--generator") => {
+            &["--generator", "full"]
+        }
         "shrink" if text_format < SAME_CAUSE => &["--any-cause"],
         _ => &[],
     };
@@ -83,6 +88,9 @@ fn removed_argument(word: &str, text_format: u32) -> Option<String> {
         "--rewrite-scenario" => return Some(REWRITE_SCENARIO.to_owned()),
         "--chaos" if text_format < CHAOS_2 => "1",
         "--chaos" if text_format < CHAOS_3 => "2",
+        "--chaos" | "--chaos=3" if text_format < ONE_SEARCH => {
+            return Some(MissingGenerator::earlier_chaos().description().to_owned());
+        }
         _ => word.strip_prefix("--chaos=")?,
     };
     MissingGenerator::of_case(&format!("chaos{version}")).map(|missing| missing.description().to_owned())
@@ -170,7 +178,8 @@ mod tests {
             ("sweep --chaos", 11, "the generator `--chaos=2`"),
             ("sweep --chaos=2", 14, "the generator `--chaos=2`"),
             ("sweep --chaos", 12, "sweep --chaos"),
-            ("sweep --chaos=3", 14, "sweep --chaos=3"),
+            ("sweep --chaos=3", 16, "sweep --chaos=3"),
+            ("campaign abd", 15, "campaign abd --generator full"),
             ("compare", 6, REWRITE_SCENARIO),
             ("compare --rewrite-scenario", 14, REWRITE_SCENARIO),
             ("compare --seeds 2", 7, "compare --seed 2"),

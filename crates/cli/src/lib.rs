@@ -21,7 +21,13 @@
 
 // Some helpers serve only optional commands. The build with all features finds the code that is really unused.
 #![cfg_attr(
-    not(all(feature = "artefacts", feature = "clusters", feature = "programs", feature = "shell", feature = "site")),
+    not(all(
+        feature = "artefacts",
+        feature = "clusters",
+        feature = "programs",
+        feature = "shell",
+        feature = "site"
+    )),
     allow(dead_code, unused_imports)
 )]
 
@@ -265,7 +271,13 @@ fn dispatch(cli: &Cli, output: &mut Output) -> Result<Exit, CliError> {
         Some(Command::Completions(args)) => commands::shell::completions(args, output),
         #[cfg(feature = "shell")]
         Some(Command::Man(args)) => commands::shell::man(args, output),
-        #[cfg(not(all(feature = "artefacts", feature = "clusters", feature = "programs", feature = "shell", feature = "site")))]
+        #[cfg(not(all(
+            feature = "artefacts",
+            feature = "clusters",
+            feature = "programs",
+            feature = "shell",
+            feature = "site"
+        )))]
         Some(_) => unreachable!("the parser refuses the commands that this build lacks"),
     }
 }

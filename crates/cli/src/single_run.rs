@@ -5,7 +5,7 @@ use std::fs::File;
 use std::io::Read as _;
 use std::path::Path;
 
-use anachron::scenarios::{Flags, Source};
+use anachron::scenarios::{Flags, Source, delay_files};
 use anachron::sweeps::{self, Recorded, Results, Row};
 use anachron_report::Style;
 use anachron_report::notice::Notice;
@@ -87,7 +87,6 @@ impl SingleRun<'_> {
     /// Loads a run of a sweep file. A flag that the sweep has varied selects a row.
     fn load_saved(&self, path: &Path, output: &Output) -> Result<(Loaded, Option<u64>), CliError> {
         let all = Results::open(path)?;
-        sweeps::ensure_generator(&all)?;
         let first = all.rows().next().expect("a sweep has a row");
         let (mut flags, mut selectors) = self.flags.split(&|name| first.parameters().contains_key(name));
         let lists_strategies = !flags.strategies.is_empty();
@@ -105,6 +104,9 @@ impl SingleRun<'_> {
 
         let row = choose_row(&selected, unswept, output);
         let seed = self.seed.or(row.example_seed()).unwrap_or(all.seeds().start);
+        if let Err(missing) = sweeps::ensure_generator(&all) {
+            return Ok((self.load_kept(path, row, seed, output)?.ok_or(missing)?, Some(seed)));
+        }
         if self.chaos.is_set() && all.rows().all(|row| row.broken_guarantees().is_none()) {
             return Err(CliError::usage(format!(
                 "the sweep in `{}` did not use `--chaos`",
@@ -135,6 +137,31 @@ impl SingleRun<'_> {
         };
         let chaos = ChaosArg::new(row.chaos_version().is_some());
         Ok((loaded.select(self.overrides, &chaos, unswept, Some(seed), output)?, Some(seed)))
+    }
+
+    /// Loads the scenario of a seed that this build would draw differently, if the sweep file has kept it.
+    fn load_kept(
+        &self,
+        path: &Path,
+        row: Row<'_>,
+        seed: u64,
+        output: &Output,
+    ) -> Result<Option<Loaded>, CliError> {
+        // The file may be untrusted, so its text must not be taken for a path, or name one.
+        let is_inline = |text: &String| {
+            text.starts_with('{')
+                && text.ends_with('}')
+                && !Path::new(text).exists()
+                && delay_files(text).is_empty()
+        };
+        let Some(text) = row.kept_scenario(seed).filter(is_inline) else { return Ok(None) };
+
+        let mut loaded = self.request(Some(text.as_ref()), Flags::default()).load(output)?;
+        loaded.source.name = source::quote_path(path, output.style);
+        let note =
+            format!("this build draws another scenario for seed {seed}, so the one in the file is used");
+        output.notify(Notice::note("saved-scenario", note));
+        loaded.select(self.overrides, &ChaosArg::default(), None, Some(seed), output).map(Some)
     }
 
     /// Returns the name of the scenario that a seed draws for the mode of a campaign's row.

@@ -7,11 +7,11 @@
 
 use anachron_scenario::Scenario;
 use anachron_sorted::SortedMap;
-use anachron_strategies::mode::{Cluster, options, with_value};
+use anachron_strategies::mode::{Cluster, NodePosition, Object, options, with_value};
 use anachron_strategies::{Mode, StrategyEntry};
 use anachron_trace::{Endpoint, Event, EventKind, MessageId};
 use anachron_vocabulary::{NodeId, VirtualDuration, VirtualTime};
-use serde_json::json;
+use serde_json::{Value as Json, json};
 
 use crate::run::with_storm_limit;
 use crate::{Experiment, ExperimentError};
@@ -51,6 +51,8 @@ pub struct Costs {
     pub write: CostRange,
     /// The cost of a read or lock release.
     pub read: CostRange,
+    /// Whether a read had to be sent to another node than the one that the mode names.
+    pub moves_reads: bool,
 }
 
 /// The number of measurements for each kind of operation.
@@ -59,13 +61,93 @@ const SAMPLES: usize = 20;
 /// One message delay.
 const DELAY: VirtualDuration = VirtualDuration::millis(1);
 
+/// The time at which the cluster is ready for the first operation, in milliseconds.
+const START_MS: usize = 2_000;
+
+/// The time between operations. It is coprime to the heartbeat intervals, so that the samples cover many phases.
+const INTERVAL_MS: usize = 117;
+
 /// Measures a mode in a cluster of `nodes` nodes.
 ///
 /// # Errors
 /// Fails if the strategy rejects the cluster, or does not complete every operation.
 pub fn measure(entry: &StrategyEntry, mode: &Mode, nodes: u16) -> Result<Costs, ExperimentError> {
-    let (names, entry_nodes) = (mode.cluster.names(nodes), mode.cluster.entry_nodes(nodes));
+    let entry_nodes = mode.cluster.entry_nodes(nodes);
     let [write, read] = mode.object.operations();
+    // The first pair of operations finds the leader, and is not counted.
+    let operations: Vec<_> = (0..2 * (SAMPLES + 1))
+        .map(|index| {
+            let (f, position) =
+                if index % 2 == 0 { (write, mode.asks.write) } else { (read, mode.asks.read) };
+            let operation = operation(
+                f,
+                START_MS + INTERVAL_MS * index,
+                &entry_nodes[usize::from(position.index(nodes))],
+            );
+            if f == write { with_value(mode.object, operation, json!(index)) } else { operation }
+        })
+        .collect();
+    let events = simulate(entry, mode, nodes, &operations, &[])?;
+    let samples = samples(&events);
+    if samples.len() != operations.len() {
+        return Err(ExperimentError::World(
+            format!("{}: an operation did not complete, although no faults were injected", mode.name).into(),
+        ));
+    }
+
+    let of_kind = |offset: usize| samples.iter().skip(2 + offset).step_by(2);
+    let range_for = |offset: usize| {
+        let reduce = |combine: fn(Cost, Cost) -> Cost| {
+            of_kind(offset).map(|sample| sample.cost).reduce(combine).expect("operations were measured")
+        };
+        CostRange { least: reduce(Cost::fieldwise_min), most: reduce(Cost::fieldwise_max) }
+    };
+    Ok(Costs {
+        write: range_for(0),
+        read: range_for(1),
+        moves_reads: of_kind(1).any(|sample| sample.attempts > 1),
+    })
+}
+
+/// Returns the most delays that a read takes at a leader which has replaced the first node, and has had no write. Returns `None`
+/// if no other node takes over, or if the mode reads elsewhere.
+pub(crate) fn read_delays_after_failover(entry: &StrategyEntry, mode: &Mode, nodes: u16) -> Option<u64> {
+    const READS: usize = 4;
+    if mode.cluster == Cluster::Locks || mode.object == Object::Lock || mode.asks.read != NodePosition::First
+    {
+        return None;
+    }
+    let names = mode.cluster.names(nodes);
+    let faults = [json!({"at": "100ms", "until": format!("{}ms", START_MS / 2), "isolate": names[0]})];
+    let reads_at = |node: &str| -> Vec<Json> {
+        (0..READS).map(|index| operation("read", START_MS + INTERVAL_MS * index, node)).collect()
+    };
+
+    // The first run shows which node takes over.
+    let events = simulate(entry, mode, nodes, &reads_at(&names[0]), &faults).ok()?;
+    let mut leaders = events.iter().filter_map(|event| match event.what {
+        EventKind::Role { node, term, leads: true, .. } => Some((term, node)),
+        _ => None,
+    });
+    let (first_term, _) = leaders.next()?;
+    let (_, leader) = leaders.max().filter(|&(term, _)| term > first_term)?;
+
+    let events = simulate(entry, mode, nodes, &reads_at(&names[leader.index()]), &faults).ok()?;
+    samples(&events).iter().map(|sample| sample.cost.delays).max()
+}
+
+fn operation(f: &str, at_ms: usize, node: &str) -> Json {
+    json!({"at": format!("{at_ms}ms"), "f": f, "key": "x", "node": node})
+}
+
+/// Returns the events of a run in which one client calls these operations.
+fn simulate(
+    entry: &StrategyEntry,
+    mode: &Mode,
+    nodes: u16,
+    operations: &[Json],
+    faults: &[Json],
+) -> Result<Vec<Event>, ExperimentError> {
     let mut options = options(mode, nodes);
     if mode.cluster == Cluster::Locks
         && let Some(work_time) = entry.declared().option_for(anachron_strategies::Purpose::WorkTime)
@@ -73,23 +155,12 @@ pub fn measure(entry: &StrategyEntry, mode: &Mode, nodes: u16) -> Result<Costs, 
         // The critical section must take no time and use no timer.
         options[work_time] = json!("0ms");
     }
-    // The first pair of operations finds the leader, and is not counted. The interval between operations is coprime to the
-    // heartbeat intervals, so that the samples cover many phases.
-    let operations: Vec<_> = (0..2 * (SAMPLES + 1))
-        .map(|index| {
-            let (f, position) =
-                if index % 2 == 0 { (write, mode.asks.write) } else { (read, mode.asks.read) };
-            let node = &entry_nodes[usize::from(position.index(nodes))];
-            let operation =
-                json!({"at": format!("{}ms", 2_000 + 117 * index), "f": f, "key": "x", "node": node});
-            if f == write { with_value(mode.object, operation, json!(index)) } else { operation }
-        })
-        .collect();
+    let duration = format!("{}ms", START_MS + INTERVAL_MS * operations.len() + 1_000);
     let scenario_json = json!({
-        "id": "cost", "title": "-", "setup": "-", "result": "-", "source": "-", "model": mode.object.model(), "duration": "8s",
-        "recovery": {"heal": false},
-        "cluster": {"nodes": names, "network": {"latency": "1ms", "clients": {"latency": "0ms"}}},
-        "clients": [{"name": "c", "node": {"leader": entry_nodes}, "timeout": "1s", "operations": operations}],
+        "id": "cost", "title": "-", "setup": "-", "result": "-", "source": "-", "model": mode.object.model(), "duration": duration,
+        "recovery": {"heal": false}, "faults": faults,
+        "cluster": {"nodes": mode.cluster.names(nodes), "network": {"latency": "1ms", "clients": {"latency": "0ms"}}},
+        "clients": [{"name": "c", "node": {"leader": mode.cluster.entry_nodes(nodes)}, "timeout": "1s", "operations": operations}],
         "variants": [{"name": "v", "title": "-", "expect": {"verdict": "linearizable"},
             "strategy": {"name": entry.name, "options": options}}],
     });
@@ -97,26 +168,20 @@ pub fn measure(entry: &StrategyEntry, mode: &Mode, nodes: u16) -> Result<Costs, 
         Scenario::resolve(&scenario_json).map_err(|errors| ExperimentError::World(errors.diagnostic()))?;
     let experiment =
         Experiment::with_strategies(std::slice::from_ref(entry), &scenario, &scenario.variants[0])?;
-    let (_, events) = experiment.strategy.run_observed(&with_storm_limit(&experiment.environment(1)));
-    let costs = operation_costs(&events);
-    if costs.len() != 2 * (SAMPLES + 1) {
-        return Err(ExperimentError::World(
-            format!("{}: an operation did not complete, although no faults were injected", mode.name).into(),
-        ));
-    }
-    let range_for = |offset: usize| {
-        let samples = || costs.iter().skip(2 + offset).step_by(2);
-        let reduce = |combine: fn(Cost, Cost) -> Cost| {
-            samples().copied().reduce(combine).expect("operations were measured")
-        };
-        CostRange { least: reduce(Cost::fieldwise_min), most: reduce(Cost::fieldwise_max) }
-    };
-    Ok(Costs { write: range_for(0), read: range_for(1) })
+    Ok(experiment.strategy.run_observed(&with_storm_limit(&experiment.environment(1))).1)
 }
 
-/// Returns the cost of each completed operation, in call order.
-fn operation_costs(events: &[Event]) -> Vec<Cost> {
-    let mut costs: Vec<Cost> = Vec::new();
+/// The measurement of one operation.
+#[derive(Default)]
+struct Sample {
+    cost: Cost,
+    /// The number of requests that its client has sent.
+    attempts: u32,
+}
+
+/// Returns the measurement of each completed operation, in call order.
+fn samples(events: &[Event]) -> Vec<Sample> {
+    let mut samples: Vec<Sample> = Vec::new();
     let mut call_time = VirtualTime::ZERO;
     let mut completed = 0;
     // The operation that caused each message, the current step, and each node's pending sync.
@@ -127,21 +192,23 @@ fn operation_costs(events: &[Event]) -> Vec<Cost> {
         let cause = step_cause.1.filter(|_| step_cause.0 == *step);
         match kind {
             EventKind::Call { .. } => {
-                costs.push(Cost::default());
+                samples.push(Sample::default());
                 call_time = *time;
             }
             EventKind::Return { .. } => {
-                costs.last_mut().expect("a return follows its call").delays =
+                samples.last_mut().expect("a return follows its call").cost.delays =
                     time.since(call_time).0 / DELAY.0;
                 completed += 1;
             }
             EventKind::Sent { message, from: Endpoint::Client(_), .. } => {
-                message_causes.insert(*message, costs.len() - 1);
+                let operation = samples.len() - 1;
+                message_causes.insert(*message, operation);
+                samples[operation].attempts += 1;
             }
             EventKind::Sent { message, to, .. } => {
                 if let Some(operation) = cause {
                     message_causes.insert(*message, operation);
-                    costs[operation].messages += u64::from(matches!(to, Endpoint::Node(_)));
+                    samples[operation].cost.messages += u64::from(matches!(to, Endpoint::Node(_)));
                 }
             }
             EventKind::Delivered { message } => step_cause = (*step, message_causes.get(message).copied()),
@@ -155,6 +222,6 @@ fn operation_costs(events: &[Event]) -> Vec<Cost> {
         }
     }
     // There is one client, so operations return in call order.
-    costs.truncate(completed);
-    costs
+    samples.truncate(completed);
+    samples
 }

@@ -239,7 +239,7 @@ fn passes(run: &Result<AssessedRun, Assessment>) -> bool {
 #[derive(Clone, Copy)]
 #[non_exhaustive]
 pub struct MutantSearch<'a> {
-    /// The fault generator. The default is [`Generator::Full`].
+    /// The fault generator.
     pub generator: Generator,
     /// Called after each run.
     pub on_run: &'a (dyn Fn() + Sync),

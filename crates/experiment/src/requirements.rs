@@ -92,7 +92,7 @@ impl Requirements {
                 faults_end: checks.stated_faults_end(),
                 has_probes: checks.require.contains(&Check::Probes),
                 rejects_weak_histories: checks.require.contains(&Check::Linearizable),
-                ..Self::of_mode(mode)
+                ..Self::of_mode(&declared.narrow(*mode, scenario, variant))
             }),
             _ => None,
         }

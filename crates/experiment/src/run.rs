@@ -11,6 +11,7 @@ use anachron_monitor::metrics::{MetricsCollector, TraceMetrics};
 use anachron_scenario::{Endpoint, Expectation, Scenario, Variant};
 use anachron_sim::plan::{FaultPlan, RandomSchedule, Topology};
 use anachron_sim::{ClientPlan, Environment, FinalProbes, Run, SimulationSettings};
+use anachron_strategies::mode::Convergence;
 use anachron_strategies::{Mode, OptionError, Strategy, StrategyEntry, did_you_mean};
 use anachron_trace::{BoundedRecorder, NoopObserver};
 use anachron_vocabulary::{Diagnostic, VirtualDuration, VirtualTime};
@@ -270,6 +271,12 @@ impl Experiment {
         let stated = Requirements::stated(mode, self.strategy.declared(), scenario, &scenario.variants[0]);
         self.requirements = Some(stated.unwrap_or_else(|| Requirements::of_mode(mode)));
         self.review.is_drawn = true;
+    }
+
+    /// Returns whether a variant's mode lets its replicas differ for ever, and the variant does not expect otherwise.
+    pub fn may_diverge(&self, scenario: &Scenario, variant: &Variant) -> bool {
+        let mode = self.entry.map(|entry| entry.mode_of(self.strategy.declared(), scenario, variant));
+        variant.expect.converges.is_none() && mode.is_some_and(|mode| mode.at_rest == Convergence::MayDiffer)
     }
 
     /// Declares that this is not the strategy whose outcomes a script states, so that a difference is no failure.

@@ -291,7 +291,7 @@ impl<R: Replica + 'static> DynReplica for TypedReplica<R> {
     }
 
     fn debug_state(&self) -> Option<&dyn Debug> {
-        self.factory.debug_fn.map(|debug_fn| debug_fn(&self.replica))
+        self.factory.debug_fn.map(|debug_fn| debug_fn(&self.replica)).or_else(|| self.replica.whole_state())
     }
 
     fn view(&self) -> View {

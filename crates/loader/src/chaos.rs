@@ -37,6 +37,22 @@ impl MissingGenerator {
         Generator::from_name(name).ok_or_else(|| Self::named(name))
     }
 
+    /// Returns the generator that a file [records](Generator::stored_name).
+    ///
+    /// # Errors
+    /// Fails if this build does not draw the same runs.
+    pub fn find_stored(name: &str) -> Result<Generator, Self> {
+        Generator::from_stored_name(name).ok_or_else(|| match Generator::from_name(name) {
+            Some(_) => Self::earlier_chaos(),
+            None => Self::named(name),
+        })
+    }
+
+    /// Describes what `--chaos` was in [`Self::LAST_RELEASE`].
+    pub fn earlier_chaos() -> Self {
+        Self { description: "the earlier generator of `--chaos=3`".to_owned(), is_removed: true }
+    }
+
     /// Returns the removed generator of a case such as `chaos1-abd-3`, or of its bare name.
     pub fn of_case(id: &str) -> Option<Self> {
         let name = id.split('-').next()?;
@@ -46,11 +62,6 @@ impl MissingGenerator {
     /// Returns what `Display` prints, with its hint apart.
     pub fn diagnostic(&self) -> Diagnostic {
         Diagnostic::new(format!("this build does not have {}", self.description)).with_hint(self.hint())
-    }
-
-    /// Describes something that [`Self::LAST_RELEASE`] was the last to have.
-    pub fn removed(description: &str) -> Self {
-        Self { description: description.to_owned(), is_removed: true }
     }
 
     fn named(name: &str) -> Self {

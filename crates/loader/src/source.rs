@@ -7,7 +7,7 @@ use std::sync::Arc;
 use std::{fmt, fs};
 
 use anachron_checker::explain::AnomalyKind;
-use anachron_experiment::campaign::{CHAOS_VERSION, find_mode};
+use anachron_experiment::campaign::find_mode;
 use anachron_experiment::memory::memory_allowance;
 use anachron_experiment::{ENGINE, Experiment, ExperimentError, campaign, matrix};
 use anachron_report::Style;
@@ -339,7 +339,7 @@ impl Source {
 
     /// Returns the scenario that a seed draws for a variant, as `--chaos` does. Whatever the file, the flags and the changes name is kept.
     ///
-    /// The result has only that variant, with that seed. It may differ between releases; see [`CHAOS_VERSION`].
+    /// The result has only that variant, with that seed. It may differ between releases.
     ///
     /// ```
     /// # mod anachron { pub use anachron_loader as scenarios; pub use anachron_strategies as strategy; }
@@ -587,13 +587,6 @@ impl Source {
         }
     }
 
-    /// Returns whether only an operator can replace a variant's leader.
-    pub fn has_manual_failover(&self, variant: &Variant) -> bool {
-        let declared = self.experiment(variant).map(|experiment| experiment.strategy.declared());
-        let rules = declared.ok().and_then(|declared| declared.rules(&self.scenario, variant));
-        rules.is_some_and(|rules| rules.has_manual_failover)
-    }
-
     /// Locates the reason why a variant cannot run.
     fn invalid_variant(&self, variant: &Variant, error: &ExperimentError) -> Error {
         let written = self.script.as_ref().unwrap_or(&self.document).text();
@@ -672,7 +665,7 @@ impl Source {
     }
 
     fn options_with_chaos(&self) -> String {
-        format!("{} --chaos={CHAOS_VERSION}", self.options)
+        format!("{} --chaos", self.options)
     }
 
     /// Returns the end of each command that runs this scenario. It is empty without a program.

@@ -151,6 +151,12 @@ pub trait Replica: Sized {
         let _ = state;
     }
 
+    /// Returns the replica's entire state, which is usually `Some(self)`. The model checker then merges the states whose `Debug`
+    /// output is equal, and not only those that had the same inputs. The output must show all that can affect a later step.
+    fn whole_state(&self) -> Option<&dyn Debug> {
+        None
+    }
+
     /// Describes a message, for timelines and for following an operation through the cluster. Called only
     /// when messages are being traced, or when the model checker names a message.
     fn summary(message: &Self::Message) -> Summary {

@@ -12,7 +12,7 @@ use anachron_vocabulary::{Initial, NodeId};
 
 use super::description::{Description, Roles, Rules};
 use super::draw::{Preserve, draw_options};
-use super::mode::RequiredLinks;
+use super::mode::{Convergence, RequiredLinks, Retries};
 use super::prerequisites::{Inactive, Subject};
 use super::{DataType, Mode, Promises, Purpose, Strategy, StrategyEntry, conventions, find};
 use crate::rng::Rng;
@@ -40,6 +40,8 @@ pub struct Declared {
     pub duties: Duties,
     /// Whether the nodes are processes, which are slow to simulate and cannot declare anything.
     pub is_program: bool,
+    /// Whether the replicas have a configuration of their own, so that no option may be drawn.
+    pub is_configured: bool,
 }
 
 /// The nodes between which an operator moves the leadership.
@@ -57,7 +59,14 @@ impl Declared {
 
     /// Creates a declaration that claims nothing.
     pub const fn new() -> Self {
-        Self { checks: &[], options: &[], protocol: None, duties: Duties::NONE, is_program: false }
+        Self {
+            checks: &[],
+            options: &[],
+            protocol: None,
+            duties: Duties::NONE,
+            is_program: false,
+            is_configured: false,
+        }
     }
 
     /// Claims these checks, so that a run which breaks one fails. A check that is not claimed only reports what it saw.
@@ -91,6 +100,11 @@ impl Declared {
         Self { protocol: Some(description), ..Self::new() }
     }
 
+    /// Returns the declaration of replicas that are configured with the default options of a description.
+    pub const fn of_defaults(description: &'static Description) -> Self {
+        Self { is_configured: true, ..Self::of_protocol(description) }
+    }
+
     /// Returns a variant's configuration, if the strategy describes it.
     pub fn subject<'a>(self, scenario: &'a Scenario, variant: &'a Variant) -> Option<Subject<'a>> {
         Some(Subject { description: self.protocol?, scenario, variant })
@@ -106,6 +120,18 @@ impl Declared {
     /// Returns what a variant guarantees, if the strategy derives that from its options.
     pub fn promises(self, scenario: &Scenario, variant: &Variant) -> Option<Promises> {
         self.subject(scenario, variant).map(Subject::promises)
+    }
+
+    /// Returns a mode without the retries and the convergence that a variant does not promise.
+    pub fn narrow(self, mut mode: Mode, scenario: &Scenario, variant: &Variant) -> Mode {
+        let Some(promises) = self.promises(scenario, variant) else { return mode };
+        if !promises.deduplicates {
+            mode.retries = Retries::GiveUp;
+        }
+        if !promises.catches_up && mode.at_rest == Convergence::AllAgree {
+            mode.at_rest = Convergence::MayDiffer;
+        }
+        mode
     }
 
     /// Returns what the replicas store, if the strategy has a description.
@@ -135,7 +161,8 @@ impl Declared {
             let is_tolerant = mode.required_links() != Some(RequiredLinks::All);
             let voters = if is_tolerant { scenario.cluster.nodes.len() } else { 0 };
             let promises = Promises::state_machine(mode.is_linearizable()).with_elections(voters, true);
-            Promises { tolerates_minority: is_tolerant, ..promises }
+            let catches_up = mode.at_rest != Convergence::MayDiffer;
+            Promises { tolerates_minority: is_tolerant, catches_up, ..promises }
         })
     }
 

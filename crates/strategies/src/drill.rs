@@ -35,12 +35,16 @@ pub enum DrillStep {
     Submit(NodeId, i64),
     /// Loses half of the messages between nodes, until the drill heals.
     LoseMessages,
-    /// Sends a write and a read to each node once.
-    AskEveryNode,
+    /// Sends a write to each node once, and also a read if `reads` is set.
+    AskEveryNode {
+        reads: bool,
+    },
     Wait,
     ExpectWrite(NodeId, i64),
     ExpectRead(NodeId, Option<i64>),
     ExpectResponse,
+    /// Like `ExpectResponse`, unless a node has changed its role or its term since the first request.
+    ExpectResponseOrNewRole,
     ExpectLeader(NodeId),
     ExpectVoters(Vec<NodeId>),
 }
@@ -48,10 +52,18 @@ pub enum DrillStep {
 impl DrillStep {
     /// Returns whether the step takes almost no time and checks nothing.
     pub fn is_action(&self) -> bool {
-        use DrillStep::{ExpectLeader, ExpectRead, ExpectResponse, ExpectVoters, ExpectWrite, Wait};
+        use DrillStep::{
+            ExpectLeader, ExpectRead, ExpectResponse, ExpectResponseOrNewRole, ExpectVoters, ExpectWrite,
+            Wait,
+        };
         !matches!(
             self,
-            Wait | ExpectWrite(..) | ExpectRead(..) | ExpectResponse | ExpectLeader(_) | ExpectVoters(_)
+            Wait | ExpectWrite(..)
+                | ExpectRead(..)
+                | ExpectResponse
+                | ExpectResponseOrNewRole
+                | ExpectLeader(_)
+                | ExpectVoters(_)
         )
     }
 }

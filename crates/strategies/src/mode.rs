@@ -229,6 +229,7 @@ macro_rules! formulas {
 }
 
 formulas! {
+    UNLIMITED = "any", |_| u64::MAX;
     ZERO = "0", |_| 0;
     TWO = "2", |_| 2;
     FOUR = "4", |_| 4;
@@ -248,6 +249,8 @@ formulas! {
 }
 
 impl PaperCost {
+    /// No statement about the cost, so that no search checks it.
+    pub const UNDECLARED: Self = Self { messages: Formula::UNLIMITED, delays: Formula::UNLIMITED };
     /// Served from the node's local state.
     pub const LOCAL: Self = Self { messages: Formula::ZERO, delays: Formula::ZERO };
     /// One round trip to all other nodes.
@@ -258,7 +261,7 @@ impl PaperCost {
 
 impl Mode {
     /// The defaults for a mode: linearizable registers, tolerance of any number of crashes, no clock
-    /// assumptions, deduplicated retries, and convergence after healing.
+    /// assumptions, deduplicated retries, convergence after healing, and no declared costs.
     pub const BASE: Self = Self {
         name: "",
         options: "{}",
@@ -273,10 +276,13 @@ impl Mode {
         cluster: Cluster::Alike,
         object: Object::Register,
         asks: RequestTargets { write: NodePosition::First, read: NodePosition::First },
-        write: PaperCost::ROUND,
-        read: PaperCost::ROUND,
+        write: PaperCost::UNDECLARED,
+        read: PaperCost::UNDECLARED,
         difference: None,
     };
+
+    /// Like [`BASE`](Self::BASE), for a mode whose operations each take one round trip.
+    pub const ONE_ROUND: Self = Self { write: PaperCost::ROUND, read: PaperCost::ROUND, ..Self::BASE };
 
     /// Returns whether the mode guarantees linearizability.
     pub fn is_linearizable(&self) -> bool {

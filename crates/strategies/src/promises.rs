@@ -2,6 +2,7 @@
 
 use anachron_vocabulary::VirtualDuration;
 
+use super::mode::{Convergence, Retries};
 use super::option_row::{OptionRow, ValueType};
 use super::prerequisites::Subject;
 use super::{DataType, Declared, Purpose};
@@ -44,9 +45,11 @@ pub struct Promises {
     pub reads_only_replicas: bool,
     /// The timeouts let an election end, and the heartbeats reach the nodes in time. Otherwise, no progress is promised.
     pub has_workable_timing: bool,
-    /// A node leaves no request for its client to retry: after healing, each gets some response. Only built-in strategies are
-    /// held to this.
-    pub answers_every_request: bool,
+    /// A node leaves no read for its client to retry: after healing, each gets some response, as each update must. Only built-in
+    /// strategies are held to this.
+    pub answers_reads: bool,
+    /// Requests get their responses even if a node changes its role or its term meanwhile.
+    pub answers_across_role_changes: bool,
 }
 
 /// The faults that an acknowledged write survives, unless another write supersedes it.
@@ -85,7 +88,8 @@ impl Promises {
         tolerates_disk_loss: false,
         reads_only_replicas: true,
         has_workable_timing: true,
-        answers_every_request: true,
+        answers_reads: true,
+        answers_across_role_changes: true,
     };
 
     /// Returns the promises of a durable replicated state machine.
@@ -130,6 +134,11 @@ impl Subject<'_> {
         promises.stable_leader &=
             declared.option_warning(&self.description.entry, &self.variant.strategy).is_none();
         promises.has_workable_timing = self.has_workable_timing();
+
+        // What every mode disclaims need not be disclaimed again.
+        let modes = self.description.entry.campaign_modes();
+        promises.catches_up &= modes.iter().any(|mode| mode.at_rest != Convergence::MayDiffer);
+        promises.deduplicates &= modes.iter().any(|mode| mode.retries == Retries::SameRequest);
         promises.recovers &= promises.has_workable_timing;
 
         if (self.description.data_type)(&self.variant.strategy) == DataType::Sets {

@@ -40,6 +40,8 @@ pub enum Stream {
     Unrepaired,
     /// The drill that accompanies it.
     Drill,
+    /// Whether the faults that the user has named keep their own pace.
+    Pace,
 }
 
 /// A random stream whose durations are whole microseconds, which keeps scenario files readable.

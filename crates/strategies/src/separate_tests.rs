@@ -33,8 +33,10 @@ pub struct SeparateTests {
     pub drill: Option<Drill>,
     /// Whether `drill` is the test of answers, and not one of the strategy's own.
     pub tests_answers: bool,
-    /// Whether the tests of answers and of delays apply, which need no script.
-    pub has_general_rules: bool,
+    /// Whether some seeds run the test of answers.
+    pub may_test_answers: bool,
+    /// Whether the costs that the mode declares are checked.
+    pub checks_costs: bool,
 }
 
 impl SeparateTests {
@@ -44,26 +46,26 @@ impl SeparateTests {
         let applies = variant.strategy.weakenings.is_empty()
             && scenario.checked_against() == Against::Options
             && !scenario.has_steps();
-        let Some(subject) = declared.subject(scenario, variant).filter(|_| applies) else {
-            return Self::default();
-        };
+        let mut tests = Self { checks_costs: applies, ..Self::default() };
+        let Some(subject) = declared.subject(scenario, variant).filter(|_| applies) else { return tests };
 
         let mut rng = Rng::unscaled(subject.variant.seed, Stream::Drill);
         let mut nodes: Vec<NodeId> = subject.scenario.node_ids().collect();
         rng.shuffle(&mut nodes);
         let mut drills = subject.description.drills.map_or_else(Vec::new, |list| list(subject, &nodes));
         drills.retain(|drill| drill.period <= MAX_PERIOD);
-        let own = (!drills.is_empty()).then(|| rng.pick(&drills));
+        tests.drill = (!drills.is_empty()).then(|| rng.pick(&drills));
 
-        // Another protocol may rightly leave a lost request to its client's retry, and its modes may have only the default costs.
-        let has_general_rules = declared.built_in_name().is_some();
-        if has_general_rules && rng.percent(ANSWERS_PERCENT) {
+        // Another protocol may rightly leave a lost request to its client's retry.
+        tests.may_test_answers = declared.built_in_name().is_some();
+        if tests.may_test_answers && rng.percent(ANSWERS_PERCENT) {
             let answers = answers_after_healing(subject, &nodes, &mut rng);
-            if answers.period <= MAX_PERIOD && subject.promises().answers_every_request {
-                return Self { drill: Some(answers), tests_answers: true, has_general_rules };
+            if answers.period <= MAX_PERIOD {
+                tests.drill = Some(answers);
+                tests.tests_answers = true;
             }
         }
-        Self { drill: own, tests_answers: false, has_general_rules }
+        tests
     }
 }
 
@@ -74,6 +76,8 @@ fn answers_after_healing(subject: Subject<'_>, nodes: &[NodeId], rng: &mut Rng) 
     let options: Vec<&str> = subject.description.options.iter().map(|row| row.name).collect();
     let mut drill = Drill::new(subject.total_duration(&options).saturating_mul(2).max(MIN_PERIOD));
 
+    let promises = subject.promises();
+    let ask = DrillStep::AskEveryNode { reads: promises.answers_reads };
     let loses_messages = rng.percent(STEP_PERCENT);
     if loses_messages {
         drill.steps.push(DrillStep::LoseMessages);
@@ -81,11 +85,17 @@ fn answers_after_healing(subject: Subject<'_>, nodes: &[NodeId], rng: &mut Rng) 
     if !loses_messages || rng.percent(STEP_PERCENT) {
         drill = drill.isolate(nodes[0]);
     }
-    drill.steps.push(DrillStep::AskEveryNode);
+    drill.steps.push(ask.clone());
 
     // A fault that outlasts the timeouts makes the nodes change their roles while the requests are open.
     if rng.percent(STEP_PERCENT) {
-        drill.steps.extend([DrillStep::Wait, DrillStep::AskEveryNode]);
+        drill.steps.extend([DrillStep::Wait, ask]);
     }
-    drill.heal().expect_response()
+    drill = drill.heal();
+    drill.steps.push(if promises.answers_across_role_changes {
+        DrillStep::ExpectResponse
+    } else {
+        DrillStep::ExpectResponseOrNewRole
+    });
+    drill
 }

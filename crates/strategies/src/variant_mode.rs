@@ -9,7 +9,7 @@ use anachron_scenario::{Change, Scenario, Strategy, Variant};
 use serde_json::Value as Json;
 
 use super::mode;
-use super::mode::{Clocks, Retries};
+use super::mode::Clocks;
 use super::{Declared, Mode, Purpose, StrategyEntry};
 
 /// The number of nodes for which a mode's choices are read. Only its numbers depend on that.
@@ -37,10 +37,7 @@ impl StrategyEntry {
         {
             *ppm = serde_json::from_value(bound).unwrap_or(0);
         }
-        if declared.promises(scenario, variant).is_some_and(|promises| !promises.deduplicates) {
-            mode.retries = Retries::GiveUp;
-        }
-        mode
+        declared.narrow(mode, scenario, variant)
     }
 
     /// Returns the options for which a variant chooses another alternative than a mode.

@@ -41,6 +41,8 @@ pub struct Scope {
     pub links_keep_order: bool,
     /// Whether only the clients' history was checked, and no invariants.
     pub only_clients: bool,
+    /// Whether the failure is that of the scenario as it is written.
+    pub is_own_run: bool,
     /// Whether the search started after an election.
     pub is_elected: bool,
     /// The settings of the scenario that the search has ignored.
@@ -56,8 +58,6 @@ pub struct Scope {
 /// What a search of a script has covered, apart from the operations and their messages.
 #[derive(Default)]
 pub struct Steps {
-    /// Whether the script fails as it is written, so that no other order was tried.
-    pub is_written_order: bool,
     /// The number of `promote` steps.
     pub promotions: usize,
     /// The number of `timeout` steps.
@@ -306,7 +306,10 @@ impl Exploration<'_> {
                     (None, Some(name)) => format!("violation of {}", invariant_title(name)),
                 };
                 match steps {
-                    Some(Steps { is_written_order: true, .. }) => format!("{violation} in the written order"),
+                    Some(_) if self.scope.is_own_run => format!("{violation} in the written order"),
+                    None if self.scope.is_own_run => {
+                        format!("{violation} in the scenario's own run, with its timings and faults")
+                    }
                     Some(_) => format!("{violation} in another order than the written one ({bounds})"),
                     None => format!("{violation} after {} ({bounds})", count(*length as u64, "step")),
                 }
@@ -348,7 +351,7 @@ impl Render for Exploration<'_> {
             verdict,
         ];
         if let Some(Ok(script)) = &self.script {
-            if self.scope.steps.as_ref().is_some_and(|steps| steps.is_written_order) {
+            if self.scope.is_own_run {
                 lines.push("Reduced to what the failure needs:".to_owned());
             }
             lines.extend(script_listing(script, style).lines().map(str::to_owned));

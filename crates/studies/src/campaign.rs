@@ -25,7 +25,7 @@ use super::{Error, Evaluator, Event, StrategyMode, is_custom};
 #[derive(Clone, Debug)]
 #[non_exhaustive]
 pub struct CampaignOptions {
-    /// The seeds to run in each mode. The default is `0..100`.
+    /// The seeds to run in each mode. The default is `0..1000`.
     pub seeds: Range<u64>,
     /// Ends the search after this much time, even if seeds remain. The modes share it equally.
     pub time: Option<Duration>,
@@ -39,7 +39,7 @@ pub struct CampaignOptions {
 
 impl Default for CampaignOptions {
     fn default() -> Self {
-        Self { seeds: 0..100, time: None, bug: None, generator: Generator::default(), shrinks: false }
+        Self { seeds: 0..1000, time: None, bug: None, generator: Generator::default(), shrinks: false }
     }
 }
 

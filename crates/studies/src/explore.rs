@@ -2,6 +2,7 @@
 
 use std::time::Instant;
 
+use anachron_experiment::assess::{Assessor, Finding, Kind, Severity};
 use anachron_experiment::explore::{self, ExploreError, Outcome, Progress, Start, Violation};
 use anachron_loader::Source;
 use anachron_report::number::count;
@@ -11,11 +12,14 @@ use anachron_studies_output::explore::{self as output, Exploration};
 
 use super::{ClockModel, Error, Evaluator, Event, ExploreSettings};
 
+/// The number of states in which a shorter path is sought if the scenario's own run fails.
+const MAX_STATES_AFTER_FAILURE: usize = 2_000_000;
+
 impl Evaluator<'_> {
     /// Explores every interleaving of a variant's operations, messages, timeouts and crashes, within the bounds in `settings`.
     ///
-    /// The evaluator's time and memory limits apply to the entire search. A script first runs as it is written, and then its
-    /// operations, promotions, timeouts and restarts are tried in every other order.
+    /// The evaluator's time and memory limits apply to the entire search. The scenario first runs as it is written, and a
+    /// failure of that run is never missed. A script's operations, promotions, timeouts and restarts are tried in every other order.
     ///
     /// # Errors
     /// Fails if the variant is invalid or has a random or transactional workload, or if its strategy does not support model
@@ -51,9 +55,12 @@ impl Evaluator<'_> {
         origin: Start,
     ) -> Result<Exploration<'s>, Error> {
         let runner = Runner::new(source, variant)?;
-        if let Some(exploration) = self.failure_in_written_order(source, variant, settings)? {
-            return Ok(exploration);
-        }
+        let own_failure = match self.failure_of_own_run(source, variant, settings)? {
+            Some(exploration) if source.scenario.has_steps() => return Ok(exploration),
+            other => other,
+        };
+        // A timed run may be long, so a brief search looks for a shorter path.
+        let max_states = if own_failure.is_some() { MAX_STATES_AFTER_FAILURE } else { usize::MAX };
         let (scenario, start) = (&source.scenario, Instant::now());
         let should_continue = &mut |Progress { states, depth, bytes }| {
             self.emit(Event::Message(&format!(
@@ -62,7 +69,7 @@ impl Evaluator<'_> {
                 count(depth as u64, "step")
             )));
             let has_time = self.limits.time.is_none_or(|limit| start.elapsed() < limit);
-            has_time && bytes < self.limits.memory && !self.is_interrupted()
+            has_time && states < max_states && bytes < self.limits.memory && !self.is_interrupted()
         };
         let search = || {
             explore::explore_with_scope(
@@ -81,6 +88,12 @@ impl Evaluator<'_> {
                 }
                 _ => Error::NotExplorable { scenario: source.name.clone(), reason: error.to_string() },
             })?;
+
+        if let Some(exploration) =
+            own_failure.filter(|_| !matches!(search.report.outcome, Outcome::Wrong(..)))
+        {
+            return Ok(exploration);
+        }
 
         let mut summary = summarize(&search, &scope, self.is_interrupted());
         let script = match summary.outcome {
@@ -104,10 +117,10 @@ impl Evaluator<'_> {
             links_keep_order: settings.links_keep_order
                 || scenario.has_steps() && scenario.cluster.network.between_nodes.fifo,
             only_clients: settings.only_clients,
+            is_own_run: false,
             is_elected: origin == Start::Elected && !scenario.has_steps(),
             unchecked_invariants: scope.unchecked_invariants(),
             steps: scope.script.map(|steps| output::Steps {
-                is_written_order: false,
                 promotions: steps.promotions,
                 elections: steps.elections,
                 restarts: steps.restarts,
@@ -121,39 +134,52 @@ impl Evaluator<'_> {
         Ok(with_script(Exploration::new(scenario, variant, scope, summary, search.story), script))
     }
 
-    /// Runs a script as it is written, and returns the result if that already fails.
-    fn failure_in_written_order<'s>(
+    /// Runs a scenario as it is written, and returns the result if that fails.
+    fn failure_of_own_run<'s>(
         &self,
         source: &'s Source,
         variant: &'s Variant,
         settings: ExploreSettings,
     ) -> Result<Option<Exploration<'s>>, Error> {
-        let Some(script) = source.scenario.script() else { return Ok(None) };
+        let scenario = &source.scenario;
         let experiment = source.experiment(variant)?;
-        let result = experiment.run(variant.seed, self.limits, self.interrupted);
-        let anomaly = experiment.explain(&result).map(|explanation| explanation.kind);
-        let violation = result.invariant_violations().next().filter(|_| !settings.only_clients);
-        if anomaly.is_none() && violation.is_none() {
+        let run = Assessor::new(&experiment, self.limits, self.interrupted).run(&experiment, variant.seed);
+        let assessment = &run.result.assessment;
+        let anomaly = run.anomaly.filter(|_| assessment.find(Kind::Consistency).is_some());
+        let is_other_failure =
+            |finding: &&Finding| finding.kind.severity() == Severity::Failure && !settings.only_clients;
+        let other = assessment.findings().iter().find(is_other_failure).filter(|_| anomaly.is_none());
+        if anomaly.is_none() && other.is_none() {
             return Ok(None);
         }
 
-        let invariant = violation.filter(|_| anomaly.is_none()).map(|violation| violation.invariant);
+        let script = scenario.script();
+        let steps = script.as_ref().map(|script| &script.steps[..]).unwrap_or_default();
+        let other_text = other.filter(|finding| finding.kind != Kind::Invariant).map(Finding::label);
         let search = output::Search {
-            outcome: output::Outcome::Wrong { length: script.steps.len(), invariant },
+            outcome: output::Outcome::Wrong {
+                length: steps.len(),
+                invariant: other.map(|finding| finding.rule),
+            },
             answered: true,
-            operations: result.run.history.records.len(),
-            path: script.steps.iter().map(|step| step.text.clone()).collect(),
+            operations: run.result.run.history.records.len(),
+            path: steps.iter().map(|step| step.text.clone()).collect(),
             anomaly,
-            failure: anomaly.map(|kind| kind.title().to_lowercase()),
+            failure: anomaly.map(|kind| kind.title().to_lowercase()).or(other_text),
             ..output::Search::default()
         };
         let scope = output::Scope {
             only_clients: settings.only_clients,
-            steps: Some(output::Steps { is_written_order: true, ..output::Steps::default() }),
+            is_own_run: true,
+            steps: scenario.has_steps().then(output::Steps::default),
             ..output::Scope::default()
         };
+        if !scenario.has_steps() {
+            let own = scenario.with_only_variant(variant.clone());
+            return Ok(Some(Exploration::new(scenario, variant, scope, search, Some(own))));
+        }
         let written = Runner::with_experiment(source, variant, experiment).write_own_run(self.interrupted);
-        Ok(Some(with_script(Exploration::new(&source.scenario, variant, scope, search, None), Some(written))))
+        Ok(Some(with_script(Exploration::new(scenario, variant, scope, search, None), Some(written))))
     }
 }
 

@@ -153,7 +153,7 @@ pub enum Mismatch {
     Seeds(Range<u64>),
     #[error("it was created by a release with other definitions of these metrics: {}", .0.join(", "))]
     Definitions(Vec<String>),
-    #[error("it was created {}", .0.map_or("without `--chaos`".to_owned(), |version| format!("with `--chaos={version}`")))]
+    #[error("it was created {}", .0.map_or("without `--chaos`".to_owned(), |version| format!("with version {version} of `--chaos`")))]
     Chaos(Option<u32>),
     #[error("only one of them is from a build in which `crash-all` crashes every node")]
     CrashAll,

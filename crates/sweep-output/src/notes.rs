@@ -13,7 +13,7 @@ use anachron_report::number::{count, thousands};
 use anachron_run_output::notices::of_coverage;
 
 use super::metrics::missing;
-use super::{Criterion, FALLBACKS, Row};
+use super::{FALLBACKS, Row};
 
 /// The count of the runs in which exactly one node was ever the leader.
 pub const ONE_LEADER: &str = "one leader";
@@ -122,7 +122,6 @@ impl Row<'_> {
     pub(super) fn untested(self) -> Vec<Notice> {
         let mut notes = Vec::new();
         if self.severity() == Severity::Pass && self.coverage().has_faults() {
-            notes.extend(self.short_faults_note());
             notes.extend(self.one_leader_note());
         }
         for note in self.search_notes().iter().filter(|note| !self.coverage().is_observation(note)) {
@@ -136,16 +135,6 @@ impl Row<'_> {
     /// Returns the notes of a search, unless it has found a bug.
     fn search_notes(self) -> Vec<CoverageWarning> {
         if self.broken() == 0 { self.coverage().notes() } else { Vec::new() }
-    }
-
-    /// `--chaos` gives the faults that the user has named its own durations, which are mostly shorter than an election.
-    fn short_faults_note(self) -> Option<Notice> {
-        if self.header().chaos.is_none() || self.header().criterion != Criterion::Verdict {
-            return None;
-        }
-        let hint = format!("run that too: anachron sweep {}", self.arguments_with_named_faults()?);
-        let text = "the same sweep without `--chaos` has longer faults, and may find other failures";
-        Some(Notice::note("short-faults", text).with_hint(hint))
     }
 
     fn one_leader_note(self) -> Option<Notice> {

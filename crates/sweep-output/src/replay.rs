@@ -12,6 +12,9 @@ use super::header::Header;
 use super::selection::pick;
 use super::{Error, RecordedModes, Results, Row};
 
+/// The last version of `--chaos` whose commands named their version.
+const LAST_NUMBERED_CHAOS: u32 = 3;
+
 /// The options that a replay may have, besides the flags that set one field. A sweep file may be untrusted, so
 /// it must not be able to suggest one that runs a program or writes a file.
 const OPTIONS: [&str; 6] = ["strategy", "faults", "benchmark", "variant", "set", "inject-bug"];
@@ -190,21 +193,18 @@ impl Row<'_> {
         {
             return None;
         }
-        words.extend(self.header().chaos.map(|version| format!("--chaos={version}")));
+        words.extend(self.header().chaos.map(|version| match version {
+            ..=LAST_NUMBERED_CHAOS => format!("--chaos={version}"),
+            _ => "--chaos".to_owned(),
+        }));
         Some(words)
     }
 
-    /// Returns the arguments of a sweep of the row's scenario and seeds without `--chaos`, provided that they name the faults.
-    pub(super) fn arguments_with_named_faults(self) -> Option<String> {
-        let mut words = self.recorded_words()?;
-        words.retain(|word| !word.starts_with("--chaos="));
-        let variant = words.iter().position(|word| word == "--variant")?;
-        words.drain(variant..variant + 2);
-        if !self.header().is_unlimited() {
-            let seeds = self.header().all_seeds();
-            words.extend(["--seeds".to_owned(), format!("{}..{}", seeds.start, seeds.end)]);
-        }
-        words.iter().any(|word| word == "--faults").then(|| join(&words, Style::default()))
+    /// Returns the scenario that a seed has drawn as JSON, if it was the first to fail in its way.
+    pub fn kept_scenario(self, seed: u64) -> Option<String> {
+        let tally = self.tally();
+        let mut first = tally.causes.iter().filter(|(_, (_, first_seed))| *first_seed == seed);
+        first.find_map(|(cause, _)| tally.scenarios.get(cause).cloned())
     }
 
     /// Returns the arguments of `anachron run` that replay a seed, quoted for a shell, or `None` if the sweep has not recorded them.

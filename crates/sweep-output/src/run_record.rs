@@ -18,6 +18,7 @@ use anachron_findings::{
     Assessment, Coverage, Expectation, Finding, Findings, Kind, Policy, Problem, SameRun, Severity, Summary,
     UNANSWERED, judge,
 };
+use anachron_scenario::Scenario;
 use anachron_trace::Fingerprint;
 
 use super::provenance::{FileHashes, RunIdentity};
@@ -56,6 +57,10 @@ pub struct RunRecord {
     /// The identity of a run of programs that has a cause and can be replayed.
     pub identity: Option<RunIdentity>,
     pub saved: Option<SavedCase>,
+    /// The scenario that the seed has drawn, if the run has a cause.
+    pub scenario: Option<Box<Scenario>>,
+    /// Whether the configuration lets replicas differ after healing.
+    pub may_diverge: bool,
     /// The run of a mode.
     pub mode_run: Option<Box<ModeRun>>,
 }
@@ -107,6 +112,8 @@ impl RunRecord {
             binaries: FileHashes::default(),
             identity: None,
             saved: None,
+            scenario: None,
+            may_diverge: false,
             mode_run: None,
         }
     }

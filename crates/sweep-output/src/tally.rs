@@ -6,6 +6,7 @@ use anachron_checker::VerdictKind;
 use anachron_checker::explain::AnomalyKind;
 use anachron_findings::metrics::{Pairs, Sums};
 use anachron_findings::{Coverage, Problem, SameRun, Severity, Summary, intern};
+use anachron_scenario::Document;
 use anachron_trace::Fingerprint;
 use serde::{Deserialize, Serialize};
 
@@ -78,6 +79,8 @@ pub struct Tally {
     pub identities: BTreeMap<String, String>,
     /// The [`RunRecord::saved`] of the first seed of each cause and milestone.
     pub saved: Vec<SavedCase>,
+    /// The [`RunRecord::scenario`] of the first seed of each cause as JSON, by cause. A later release may draw another for that seed.
+    pub scenarios: BTreeMap<String, String>,
 }
 
 impl Tally {
@@ -93,6 +96,7 @@ impl Tally {
         if header.stated_criterion.is_some() {
             self.add_samples(&[Sample::of(entry)]);
         }
+        self.keep_scenario(entry);
         self.add_totals(entry);
 
         let expectation = header.policy().expectation;
@@ -107,7 +111,7 @@ impl Tally {
             entry.has_run_failure() || !entry.coverage.false_statements().is_empty(),
             is_undecided || entry.ending.is_cut_off,
             entry.ending.has_progressed == Some(false),
-            entry.ending.has_converged == Some(false),
+            entry.ending.has_converged == Some(false) && !entry.may_diverge,
         ];
         for (example, _) in self.examples.iter_mut().zip(problems).filter(|(_, occurred)| *occurred) {
             example.get_or_insert((entry.seed, entry.fingerprint));
@@ -143,6 +147,16 @@ impl Tally {
         self.failed_and_vacuous += u64::from(entry.ending.is_empty && entry.has_run_failure());
     }
 
+    /// Keeps the scenario of a run that is the first of its cause.
+    fn keep_scenario(&mut self, entry: &RunRecord) {
+        if let Some((cause, scenario)) = entry.cause.as_ref().zip(entry.scenario.as_ref())
+            && !self.causes.contains_key(cause)
+            && let Ok(document) = Document::of_scenario(scenario)
+        {
+            self.scenarios.insert(cause.clone(), document.fields().to_string());
+        }
+    }
+
     /// Adds the samples of the seeds that follow those counted so far.
     fn add_samples(&mut self, samples: &[Sample]) {
         if self.samples.len() as u64 == self.summary.seeds {
@@ -171,8 +185,12 @@ impl Tally {
         self.coverage.merge(&later.coverage);
         self.pairs.merge(&later.pairs);
         self.binaries.extend(&later.binaries);
-        let identities = later.identities.iter().filter(|(cause, _)| !self.causes.contains_key(*cause));
-        self.identities.extend(identities.map(|(cause, identity)| (cause.clone(), identity.clone())));
+        for (own, later) in
+            [(&mut self.identities, &later.identities), (&mut self.scenarios, &later.scenarios)]
+        {
+            let first = later.iter().filter(|(cause, _)| !self.causes.contains_key(*cause));
+            own.extend(first.map(|(cause, text)| (cause.clone(), text.clone())));
+        }
         for (cause, &(runs, first_seed)) in &later.causes {
             self.causes.entry(cause.clone()).or_insert((0, first_seed)).0 += runs;
         }
@@ -261,6 +279,8 @@ pub(super) struct StoredTally {
     pub severities: Option<Severities>,
     #[serde(default, skip_serializing_if = "is_default")]
     samples: Vec<Sample>,
+    #[serde(default, skip_serializing_if = "is_default")]
+    scenarios: BTreeMap<String, String>,
 }
 
 fn is_default<T: Default + PartialEq>(value: &T) -> bool {
@@ -316,6 +336,7 @@ impl From<&Tally> for StoredTally {
             saved: tally.saved.clone(),
             severities: (summary.seeds > 0).then_some(tally.severities),
             samples: tally.samples.clone(),
+            scenarios: tally.scenarios.clone(),
         }
     }
 }
@@ -375,6 +396,7 @@ impl TryFrom<StoredTally> for Tally {
             saved: stored.saved,
             severities: stored.severities.unwrap_or_default(),
             samples: stored.samples,
+            scenarios: stored.scenarios,
             examples,
             metrics: stored.metrics,
             coverage: stored.coverage,

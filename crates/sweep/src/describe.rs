@@ -115,7 +115,7 @@ pub(super) fn source_of(header: &Header, case: &Case, swept: &Source) -> Result<
 
 /// Fails if this build does not have the generator that draws the runs.
 pub(super) fn ensure_known_generator(header: &Header) -> Result<(), MissingGenerator> {
-    header.chaos.map(|version| MissingGenerator::find(&format!("chaos{version}"))).transpose()?;
+    header.chaos.map(|version| MissingGenerator::find_stored(&format!("chaos{version}"))).transpose()?;
     header.campaign.as_ref().map(ModeSettings::of_recorded).transpose()?;
     Ok(())
 }

@@ -96,7 +96,7 @@ impl DrawnRow {
         let Origin::Scenario { own, named, .. } = &self.origin else {
             let mut entry = record_of_mode(&case, seed, &run, settings.policy);
             modes::add_gaps(&mut entry, &self.runner, &case);
-            return Some(entry);
+            return Some(with_scenario(entry, &case));
         };
         let mut entry = record_of_drawn(seed, &run, settings.policy);
         if let Ok(run) = run {
@@ -108,7 +108,7 @@ impl DrawnRow {
             let replayer = Replayer { scenario, variant, experiment, limits, interrupted };
             own.census.measure(&replayer, &run.result, &mut entry.metrics);
         }
-        (!settings.interrupted.load(Ordering::Relaxed)).then_some(entry)
+        (!settings.interrupted.load(Ordering::Relaxed)).then(|| with_scenario(entry, &case))
     }
 
     /// A mode falls back to a classic scenario, which would ignore what a user has named.
@@ -157,6 +157,16 @@ impl DrawnRow {
             .or(example)
             .map(|(seed, fingerprint)| source.chaos_replay_command(variant, seed, fingerprint)))
     }
+}
+
+/// Adds its scenario to the record of a run that has a cause.
+fn with_scenario(mut entry: RunRecord, case: &Case<'_>) -> RunRecord {
+    if entry.cause.is_some() {
+        let mut scenario = case.scenario.clone();
+        scenario.variants[0].seed = entry.seed;
+        entry.scenario = Some(Box::new(scenario));
+    }
+    entry
 }
 
 /// Returns a name that has the case's ID, its seed and its injected bugs.

@@ -33,6 +33,8 @@ pub(super) struct FixedRow {
     pub compares_variants: bool,
     /// The advice for a sweep in which nobody replaces a lost leader, if that takes an operator.
     pub failover_hint: Option<String>,
+    /// Whether the configuration lets replicas differ after healing.
+    pub may_diverge: bool,
 }
 
 impl FixedRow {
@@ -40,6 +42,7 @@ impl FixedRow {
         let source = source.into();
         Self {
             failover_hint: failover_hint(&source, &variant),
+            may_diverge: experiment.may_diverge(&source.scenario, &variant),
             source,
             variant,
             experiment,
@@ -74,6 +77,7 @@ impl FixedRow {
 
         entry.counts.push((ONE_LEADER, (run.result.trace_metrics.leaders == 1).into()));
 
+        entry.may_diverge = self.may_diverge;
         entry.coverage = run.observed.account;
         if run.result.trace_metrics.leaderless > VirtualDuration::ZERO {
             entry.coverage.failover_hint.clone_from(&self.failover_hint);

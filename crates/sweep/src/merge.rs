@@ -8,7 +8,6 @@ use std::sync::atomic::AtomicBool;
 use std::time::Instant;
 
 use anachron_files::Outputs;
-use anachron_loader as scenarios;
 use anachron_loader::Source;
 use anachron_report::notice::Notice;
 use anachron_sweep_output::criterion::Severities;
@@ -16,7 +15,7 @@ use anachron_sweep_output::file::{Format, StoredSweep, SweepFile};
 use anachron_sweep_output::header::Header;
 use anachron_sweep_output::report::SeedMap;
 
-use super::plan::{finished_seeds, sources_of_rows};
+use super::plan::finished_seeds;
 use super::saved::{CONFIRMATION_TIME, Loaded, describe_build};
 use super::{Criterion, Error, MergeProblem, Mismatch, Results, Sweep, Tally};
 use crate::context::Context;
@@ -109,12 +108,6 @@ impl Merge {
     pub fn confirm(&self, source: Option<&Source>, context: &Context<'_>) -> Result<Option<Notice>, Error> {
         let [first, _, ..] = &self.shards[..] else { return Ok(None) };
         let other_build = self.shards.iter().find(|shard| shard.header.build != first.header.build);
-        // The runs of one build belong together, even if this build cannot draw them.
-        if other_build.is_none()
-            && source.is_some_and(|source| self.shards.iter().any(|shard| lacks_generator(shard, source)))
-        {
-            return Ok(None);
-        }
         let sweep = if first.header.host.is_none() { Sweep::of_saved(first, source, context) } else { None };
         let Some(sweep) = sweep else {
             let text = "the files are from different builds, and their runs could not be repeated here to compare them";
@@ -196,12 +189,6 @@ impl Merge {
         }
         Ok(self.results)
     }
-}
-
-/// Returns whether this build lacks the generator of a row. `source` is the scenario that was swept.
-fn lacks_generator(file: &StoredSweep, source: &Source) -> bool {
-    sources_of_rows(source, &file.header, file.totals())
-        .any(|row| matches!(row, Err(Error::Scenario(scenarios::Error::Generator(_)))))
 }
 
 /// Sums the totals of files that are sorted by seed, after validating each file and checking that their seeds have

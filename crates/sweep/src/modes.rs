@@ -17,17 +17,20 @@ pub struct ModeSettings<'a> {
 impl<'a> ModeSettings<'a> {
     /// Returns the settings that a file records, if this build has their generator.
     pub(super) fn of_recorded(recorded: &'a RecordedModes) -> Result<Self, MissingGenerator> {
-        Ok(Self { generator: MissingGenerator::find(&recorded.generator)?, bug: recorded.bug.as_deref() })
+        Ok(Self {
+            generator: MissingGenerator::find_stored(&recorded.generator)?,
+            bug: recorded.bug.as_deref(),
+        })
     }
 
     /// Returns the header's digest. `program` is the end of a command line that selects a node program.
     pub(super) fn digest(self, program: &str) -> String {
         let bug = self.bug.map(|bug| format!("+{bug}")).unwrap_or_default();
-        format!("{}{bug}{program}", self.generator.name())
+        format!("{}{bug}{program}", self.generator.stored_name())
     }
 
     pub(super) fn to_stored(self) -> RecordedModes {
-        RecordedModes { generator: self.generator.name().to_owned(), bug: self.bug.map(str::to_owned) }
+        RecordedModes { generator: self.generator.stored_name(), bug: self.bug.map(str::to_owned) }
     }
 }
 

@@ -19,7 +19,6 @@ use anachron_sweep_output::modes::CAMPAIGN;
 use anachron_sweep_output::provenance::HOST_SIMULATION;
 use anachron_sweep_output::replay::Replay;
 use anachron_sweep_output::saved_notes::When;
-use anachron_sweep_output::tally::Tally;
 use anachron_vocabulary::Diagnostic;
 
 use super::build_id::build_id;
@@ -35,7 +34,7 @@ use super::rows::Cases;
 use super::saved::{Loaded, Programs};
 use super::{
     Criterion, Error, FileHashes, Limits, Mismatch, Options, Results, Storage, Sweep, fault_names, identity,
-    measure, migrate,
+    measure,
 };
 use crate::context::{Context, StrategyMode};
 
@@ -54,7 +53,7 @@ impl Sweep {
             source.to_mut().restrict_delays(copies.unwrap_or(&Delays::new()));
         }
         let source = &*source;
-        let rows = prepare_rows(source, &header, resumed.as_ref())?;
+        let rows = prepare_rows(source, &header)?;
         record_origin(&mut header, source, &rows, options)?;
 
         let notices = option_notes(&rows);
@@ -126,7 +125,7 @@ impl Sweep {
     ) -> Option<Self> {
         let header = &stored.header;
         let Some(recorded) = &header.campaign else {
-            let rows = prepare_rows(source?, header, None).ok()?;
+            let rows = prepare_rows(source?, header).ok()?;
             return Self::from_rows(header.clone(), rows, context.limits).ok();
         };
         let modes =
@@ -310,42 +309,30 @@ fn option_notes(rows: &[FixedRow]) -> Vec<Notice> {
     warnings.map(|text| Notice::note("doubtful-options", text)).collect()
 }
 
-/// Applies the settings of each case of a header to `source`. `saved` describes the runs so far, if there are any,
-/// which this build must be able to draw.
+/// Applies the settings of each case of a header to `source`.
 pub(super) fn sources_of_rows(
     source: &Source,
     header: &Header,
-    saved: Option<(&Header, &[Tally])>,
 ) -> impl Iterator<Item = Result<Arc<Source>, Error>> {
     // A scenario holds all its variants, so a copy for each would take quadratic time and memory.
     let mut sources: SortedMap<String, Arc<Source>> = SortedMap::new();
-    header.cases.iter().enumerate().map(move |(row, case)| {
+    header.cases.iter().map(move |case| {
         let settings = serde_json::json!([case.parameters, case.extra_nodes]).to_string();
         let source = match sources.get(&settings) {
             Some(shared) => Arc::clone(shared),
             None => Arc::new(source_of(header, case, source)?),
         };
         sources.insert(settings, Arc::clone(&source));
-        if let Some((old, tallies)) = saved
-            && let Some(tally) = tallies.get(row)
-        {
-            migrate::ensure_current_rule(&source, old, case, tally)?;
-        }
         Ok(source)
     })
 }
 
 /// Prepares the scenario of each case of a header.
-fn prepare_rows(
-    source: &Source,
-    header: &Header,
-    stored: Option<&StoredSweep>,
-) -> Result<Vec<FixedRow>, Error> {
+fn prepare_rows(source: &Source, header: &Header) -> Result<Vec<FixedRow>, Error> {
     let custom = header.custom_metrics.iter().map(|text| CustomMetric::parse(text).map_err(Error::Syntax));
     let custom = custom.collect::<Result<Vec<_>, _>>()?;
 
-    let saved = stored.and_then(StoredSweep::totals);
-    let rows = header.cases.iter().zip(sources_of_rows(source, header, saved)).map(|(case, source)| {
+    let rows = header.cases.iter().zip(sources_of_rows(source, header)).map(|(case, source)| {
         let source = source?;
         let variant = source.variant(Some(&case.variant))?.clone();
         let mut experiment = source.experiment(&variant)?;

@@ -13,7 +13,7 @@ use anachron_sweep_output::{Error as ResultsError, Results, Row};
 use super::describe::{ensure_known_generator, source_of};
 use super::drawn::DrawnRow;
 use super::fixed::FixedRow;
-use super::{Context, Error, ModeSettings, migrate};
+use super::{Context, Error, ModeSettings};
 
 /// Returns the arguments of each row, or `None` if an argument cannot be recorded, such as a path that is not UTF-8.
 pub(super) fn replay_of(source: &Source, rows: &[FixedRow]) -> Option<Replay> {
@@ -69,7 +69,6 @@ pub fn ensure_generator(results: &Results) -> Result<(), Error> {
 /// Fails if the row's values do not apply to it, or if this build cannot draw its runs.
 pub fn row_source(row: Row<'_>, swept: &Source) -> Result<Source, Error> {
     let mut source = source_of(row.header(), row.case(), swept)?;
-    migrate::ensure_current_rule(&source, row.header(), row.case(), row.tally())?;
     // Any further override is the user's, and may name a file.
     source.delay_files = Arc::default();
     Ok(source)

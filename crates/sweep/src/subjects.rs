@@ -24,8 +24,7 @@ pub fn report_grid(
 ) -> Result<Grid, Error> {
     let header = &results.header;
     let sources: Vec<_> = match source {
-        Some(source) => sources_of_rows(source, header, Some((header, &results.progress.tallies)))
-            .collect::<Result<_, _>>()?,
+        Some(source) => sources_of_rows(source, header).collect::<Result<_, _>>()?,
         None => Vec::new(),
     };
 

@@ -10,7 +10,7 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
     let mut arguments: Vec<String> = std::env::args().skip(1).collect();
     let is_chaos = arguments.pop_if(|last| last == "--chaos").is_some();
     let campaign = campaign::<Kv>(Config::default());
-    let campaign = if is_chaos { campaign.generator(Generator::Chaos) } else { campaign };
+    let campaign = campaign.generator(if is_chaos { Generator::Chaos } else { Generator::Full });
     match arguments.iter().map(String::as_str).collect::<Vec<_>>()[..] {
         ["search", seconds] => print!("{}", campaign.time(Duration::from_secs(seconds.parse()?)).run()?),
         ["seeds", count] => print!("{}", campaign.seeds(0..count.parse()?).run()?),

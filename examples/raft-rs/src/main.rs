@@ -11,7 +11,7 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
     let is_chaos = arguments.pop_if(|last| last == "--chaos").is_some();
     let has_workarounds = arguments.pop_if(|last| last == "--workarounds").is_some();
     let campaign = campaign::<Kv>(if has_workarounds { Config::WITH_WORKAROUNDS } else { Config::default() });
-    let campaign = if is_chaos { campaign.generator(Generator::Chaos) } else { campaign };
+    let campaign = campaign.generator(if is_chaos { Generator::Chaos } else { Generator::Full });
     match arguments.iter().map(String::as_str).collect::<Vec<_>>()[..] {
         ["search", seconds] => print!("{}", campaign.time(Duration::from_secs(seconds.parse()?)).run()?),
         ["seeds", count] => print!("{}", campaign.seeds(0..count.parse()?).run()?),

@@ -10,6 +10,7 @@ use anachron_experiment::check::Limits;
 use anachron_experiment::{Experiment, ExperimentError};
 use anachron_scenario::{Against, Expectation, ExpectedVerdict, Variant};
 use anachron_sim::{Control, Environment};
+use anachron_strategies::Description;
 use anachron_strategies::mode::Convergence;
 use anachron_sweep::{ANSWERED, Tally, record_of_mode};
 use anachron_trace::NoopObserver;
@@ -17,7 +18,7 @@ use anachron_trace::NoopObserver;
 use super::{Configured, Declared, Failure, Findings, Mode, Model, Replica, Retries, Scenario, Strategy};
 
 /// The number of seeds that are run unless [`Campaign::seeds`] is called.
-const DEFAULT_SEEDS: u64 = 200;
+const DEFAULT_SEEDS: u64 = 1_000;
 
 /// The strategy's name in generated scenarios, until it is replaced by the name of the replica type.
 const PLACEHOLDER: &str = "custom";
@@ -87,7 +88,7 @@ pub enum CampaignError {
 }
 
 impl Campaign {
-    /// Sets the seeds. The default is 200 seeds, starting from 0 or from the seed of the given [`scenario`](Self::scenario).
+    /// Sets the seeds. The default is 1,000 seeds, starting from 0 or from the seed of the given [`scenario`](Self::scenario).
     pub fn seeds(self, seeds: Range<u64>) -> Self {
         Self { seeds: Some(seeds), ..self }
     }
@@ -145,9 +146,15 @@ impl Campaign {
         }
     }
 
-    /// Sets the liveness checks that [`Generator::Chaos`] requires the strategy to pass.
+    /// Sets the liveness checks that the strategy must pass.
     pub fn declare(self, declared: Declared) -> Self {
         Self { declared, ..self }
+    }
+
+    /// Takes the mode and the promises from the description that the command line uses, in place of [`mode`](Self::mode) and
+    /// [`declare`](Self::declare). The campaign's configuration must match the defaults of its options, which are not drawn.
+    pub fn description(self, description: &'static Description) -> Self {
+        self.mode(description.entry.campaign_modes()[0]).declare(Declared::of_defaults(description))
     }
 
     /// Sets the time limit for checking one history. The default is one minute.
@@ -175,7 +182,8 @@ impl Campaign {
         if seeds.is_empty() {
             return Err(CampaignError::NoSeeds(seeds));
         }
-        let scenarios = self.scenarios()?.into_iter().map(|mut scenario| {
+        let mode = self.tested_mode()?;
+        let scenarios = self.scenarios(&mode)?.into_iter().map(|mut scenario| {
             let strategy = anachron_scenario::Strategy::named(&self.name);
             let variant = Variant::new(&self.name, strategy);
             let Variant { node_choices, operator, .. } =
@@ -186,18 +194,19 @@ impl Campaign {
         // A scenario supplied by the user must run unchanged, and only the classic generator leaves it unchanged.
         let generator = if self.scenario.is_some() { Generator::Classic } else { generator };
         let prepare = |scenario: &Scenario, variant: &Variant| self.prepare(scenario, variant);
-        Ok(Plan {
-            seeds,
-            runner: Runner::with_scenarios(&self.tested_mode(), generator, scenarios.collect(), prepare)?,
-        })
+        Ok(Plan { seeds, runner: Runner::with_scenarios(&mode, generator, scenarios.collect(), prepare)? })
     }
 
-    fn tested_mode(&self) -> Mode {
+    /// Returns the mode without the retries and the convergence that any setting has disclaimed.
+    fn tested_mode(&self) -> Result<Mode, CampaignError> {
         let retries = if self.retries { Retries::SameRequest } else { Retries::GiveUp };
-        Mode { name: PLACEHOLDER, retries, ..self.mode }
+        let at_rest = if self.convergence { Convergence::AllAgree } else { Convergence::MayDiffer };
+        let mode = Mode { name: PLACEHOLDER, retries, at_rest, ..self.mode };
+        let first = self.scenarios(&mode)?.swap_remove(0);
+        Ok(first.variants.first().map_or(mode, |variant| self.declared.narrow(mode, &first, variant)))
     }
 
-    fn scenarios(&self) -> Result<Vec<Scenario>, CampaignError> {
+    fn scenarios(&self, mode: &Mode) -> Result<Vec<Scenario>, CampaignError> {
         if let Some(scenario) = &self.scenario {
             let settings = [
                 ("nodes", self.nodes.is_some()),
@@ -210,8 +219,7 @@ impl Campaign {
                 None => Ok(vec![scenario.clone()]),
             };
         }
-        let mut scenarios =
-            scenarios(&self.tested_mode(), self.model.unwrap_or(Model::Register), self.nodes)?;
+        let mut scenarios = scenarios(mode, self.model.unwrap_or(Model::Register), self.nodes)?;
         for scenario in &mut scenarios {
             scenario.id = scenario.id.replace(PLACEHOLDER, &self.name);
             scenario.title = scenario.title.replace(PLACEHOLDER, &self.name);
@@ -237,8 +245,9 @@ impl Campaign {
         // there are no faults.
         let may_stall =
             scenario.recovery.heal || !scenario.faults.is_empty() || scenario.fault_plan.has_recurring();
+        let catches_up = self.declared.promises(scenario, variant).is_none_or(|promises| promises.catches_up);
         let expect = Expectation {
-            converges: self.convergence.then_some(true),
+            converges: (self.convergence && catches_up).then_some(true),
             stalls: may_stall.then_some(true),
             ..Expectation::new(ExpectedVerdict::Linearizable)
         };
@@ -254,8 +263,6 @@ impl Campaign {
         let mut requirements = Requirements { serves_every_client: true, ..plan.runner.requirements(case) };
         requirements.has_probes &=
             self.scenario.as_ref().is_none_or(|given| given.checked_against() != Against::Expect);
-        requirements.mode.at_rest =
-            if self.convergence { Convergence::AllAgree } else { Convergence::MayDiffer };
         requirements
     }
 

@@ -17,9 +17,9 @@ use super::values::{
 
 pub(super) const CAMPAIGN_HELP: &str = "\
 Examples:
-  anachron campaign --seeds 100
+  anachron campaign raft
   anachron campaign raft-lease chain --time 10min
-  anachron campaign raft --chaos --nodes 5 --loss 0.05
+  anachron campaign raft --nodes 5 --loss 0.05
   anachron campaign --seeds 10_000 --report campaign.html
 
 Exit codes: 0 all guarantees held, 1 a run failed, 2 invalid input,
@@ -28,21 +28,21 @@ Exit codes: 0 all guarantees held, 1 a run failed, 2 invalid input,
 /// Arguments of `campaign`.
 #[derive(Args, Debug)]
 pub(crate) struct CampaignArgs {
-    /// Modes to test (see `anachron list --modes`) [default: all whose guarantee can be checked]
+    /// Modes to test (see `anachron list --modes`) [default: all]
     ///
-    /// With `--chaos`, a scenario or strategies may take their place.
+    /// A scenario or strategies may take their place.
     #[arg(value_name = "MODE")]
     pub mode: Vec<OsString>,
-    /// The flags that `--chaos` holds fixed.
+    /// The flags that are held fixed.
     #[command(flatten)]
     pub flags: super::FlagArgs,
-    /// With --chaos, hold a field fixed, e.g. strategy.options.pre_vote=false
+    /// Hold a field fixed, e.g. strategy.options.pre_vote=false
     ///
-    /// Any campaign takes `--set allow_idle.NAME=REASON`, which accepts the warning of that name.
+    /// `--set allow_idle.NAME=REASON` accepts the warning of that name.
     #[arg(long, value_name = "PATH=VALUE", value_parser = parse_change)]
     pub set: Vec<Change>,
-    /// With --chaos, vary a field, e.g. loss=0,5%
-    #[arg(long, value_name = "PATH=VALUES", value_parser = parse_vary, requires = "chaos")]
+    /// Vary a field, e.g. loss=0,5%
+    #[arg(long, value_name = "PATH=VALUES", value_parser = parse_vary)]
     pub vary: Vec<VariedParameter>,
     /// Variant of the scenario to test [default: all]
     #[arg(long, value_name = "NAME")]
@@ -50,9 +50,9 @@ pub(crate) struct CampaignArgs {
     /// A node program.
     #[command(flatten)]
     pub program: super::ProgramArgs,
-    /// Also test the modes whose guarantee cannot be checked
+    /// Test all modes, also with --bin or another --generator
     ///
-    /// For example, eventual consistency cannot be checked from a history alone.
+    /// The other generators skip the modes whose guarantee cannot be checked from a history, such as eventual consistency.
     #[arg(long, conflicts_with = "mode")]
     pub all: bool,
     /// Inject a known bug, to see whether the campaign finds it
@@ -73,9 +73,9 @@ pub(crate) struct CampaignArgs {
     /// group is reduced to a small scenario.
     #[arg(long, value_name = "DIR")]
     pub cases: Option<PathBuf>,
-    /// Algorithm for generating random faults [default: full]
+    /// Algorithm for generating random faults [default: chaos]
     ///
-    /// `swarm` picks a small random subset of the fault types for each seed, and mixes short and long runs. `classic` injects
+    /// `chaos` is the strongest, and includes runs like those of all the others. `swarm` picks a small random subset of the fault types for each seed, and mixes short and long runs. `classic` injects
     /// most fault types in every run, at fixed rates. `full` adds to `swarm` every operation that the strategy supports,
     /// several keys, process kills followed by a power loss, and disk loss where the strategy tolerates it.
     #[arg(long, value_name = "NAME", value_parser = named_value_parser(Generator::NAMED), conflicts_with = "chaos")]

@@ -2,7 +2,6 @@
 
 use anachron::scenarios::{Error, MissingGenerator, Source};
 use anachron::strategy::Generator;
-use anachron_report::notice::Notice;
 use clap::Args;
 
 /// Whether the seed draws the scenario.
@@ -11,7 +10,7 @@ pub(crate) struct ChaosArg {
     /// Draw everything that you do not name from the seed
     ///
     /// That includes the delays, faults, workload, retries, membership and strategy options. Each run is also checked against
-    /// everything that its configuration promises. Without a version, the flag means version 3, also in later releases.
+    /// everything that its configuration promises. `--chaos=3` means the same.
     #[arg(long, value_name = "VERSION", num_args = 0..=1, require_equals = true, default_missing_value = "3", value_parser = parse_version)]
     chaos: Option<Generator>,
 }
@@ -21,6 +20,8 @@ fn parse_version(text: &str) -> Result<Generator, MissingGenerator> {
 }
 
 impl ChaosArg {
+    pub(crate) const SET: Self = Self { chaos: Some(Generator::Chaos) };
+
     pub(crate) fn new(is_set: bool) -> Self {
         Self { chaos: is_set.then_some(Generator::Chaos) }
     }
@@ -32,17 +33,6 @@ impl ChaosArg {
     /// Returns the generator, if the flag is set.
     pub(crate) fn generator(&self) -> Option<Generator> {
         self.chaos
-    }
-
-    /// Adds a hint to the notice of a replay that differs, if it may come from a release that drew other runs of this `source`.
-    pub(crate) fn explain_divergence(&self, notice: Notice, source: &Source) -> Notice {
-        if !self.is_set() || !source.has_manual_failover(&source.scenario.variants[0]) {
-            return notice;
-        }
-        notice.with_hint(format!(
-            "release 78a96d8f drew other runs under manual failover; replay one of those with release {}",
-            MissingGenerator::LAST_RELEASE
-        ))
     }
 
     /// Returns the scenario of a single run.

@@ -17,7 +17,7 @@ use crate::exit::CliError;
 pub(crate) struct SeedArgs {
     /// Number of seeds, or a range: A..B (excluding B) or A..=B
     ///
-    /// A number N runs the seeds 0..N. The default is 1000 for `sweep`, and 100 for any other search.
+    /// A number N runs the seeds 0..N. The default is 1000 for `sweep` and for a campaign of named modes or a scenario, and otherwise 100.
     #[arg(long, visible_alias = "seed-count", value_name = "N|RANGE", value_parser = parse_seeds, help_heading = "Search")]
     seeds: Option<Seeds>,
     /// Run only this seed
@@ -96,7 +96,7 @@ pub(crate) struct SearchArgs {
 pub(super) const SEARCH_IDS: [&str; 7] =
     ["seeds", "search_time", "keep_going", "fail_fast", "out", "resume", "shard"];
 
-/// The seeds of a search other than `sweep` that has no range, count or time.
+/// The seeds of a search of slow programs or of every mode, if it has no range, count or time.
 pub(crate) const DEFAULT_SEEDS: Range<u64> = 0..100;
 
 impl SearchArgs {
@@ -130,8 +130,12 @@ impl SearchArgs {
         options
     }
 
-    /// Returns the options for `campaign`.
-    pub(crate) fn options(&self, seeds: Option<Seeds>) -> Result<Options, CliError> {
+    /// Returns the options for `campaign`, which runs `default_seeds` unless the arguments or a file say otherwise.
+    pub(crate) fn options(
+        &self,
+        seeds: Option<Seeds>,
+        default_seeds: Range<u64>,
+    ) -> Result<Options, CliError> {
         if self.shard.is_some() && self.file().is_none() {
             return Err(CliError::usage("`--shard` requires `--out` or `--resume`").with_hint(
                 "a shard's exit code ignores its failures, so save its results for `anachron merge`",
@@ -145,7 +149,7 @@ impl SearchArgs {
                 return Err(sweeps::Error::EmptySeedRange(seeds.clone()).into());
             }
             None if (self.time.is_none() || self.shard.is_some()) && !is_resumed => {
-                options.seeds = Some(DEFAULT_SEEDS);
+                options.seeds = Some(default_seeds);
             }
             _ => {}
         }
@@ -161,7 +165,7 @@ impl SearchArgs {
 
     /// Returns the options for a search by `test` or `cluster`.
     pub(crate) fn program_options(&self, seeds: Option<Seeds>) -> Result<Options, CliError> {
-        let mut options = self.options(seeds)?;
+        let mut options = self.options(seeds, DEFAULT_SEEDS)?;
         options.stop_at = options.stop_at.or((!self.runs_all_seeds()).then_some(StopAt::Failure));
         options.every_run = true;
         Ok(options)

@@ -93,7 +93,7 @@ pub(crate) struct MutantsArgs {
     #[arg(long, visible_alias = "seed-count", value_name = "RANGE", default_value_t = 200, value_parser = parse_seed_count)]
     pub seeds: u64,
     /// Algorithm for generating random faults (see `anachron help campaign`)
-    #[arg(long, value_name = "NAME", default_value = "full", value_parser = named_value_parser(Generator::NAMED))]
+    #[arg(long, value_name = "NAME", default_value = "chaos", value_parser = named_value_parser(Generator::NAMED))]
     pub generator: Generator,
     /// Write a reduced scenario for each detected bug to this directory
     #[arg(long, value_name = "DIR")]

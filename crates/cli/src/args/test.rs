@@ -169,7 +169,7 @@ pub(crate) struct TestArgs {
     /// `swarm` randomizes fault rates and durations for each seed, and makes faults overlap. `classic` injects each fault type
     /// independently, at a fixed rate. If `partition` is the only fault in `--nemesis`, both generators alternate between
     /// partitioned and healthy periods, as Maelstrom does.
-    #[arg(long, value_name = "NAME", value_parser = named_value_parser(Generator::NAMED), help_heading = "Network and faults")]
+    #[arg(long, value_name = "NAME", value_parser = named_value_parser(Generator::PLAIN), help_heading = "Network and faults")]
     pub generator: Option<Generator>,
     /// Topology that the broadcast workload suggests to the nodes
     #[arg(long, value_name = "NAME", default_value = "grid", value_parser = named_value_parser(Topology::ALL), help_heading = "Network and faults")]

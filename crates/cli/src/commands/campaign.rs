@@ -10,7 +10,7 @@ use anachron::sweeps::{Criterion, Error, Mismatch, Recorded, StopAt};
 use super::sweep::report::Requested;
 use super::sweep::search::{Examples, Search, Target, View};
 use super::sweep::{Subject, saved};
-use crate::args::{CampaignArgs, VariedParameter};
+use crate::args::{CampaignArgs, ChaosArg, DEFAULT_SEEDS, VariedParameter};
 use crate::exit::{CliError, Exit};
 use crate::output::Output;
 use crate::output_target::Kind;
@@ -35,7 +35,10 @@ pub(crate) fn campaign(args: &CampaignArgs, output: &mut Output) -> Result<Exit,
         summaries: args.tables.summaries.as_deref(),
         is_strict: args.strict,
     };
-    let mut options = args.search.options(args.seeds.selected())?;
+    let is_named = !args.mode.is_empty() || !args.flags.to_flags().strategies.is_empty();
+    let default_seeds =
+        if is_named && args.program.bin.is_none() { CampaignOptions::default().seeds } else { DEFAULT_SEEDS };
+    let mut options = args.search.options(args.seeds.selected(), default_seeds)?;
     options.limits = args.budget.limits();
     let cases = args.cases.as_deref().or(options.time.map(|_| Path::new(DEFAULT_CASES)));
 
@@ -78,7 +81,7 @@ fn subject(args: &CampaignArgs) -> Subject<'_> {
         lists: args.flags.lists(),
         set: &args.set,
         vary: &args.vary,
-        chaos: &args.chaos,
+        chaos: &ChaosArg::SET,
         program: &args.program,
         placement: Placement::Alone,
     }
@@ -107,7 +110,7 @@ fn target<'a>(args: &'a CampaignArgs, mut subject: Subject<'a>, output: &Output)
     {
         if let Recorded::Modes(recorded) = results.recorded() {
             settings.generator =
-                generator.unwrap_or(MissingGenerator::find(&recorded.generator).map_err(Error::from)?);
+                generator.unwrap_or(MissingGenerator::find_stored(&recorded.generator).map_err(Error::from)?);
             settings.bug = settings.bug.or(recorded.bug.clone());
             let names: Vec<OsString> = results.variants().into_iter().map(OsString::from).collect();
             return select_modes(args, &names, settings, output);
@@ -121,14 +124,13 @@ fn target<'a>(args: &'a CampaignArgs, mut subject: Subject<'a>, output: &Output)
     }
 
     let is_strategy = |name: &&OsString| Flags::is_strategy(&name.to_string_lossy(), crate::strategies());
-    let are_strategies = !are_modes && args.chaos.is_set() && names.iter().all(is_strategy);
+    let are_strategies = !are_modes && settings.generator.is_chaos() && names.iter().all(is_strategy);
     if subject.is_unspecified() && !are_strategies {
         return select_modes(args, &args.mode, settings, output);
     }
-    if !args.chaos.is_set() {
-        return Err(
-            CliError::usage("only a chaos campaign takes a scenario or its flags").with_hint("add `--chaos`")
-        );
+    if !settings.generator.is_chaos() {
+        return Err(CliError::usage("only the generator `chaos` takes a scenario or its flags")
+            .with_hint("remove `--generator`"));
     }
     if subject.scenario.is_none() {
         subject.flags.strategies.extend(args.mode.iter().map(|mode| mode.to_string_lossy().into_owned()));
@@ -139,7 +141,7 @@ fn target<'a>(args: &'a CampaignArgs, mut subject: Subject<'a>, output: &Output)
         return Err(CliError::usage(
             "these flags need a mode or a scenario, and cannot be used with `--all`",
         )
-        .with_hint("for example, `anachron campaign raft --chaos --nodes 5`"));
+        .with_hint("for example, `anachron campaign raft --nodes 5`"));
     }
     Ok(Target::Scenario(Box::new(subject.load(output)?)))
 }
@@ -171,7 +173,7 @@ fn select_modes(
         modes = evaluator.modes();
         // Some bugs show only in a mode whose histories cannot be checked.
         modes.retain(|(_, mode)| {
-            args.all || args.chaos.is_set() || args.bug.is_some() || mode.promise.is_checkable()
+            args.all || settings.generator.is_chaos() || args.bug.is_some() || mode.promise.is_checkable()
         });
     }
     if let Some(program) = program {

@@ -66,7 +66,9 @@ pub(crate) fn explore(args: &ExploreArgs, output: &mut Output) -> Result<Exit, C
     if let Some(scenario) = &mut result.counterexample {
         name_after_file(scenario, &path);
     }
-    let (mut account, hint) = (result.account(), advice(&result, args));
+    let is_custom =
+        anachron::strategy::built_in_strategies().iter().all(|entry| entry.name != variant.strategy.name);
+    let (mut account, hint) = (result.account(), advice(&result, args, is_custom));
     // The advice on a search without a result belongs to its failure, which comes first.
     if account.failure().is_some() {
         account.subjects[0].notices[0].hint.clone_from(&hint);
@@ -120,7 +122,7 @@ pub(crate) fn explore(args: &ExploreArgs, output: &mut Output) -> Result<Exit, C
 }
 
 /// Returns the hints for extending the search, one per line. There are none after a violation.
-fn advice(result: &Exploration<'_>, args: &ExploreArgs) -> String {
+fn advice(result: &Exploration<'_>, args: &ExploreArgs, is_custom: bool) -> String {
     let (timeouts, crashes) = (result.timeouts + 1, args.crashes + 1);
     let election = if args.elected { "" } else { ", or skip the first election with `--elected`" };
     match result.status() {
@@ -128,6 +130,11 @@ fn advice(result: &Exploration<'_>, args: &ExploreArgs) -> String {
             "allow more timers to fire, for example with `--timeouts {timeouts}`{election}\n\
              requests are not redirected, so check that each client's `node` serves them"
         ),
+        Status::Undecided if is_custom => {
+            "unless the replica implements `whole_state`, the search repeats equal states\n\
+             raise `--budget` or `--memory`, or use fewer operations, timeouts or crashes"
+                .to_owned()
+        }
         Status::Undecided => {
             "raise `--budget` or `--memory`, or use fewer operations, timeouts or crashes".to_owned()
         }

@@ -165,7 +165,6 @@ fn build_account(
     }
     let engine = report.source().scenario.engine_version();
     let mismatch = replay_mismatch(args.engine, args.expect_run, engine, report.run().fingerprint());
-    let mismatch = mismatch.map(|notice| args.chaos.explain_divergence(notice, report.source()));
     notices.extend(mismatch.map(|notice| args.program.explain_divergence(notice)));
     Ok(account)
 }

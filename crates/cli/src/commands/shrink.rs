@@ -38,7 +38,6 @@ pub(crate) fn shrink(args: &ShrinkArgs, output: &mut Output) -> Result<Exit, Cli
             && let Some(mismatch) =
                 replay_mismatch(args.engine, args.expect_run, source.scenario.engine_version(), actual)
         {
-            let mismatch = args.chaos.explain_divergence(mismatch, &source);
             output.notify(args.program.explain_divergence(mismatch));
             return output.finish(None);
         }
@@ -102,6 +101,16 @@ fn script_error(error: &ScriptError, path: &Path, output: &Output) -> CliError {
             .with_hint(format!("{json}, or add `--any-cause`")),
         _ => CliError::Message(Exit::Undecided, message.into()).with_hint(json),
     }
+}
+
+/// Returns a note if a shrunk run is still too large to read.
+fn large_case_note(size: Size) -> Option<Notice> {
+    const READABLE: usize = 20;
+    (size.operations + size.faults > READABLE).then(|| {
+        Notice::note("large-case", "the scenario is still large").with_hint(
+            "another failing seed may shrink further; `anachron campaign` lists some with `--output jsonl`",
+        )
+    })
 }
 
 /// A shrunk run, with the attempt to write it as a script if the user has asked for one.
@@ -184,7 +193,10 @@ impl ShrinkJob<'_> {
             ));
         }
         if !interrupted() && written.is_none() {
-            output.notify_all(crate::program::explain_size(&shrunk.scenario));
+            output.notify_all(
+                crate::program::explain_size(&shrunk.scenario)
+                    .or_else(|| large_case_note(after).filter(|_| !is_cut_short)),
+            );
         }
         let text = written.map_or(text, |script| script_file(&script.lines));
         match out {

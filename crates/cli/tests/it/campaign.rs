@@ -177,6 +177,6 @@ fn a_broken_promise_is_shrunk_with_the_check_that_reports_it() {
     dir.anachron("campaign multi-paxos --chaos --inject-bug paxos-promise-not-persisted --seed 3 --cases c")
         .run()
         .assert_code(1);
-    let case = "c/chaos3-multi-paxos-3-paxos-promise-not-persisted.json";
+    let case = "c/chaos-multi-paxos-3-paxos-promise-not-persisted.json";
     dir.anachron(&format!("run {case}")).run().assert_stdout_has("INVARIANT VIOLATED: Promise Keeping");
 }

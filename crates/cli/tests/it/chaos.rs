@@ -1,6 +1,7 @@
 //! `--chaos`: what it keeps, what it draws and what it checks.
 
 mod ambush;
+mod one_search;
 
 use std::collections::BTreeSet;
 use std::sync::atomic::AtomicBool;
@@ -164,7 +165,7 @@ fn weak_strategies_fail_as_expected_and_replay() {
     assert_eq!(replays.len(), 3);
     for replay in replays {
         anachron(replay).run().assert_code(1);
-        anachron(&replay.replace("--chaos=3", "--chaos=0")).run().assert_code(2);
+        anachron(&replay.replace("--chaos", "--chaos=0")).run().assert_code(2);
     }
 }
 
@@ -182,7 +183,7 @@ fn a_saved_sweep_remembers_what_was_drawn() {
     let sweep = |flags: &str| dir.anachron(&format!("sweep --strategy abd --seed-count 3 {flags}")).run();
     sweep("--chaos --out a.jsonl").assert_code(0);
     sweep("--resume a.jsonl").assert_code(0).assert_stdout_has("passed");
-    sweep("--out a.jsonl").assert_code(2).assert_stderr_has("`--chaos=3`");
+    sweep("--out a.jsonl").assert_code(2).assert_stderr_has("of `--chaos`");
     sweep("--chaos --nodes 3 --resume a.jsonl").assert_code(2);
     sweep("--chaos --metric messages").assert_code(2).assert_stderr_has("remove `--chaos`");
 }
@@ -351,9 +352,9 @@ fn rare_but_correct_runs_pass() {
 }
 
 #[test]
-fn version_3_keeps_its_runs() {
-    // Each line has the starts of some fingerprints, and the command that gives them.
-    let lines = include_str!("chaos3_runs.txt");
+fn the_runs_change_only_with_the_recorded_version() {
+    // If this fails, increase `CHAOS_VERSION`. Each line has the starts of some fingerprints, and the command that gives them.
+    let lines = include_str!("chaos_runs.txt");
     let commands: Vec<_> = lines.lines().filter_map(|line| line.split_once(' ')).collect();
     assert_eq!(commands.len(), 45);
     for (expected, command) in commands {

@@ -143,7 +143,8 @@ fn the_start_of_a_partial_trace_is_not_an_event() {
 #[test]
 fn a_divergence_is_traced_to_the_update_that_was_applied_again() {
     let explained =
-        Explained::of("chaos3-raft-read-index-4+raft-snapshot-without-sessions --seed 4 --engine 4").unwrap();
+        Explained::of(&crate::harness::saved_case("raft-read-index-4-raft-snapshot-without-sessions"))
+            .unwrap();
     explained.check().unwrap();
 
     let record = explained.failure.to_string();

@@ -24,6 +24,16 @@ const INTERRUPTED_CHANGE: &str = "leader change during a membership change";
 const SNAPSHOT_INSTALLED: &str = Situation::SNAPSHOT.name;
 const UNSYNCED_DATA: &str = Situation::UNSYNCED_RESTART.name;
 
+/// The states that need a second leader.
+pub(crate) const FAILOVER_STATES: [&str; 6] = [
+    LEADER_CHANGE,
+    UNCOMMITTED_ENTRIES,
+    READ_DURING_ELECTION,
+    TWO_LEADERS,
+    SECOND_OFFICE,
+    INTERRUPTED_CHANGE,
+];
+
 /// Collects the coverage of one run, and passes every event on to an invariant monitor.
 #[derive(Default)]
 pub(crate) struct CoverageObserver {

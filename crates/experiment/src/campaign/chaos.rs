@@ -9,8 +9,11 @@ mod echoes;
 mod fault_model;
 mod features;
 mod given;
+mod held;
 mod liveness;
 mod notes;
+mod rehearsal;
+mod retries;
 mod situations;
 mod standby;
 mod stretch;
@@ -41,15 +44,17 @@ use crate::assess::removed_nodes;
 use crate::events::default_label;
 use crate::swarm::{Kind, Swarm};
 
-/// The version of `--chaos`. It increases whenever a change gives a seed another scenario.
-pub const CHAOS_VERSION: u32 = 3;
+/// The version of `--chaos` that files record. It increases whenever a change gives a seed another scenario.
+pub const CHAOS_VERSION: u32 = 4;
 
 /// The share of its long runs that a node program gets, because each of its steps is slow.
 const PROGRAM_PERCENT: u64 = 20;
 
-/// The themes of the runs that are not ambushes, and their weights.
+/// The themes of the runs that are neither ambushes nor plain, and their weights.
 const THEMES: &[(Theme, u64)] = &[
-    (Theme::Faults, 45),
+    (Theme::Faults, 23),
+    (Theme::HeldMessages, 10),
+    (Theme::OvertakenRetries, 11),
     (Theme::NoFaults, 2),
     (Theme::Echoes, 5),
     (Theme::Takeover, 5),
@@ -61,11 +66,14 @@ const THEMES: &[(Theme, u64)] = &[
     (Theme::Succession, 6),
     (Theme::InterruptedChange, 5),
     (Theme::Amnesia, 10),
-    (Theme::Classic, 5),
+    (Theme::Classic, 3),
 ];
 
 /// The share of ambushes.
-const AMBUSH_PERCENT: u64 = 50;
+const AMBUSH_PERCENT: u64 = 40;
+
+/// The share of plain runs among the others.
+const PLAIN_PERCENT: u64 = 35;
 
 /// The share of runs whose operator does not bring back the nodes that it has removed.
 const UNRESTORED_PERCENT: u64 = 50;
@@ -86,8 +94,14 @@ const COMMANDS: [Kind; 4] = [Kind::Promote, Kind::PromoteRepeatedly, Kind::Trans
 /// What a run is aimed at.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Theme {
-    /// Recovery from any faults, as in the full generator.
+    /// Recovery from any faults.
     Faults,
+    /// The same without quiet periods or drawn options, as in the full generator. Such a run is cheap, and no option masks a bug.
+    Plain,
+    /// A node gets its old messages again just as it enters a term or boots, several leaders later.
+    HeldMessages,
+    /// A retried write reaches another node after later writes.
+    OvertakenRetries,
     /// Every request of a burst is answered without a retry, and the leader stays while the cluster is idle.
     NoFaults,
     /// A leader is replaced as early as possible, while it can still serve clients.
@@ -114,6 +128,13 @@ enum Theme {
     Classic,
     /// Faults strike just after a node has acted, and remove what it knows.
     Ambush,
+}
+
+impl Theme {
+    /// Returns whether the run has the shapes and the faults of the full generator.
+    fn has_any_faults(self) -> bool {
+        matches!(self, Self::Faults | Self::Plain)
+    }
 }
 
 /// The scenario of a seed.
@@ -164,6 +185,9 @@ impl Chaos<'_> {
         let theme = self.sample_theme(drawn_seed, rng);
         let mut draft = self.compose(drawn_seed, theme, self.sample_feature(drawn_seed, theme), rng);
 
+        if theme == Theme::HeldMessages {
+            self.time_release(&mut draft, seed);
+        }
         let mut states = self.rehearse_ambush(&mut draft, seed);
         let scenario = self.finish(draft, theme, seed);
         states.extend(self.feature_states(&scenario));
@@ -181,7 +205,7 @@ impl Chaos<'_> {
             given.restore(&mut draft);
         }
 
-        if theme != Theme::Classic {
+        if !matches!(theme, Theme::Classic | Theme::Plain) && !self.full.declared.is_configured {
             self.draw_options(&mut draft, theme, feature);
         }
         if !self.names("operator") {
@@ -199,17 +223,26 @@ impl Chaos<'_> {
             Theme::Echoes => self.add_echoes(draft),
             Theme::Takeover => self.add_takeovers(draft),
             Theme::Succession => self.add_succession(draft),
+            Theme::HeldMessages => self.add_held_messages(draft),
+            Theme::OvertakenRetries => self.add_overtaken_retries(draft),
             Theme::Amnesia => self.add_amnesia(draft),
             Theme::Ambush => self.prepare_ambush(draft),
             Theme::InterruptedChange => self.add_interrupted_changes(draft),
-            Theme::Faults | Theme::PatientClients | Theme::BareQuorum => self.add_faults(draft, theme),
+            Theme::Faults | Theme::Plain | Theme::PatientClients | Theme::BareQuorum => {
+                self.add_faults(draft, theme)
+            }
             Theme::NoFaults | Theme::FlakyFollower | Theme::SlowRecovery | Theme::Reconfiguration => {
                 self.make_steady(draft);
             }
             Theme::Classic => {}
         }
         match theme {
-            Theme::Faults | Theme::Succession | Theme::InterruptedChange | Theme::Ambush => {
+            Theme::Faults
+            | Theme::Plain
+            | Theme::Succession
+            | Theme::HeldMessages
+            | Theme::InterruptedChange
+            | Theme::Ambush => {
                 self.vary_workload(draft);
             }
             Theme::NoFaults => liveness::add_burst(draft, self.full.mode),
@@ -224,12 +257,17 @@ impl Chaos<'_> {
                     restore_membership(&mut draft.scenario, end);
                 }
             }
-            Theme::Takeover | Theme::Echoes | Theme::BareQuorum | Theme::Amnesia | Theme::Classic => {}
+            Theme::Takeover
+            | Theme::Echoes
+            | Theme::OvertakenRetries
+            | Theme::BareQuorum
+            | Theme::Amnesia
+            | Theme::Classic => {}
         }
         if self.full.mode.cluster == Cluster::Locks && draft.checks.contains(&Check::Completion) {
             self.address_workers(draft);
         }
-        if theme != Theme::Faults {
+        if !theme.has_any_faults() {
             self.favor_swaps(draft);
         }
         if theme == Theme::Faults && draft.shape.is_short() {
@@ -264,6 +302,9 @@ impl Chaos<'_> {
         if self.allows_ambush() && Rng::unscaled(seed, Stream::Ambush).percent(AMBUSH_PERCENT) {
             return Theme::Ambush;
         }
+        if rng.percent(PLAIN_PERCENT) {
+            return Theme::Plain;
+        }
         let is_brief = matches!(theme, Theme::Faults | Theme::Takeover | Theme::Amnesia);
         let is_affordable = !self.full.declared.is_program || is_brief || rng.percent(PROGRAM_PERCENT);
         let is_possible = self.obstacle(theme).is_none();
@@ -282,16 +323,21 @@ impl Chaos<'_> {
             | Theme::SlowRecovery
             | Theme::Reconfiguration
             | Theme::InterruptedChange
+            | Theme::HeldMessages
+            | Theme::OvertakenRetries
             | Theme::Ambush
                 if self.full.declared.is_program =>
             {
                 false
             }
-            Theme::BareQuorum | Theme::Echoes | Theme::Succession if mode.cluster == Cluster::Locks => {
+            Theme::BareQuorum | Theme::Echoes | Theme::Succession | Theme::HeldMessages
+                if mode.cluster == Cluster::Locks =>
+            {
                 mode.is_linearizable()
             }
-            Theme::Faults | Theme::Classic | Theme::NoFaults | Theme::PatientClients => true,
+            Theme::Faults | Theme::Plain | Theme::Classic | Theme::NoFaults | Theme::PatientClients => true,
             _ if mode.cluster == Cluster::Locks => false,
+            Theme::OvertakenRetries if !self.checks_moving_retries() => false,
             _ if self.given.is_some() => true,
             Theme::BareQuorum | Theme::FlakyFollower | Theme::SlowRecovery | Theme::Reconfiguration => {
                 nodes >= 3
@@ -319,18 +365,19 @@ impl Chaos<'_> {
         let shape = self.sample_shape(theme, rng, full_rng);
         let (mut scenario, window) = self.full.instantiate(shape, full_rng);
         scenario.engine = Some(LATEST_ENGINE);
-        scenario.cluster.network.between_nodes.fifo = rng.percent(FIFO_PERCENT) && shape.is_short();
+        scenario.cluster.network.between_nodes.fifo =
+            rng.percent(FIFO_PERCENT) && shape.is_short() && theme != Theme::Plain;
 
         let slowdown = match self.given {
             Some(given) if given.fixes_timeline() => self.time_scale(),
             _ => 1,
         };
         let mut draft = Draft { scenario, seed, shape, window, checks: Vec::new(), slowdown, ambush: None };
-        if shape.is_short() {
+        if !shape.is_short() {
+            draft.checks.push(Check::Probes);
+        } else if theme != Theme::Plain {
             self.add_quiet_periods(&mut draft, rng);
             clients::adapt(&mut draft.scenario, self.full.mode, rng);
-        } else {
-            draft.checks.push(Check::Probes);
         }
         if let Some(given) = self.given {
             given.apply(&mut draft);
@@ -347,9 +394,10 @@ impl Chaos<'_> {
             // Only the first template has an operator.
             let template = rng.choose(&[(0, 70), (1, 10), (2, 10), (3, 10)]) % self.full.templates.len();
             shape = Shape { profile: Profile::Classic, focus: Focus::None, template };
-        } else if theme != Theme::Faults {
+        } else if !theme.has_any_faults() {
             // A cluster of five can spare two nodes. The last template, which has learners, can spare only one.
-            let prefers_three = matches!(theme, Theme::Succession | Theme::Amnesia | Theme::Ambush);
+            let prefers_three =
+                matches!(theme, Theme::Succession | Theme::HeldMessages | Theme::Amnesia | Theme::Ambush);
             let weights =
                 if prefers_three { [(0, 25), (1, 65), (2, 10)] } else { [(0, 45), (1, 35), (2, 20)] };
             let template = rng.choose(&weights) % self.full.templates.len();
@@ -450,7 +498,7 @@ impl Chaos<'_> {
         let shared = Behavior { has_leader: true, ignored };
         let behavior = if self.given.is_some() { &shared } else { self.full.behavior() };
         let mut swarm = self.full.swarm(&draft.scenario, draft.shape, draft.window.clone(), behavior, rng);
-        if !matches!(theme, Theme::Faults | Theme::InterruptedChange) {
+        if !theme.has_any_faults() && theme != Theme::InterruptedChange {
             swarm.kinds.retain(|&kind| kind != Kind::Membership);
         }
         if theme == Theme::PatientClients && self.waits_without_retries() {

@@ -16,7 +16,7 @@ use super::behavior::{Behavior, message_types, recovery_messages};
 use super::focus::Focus;
 use super::support::{Prepare, Support};
 use super::trial::{ProgramTrial, Trial};
-use super::{CampaignScenario, workload};
+use super::{CHAOS_VERSION, CampaignScenario, workload};
 use crate::assess::removed_nodes;
 use crate::events::{broadcast, schedule};
 use crate::swarm::{Kind, Swarm};
@@ -33,16 +33,20 @@ pub enum Generator {
     Classic,
     /// Extends `Swarm` with every operation that the strategy supports, several keys, process kills that are
     /// followed by a power loss, and the loss of a disk if the strategy tolerates it.
-    #[default]
     Full,
     /// Extends `Full` with the strategy's options, with runs in which only a quorum is healthy, and with checks of everything that
-    /// the drawn configuration promises. This is version 3, also in later releases.
+    /// the drawn configuration promises. Some of its runs are as plain as those of `Full`.
+    #[default]
     Chaos,
 }
 
 impl Generator {
-    /// The generators that have no versions, with their names on the command line and in JSON.
-    pub const NAMED: [(&'static str, Self); 3] = [("full", Self::Full), Self::ALL[0], Self::ALL[1]];
+    /// The generators, with their names on the command line and in JSON.
+    pub const NAMED: [(&'static str, Self); 4] =
+        [("chaos", Self::Chaos), Self::PLAIN[0], Self::PLAIN[1], Self::PLAIN[2]];
+
+    /// The generators that draw no options.
+    pub const PLAIN: [(&'static str, Self); 3] = [("full", Self::Full), Self::ALL[0], Self::ALL[1]];
 
     /// The generators that differ in how they schedule faults.
     pub const ALL: [(&'static str, Self); 2] = [("swarm", Self::Swarm), ("classic", Self::Classic)];
@@ -53,25 +57,33 @@ impl Generator {
             Self::Swarm => "swarm",
             Self::Classic => "classic",
             Self::Full => "full",
-            Self::Chaos => "chaos3",
+            Self::Chaos => "chaos",
         }
     }
 
-    /// Returns the generator that has this [`name`](Self::name).
+    /// Returns the generator that has this [`name`](Self::name). `chaos3` is another spelling of `chaos`.
     pub fn from_name(name: &str) -> Option<Self> {
-        [Self::Full, Self::Swarm, Self::Classic, Self::Chaos]
+        let mut names = Self::NAMED.into_iter().chain([("chaos3", Self::Chaos)]);
+        names.find_map(|(known, generator)| (known == name).then_some(generator))
+    }
+
+    /// Returns the name under which a file records the generator. It changes whenever the runs do.
+    pub fn stored_name(self) -> String {
+        if self.is_chaos() { format!("chaos{CHAOS_VERSION}") } else { self.name().to_owned() }
+    }
+
+    /// Returns the generator that has this [`stored_name`](Self::stored_name).
+    pub fn from_stored_name(name: &str) -> Option<Self> {
+        Self::NAMED
             .into_iter()
-            .find(|generator| generator.name() == name)
+            .map(|(_, generator)| generator)
+            .find(|generator| generator.stored_name() == name)
     }
 
-    /// Returns the option that selects the generator on the command line.
-    pub fn option(self) -> String {
-        Self::option_for(self.name())
-    }
-
-    /// Returns the option that selects a generator by its name, which this build need not have.
+    /// Returns the option that selects a generator by its stored name, which this build need not have.
     pub fn option_for(name: &str) -> String {
         match name.strip_prefix("chaos") {
+            _ if name == Self::Chaos.stored_name() => "--chaos".to_owned(),
             Some(version) => format!("--chaos={version}"),
             None => format!("--generator={name}"),
         }

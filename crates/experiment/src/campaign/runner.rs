@@ -88,9 +88,14 @@ impl<'a> Runner<'a> {
         bug: Option<&str>,
         generator: Generator,
     ) -> Result<Self, ExperimentError> {
-        let templates = templates(entry, mode, bug, generator, None)?;
         let table = [*entry];
-        Self::with_scenarios(mode, generator, templates, move |scenario, variant| {
+        let mut scenarios = templates(entry, mode, bug, generator, None)?;
+        let (first, variant) = (&scenarios[0], &scenarios[0].variants[0]);
+        let narrowed = declared_by(&table, first, variant).narrow(*mode, first, variant);
+        if (narrowed.retries, narrowed.at_rest) != (mode.retries, mode.at_rest) {
+            scenarios = templates(entry, &narrowed, bug, generator, None)?;
+        }
+        Self::with_scenarios(&narrowed, generator, scenarios, move |scenario, variant| {
             Experiment::with_strategies(&table, scenario, variant)
         })
     }

@@ -84,7 +84,9 @@ pub(crate) fn agenda_of_run(declared: Declared, scenario: &Scenario, is_chaos: b
         let has_drill = promises.recovers && tests.drill.is_some() && !tests.tests_answers;
         agenda.checks.insert("drills".to_owned(), status_of_check(true, has_drill));
     }
-    let answers = status_of_check(promises.answers_every_request, promises.recovers && tests.tests_answers);
-    agenda.checks.insert("an answer without a retry".to_owned(), answers);
+    if tests.may_test_answers {
+        let answers = status_of_check(true, promises.recovers && tests.tests_answers);
+        agenda.checks.insert("an answer without a retry".to_owned(), answers);
+    }
     Some(agenda)
 }

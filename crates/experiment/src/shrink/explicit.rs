@@ -9,7 +9,7 @@ use std::sync::atomic::AtomicBool;
 use anachron_scenario::{Scenario, ScheduledFault, ScriptedOperation, Variant};
 use anachron_sim::plan::FaultPlan;
 use anachron_sim::{ClientPlan, Environment, Fault, NodeChoice, Run, Workload};
-use anachron_vocabulary::{Clause, Interactive, NodeId, Operation, VirtualTime};
+use anachron_vocabulary::{Clause, Interactive, NodeId, Operation, VirtualDuration, VirtualTime};
 
 use super::edit;
 use crate::events::default_label;
@@ -51,7 +51,7 @@ pub(crate) fn from_run(
             let records = run.history.records.iter().zip(&first_nodes);
             let records = records.filter(|(record, _)| record.client.index() == index);
             let script = records.map(|(record, &node)| ScriptedOperation {
-                at: VirtualTime(u64::try_from(record.call.0).unwrap_or(0)),
+                at: call_time(record.call.0, scenario.duration),
                 key: record.key,
                 operation: to_request(&record.operation),
                 node,
@@ -60,6 +60,17 @@ pub(crate) fn from_run(
         }
     }
     edit::without_idle_clients(&explicit)
+}
+
+/// Returns the time at which a script calls an operation. A client that recovers just as the workload ends calls one more, whereas
+/// a scripted operation must be due before the end.
+fn call_time(nanos: i64, duration: VirtualDuration) -> VirtualTime {
+    let time = u64::try_from(nanos).unwrap_or(0);
+    VirtualTime(if time < duration.0 {
+        time
+    } else {
+        duration.0.saturating_sub(VirtualDuration::micros(1).0)
+    })
 }
 
 /// Returns the node to which each operation of a run was first sent, if a scripted client would choose another. That is so for

@@ -49,6 +49,8 @@ pub(super) struct Search<'a> {
     pub on_build: &'a (dyn Fn(usize) + Sync),
     /// If runs are slow, the candidates and seeds that were tried since `best` last changed.
     rejected: Vec<(Scenario, u64)>,
+    /// The smallest size so far. A new attempt starts from a larger scenario.
+    smallest: Option<Size>,
     settings: Settings,
     interrupted: &'a AtomicBool,
     on_progress: &'a (dyn Fn(u64, Size) + Sync),
@@ -88,6 +90,7 @@ impl<'a> Search<'a> {
             is_out_of_steps: &|| false,
             on_build: &|_| {},
             rejected: Vec::new(),
+            smallest: None,
             settings,
             interrupted,
             on_progress,
@@ -224,7 +227,9 @@ impl<'a> Search<'a> {
         self.best.variants[0].seed = seed;
         self.evidence = Some(assessment);
         self.rejected.clear();
-        (self.on_progress)(self.runs, Size::of(&self.best));
+        let size = Size::of(&self.best);
+        let smallest = *self.smallest.insert(self.smallest.map_or(size, |smallest| smallest.min(size)));
+        (self.on_progress)(self.runs, smallest);
         Some(job / seeds_per_candidate)
     }
 }

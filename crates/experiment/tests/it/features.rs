@@ -158,41 +158,41 @@ fn a_vote_is_harmless_unless_the_leader_can_rely_on_its_lease() {
     assert!(!is_accused("240ms", delay("235ms", "700ms", "140ms")));
 }
 
-/// Assesses a campaign's run. `prefix` names the generator and the mode.
-fn assess_drawn(prefix: &str, seed: u64) -> Assessment {
-    let scenario = Scenario::parse(&builtin_scenario_text(&format!("{prefix}-{seed}")).unwrap()).unwrap();
+/// Assesses the run of a scenario's first variant.
+fn assess_text(text: &str) -> Assessment {
+    let scenario = Scenario::parse(text).unwrap();
     let experiment = Experiment::new(&scenario, &scenario.variants[0]).unwrap();
     Assessor::new(&experiment, Limits::default(), &AtomicBool::new(false))
-        .run(&experiment, seed)
+        .run(&experiment, scenario.variants[0].seed)
         .result
         .assessment
 }
 
-/// Asserts that a campaign's run violates no invariant.
+/// Asserts that a run violates no invariant.
 #[track_caller]
-fn assert_not_accused(prefix: &str, seed: u64) {
-    assert_eq!(assess_drawn(prefix, seed).find(Kind::Invariant), None);
+fn assert_not_accused(text: &str) {
+    assert_eq!(assess_text(text).find(Kind::Invariant), None);
 }
 
 #[test]
 fn a_heartbeat_that_a_crash_has_undone_supports_no_lease() {
-    assert_not_accused("full-raft-lease", 2097);
+    assert_not_accused(&builtin_scenario_text("full-raft-lease-2097").unwrap());
 }
 
 #[test]
 fn a_takeover_that_a_crash_has_undone_commits_nothing() {
-    assert_not_accused("chaos3-in-sync-leader-reads", 8_002_594);
+    assert_not_accused(include_str!("../data/campaign/in-sync-leader-reads-8002594.json"));
 }
 
 #[test]
 fn two_deletes_with_one_timestamp_violate_no_delivery_order() {
-    assert_not_accused("chaos3-multi-leader-wall-clock", 8_019_084);
+    assert_not_accused(include_str!("../data/campaign/multi-leader-wall-clock-8019084.json"));
 }
 
 #[test]
 fn a_link_that_is_still_held_up_when_the_run_ends_gets_more_time() {
     // One message to n3 takes three seconds, and the link delivers in order.
-    let assessment = assess_drawn("chaos3-multi-leader-siblings", 9_000_255);
+    let assessment = assess_text(include_str!("../data/campaign/multi-leader-siblings-9000255.json"));
     assert_eq!(assessment.cause(), None);
     assert!(!assessment.excused().is_empty());
 }
@@ -319,14 +319,9 @@ fn a_panic_in_a_drill_is_reported() {
 
 #[test]
 fn a_recovering_node_must_remember_the_view_that_it_has_announced() {
-    let violation = |text: String| {
-        let scenario = Scenario::parse(&text).unwrap();
-        let experiment = Experiment::new(&scenario, &scenario.variants[0]).unwrap();
-        let run = Assessor::new(&experiment, Limits::default(), &AtomicBool::new(false)).run(&experiment, 2);
-        run.result.assessment.find(Kind::Invariant).map(|finding| finding.rule)
-    };
-    let correct = builtin_scenario_text("chaos3-viewstamped-2").unwrap();
-    let amnesiac = builtin_scenario_text("chaos3-viewstamped-2+vr-amnesiac-replica-counts").unwrap();
+    let violation = |text: &str| assess_text(text).find(Kind::Invariant).map(|finding| finding.rule);
+    let amnesiac = include_str!("../data/campaign/viewstamped-2-vr-amnesiac-replica-counts.json");
+    let correct = &amnesiac.replace(r#""vr-amnesiac-replica-counts""#, "");
     assert_eq!(violation(correct), None);
     assert_eq!(violation(amnesiac), Some("Promise Keeping"));
 }

@@ -144,9 +144,9 @@ impl Coverage {
         self.notes.iter().any(|own| own.name == note.name && own.is_observation())
     }
 
-    /// Returns whether one of the [`notes`](Self::notes) only repeats what the strategy's options imply.
+    /// Returns whether one of the [`notes`](Self::notes) only concerns the strategy's options, and asks for no action.
     pub fn follows_from_options(&self, note: &CoverageWarning) -> bool {
-        [SITUATIONS_OFF, CHECKS_OFF].contains(&&*note.name)
+        [SITUATIONS_OFF, CHECKS_OFF, OPTION_EFFECTS].contains(&&*note.name)
     }
 
     /// Returns the stable code of one of the [`warnings`](Self::warnings) or notes. Its name may be one that a scenario chose.

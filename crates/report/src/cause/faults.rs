@@ -233,7 +233,10 @@ impl<'a> Chain<'a> {
             (self.messages_between(first, last).filter(|message| is_match(message)))
                 .partition(|message| message.arrived().is_none() && message.ended() <= until);
         delayed.retain(|message| {
-            !matches!(message.delivery, Delivery::Lost { .. }) && !self.faults_on(message).is_empty()
+            // No fault delays what a node sends to itself.
+            message.from != message.to
+                && !matches!(message.delivery, Delivery::Lost { .. })
+                && !self.faults_on(message).is_empty()
         });
         let mut messages = if dropped.is_empty() { delayed } else { dropped };
         let from = messages.first()?.from;

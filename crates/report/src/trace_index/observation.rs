@@ -1,7 +1,7 @@
 //! Finds the copies from which the result of an operation was taken, and the update that had written it.
 
 use anachron_node::{Datum, Property, StepFact, Version};
-use anachron_vocabulary::{NodeId, OperationId, Outcome, Reply, Value};
+use anachron_vocabulary::{Key, NodeId, OperationId, Outcome, Reply, Value};
 
 use super::{Fate, Message, TraceIndex, versions};
 
@@ -190,10 +190,16 @@ impl<'a> TraceIndex<'a> {
         let candidates = self.history.iter().filter(|(other, record)| {
             record.key == key
                 && self.written(*other) == Some(value)
-                && record.outcome != Outcome::Ok(Reply::Answer(false))
                 && super::virtual_time(record.call.0) <= at
         });
         let candidates: Vec<OperationId> = candidates.map(|(other, _)| other).collect();
+        // A compare-and-set that reports a mismatch should have stored nothing, but only the trace can show that.
+        if candidates
+            .iter()
+            .any(|&other| self.history.record(other).outcome == Outcome::Ok(Reply::Answer(false)))
+        {
+            return self.last_writer(&candidates, key, (node, step));
+        }
         if let [only] = candidates[..] {
             // A node that stores nothing has the initial value, which an update may also have written.
             let is_unwritten = self.has_state
@@ -207,5 +213,23 @@ impl<'a> TraceIndex<'a> {
             .filter(|&(index, _)| index <= self.steps[step].after.commit_index)
             .max()
             .map(|(_, other)| other)
+    }
+
+    /// Returns the only candidate that a node received or committed in the step that last changed its value of a key.
+    fn last_writer(
+        &self,
+        candidates: &[OperationId],
+        key: Key,
+        (node, step): (NodeId, usize),
+    ) -> Option<OperationId> {
+        let mut steps = self.steps[..=step].iter().filter(|step| step.node() == Some(node));
+        let change = steps.rfind(|step| step.change(Property::Value(key)).is_some())?;
+        let message = change.delivered().and_then(|id| self.messages.get(id));
+        let is_handled = |&&id: &&OperationId| match self.log_index(node, id, change.at) {
+            Some(index) => change.before.commit_index < index && index <= change.after.commit_index,
+            None => message.is_some_and(|message| message.operations.contains(&id)),
+        };
+        let mut handled = candidates.iter().filter(is_handled);
+        handled.next().copied().filter(|_| handled.next().is_none())
     }
 }

@@ -55,6 +55,8 @@ struct UsedHooks {
     claims: bool,
     applied: bool,
     audited_log: bool,
+    /// Whether `view` has had a commit index.
+    commit: bool,
     may_promote: bool,
 }
 
@@ -152,8 +154,9 @@ impl Obligations {
             ("upholds", self.used.upholds),
             ("quorums", self.has_quorums),
             ("claims", self.used.claims),
-            ("applied", self.used.applied),
-            ("audited_log", self.used.audited_log),
+            // These suit only a protocol with one log, which reports a commit index.
+            ("applied", self.used.applied || !self.used.commit),
+            ("audited_log", self.used.audited_log || !self.used.commit),
             // Most protocols elect their leaders, so only one that reports `log_length` is expected to name successors.
             ("may_promote", self.used.may_promote || self.successors.committed.is_none()),
         ];
@@ -320,6 +323,7 @@ impl Simulation<'_> {
         if let Some((status, _)) = replicas.status(node) {
             obligations.used.applied |= status.applied.is_some();
             obligations.used.audited_log |= status.log.is_some();
+            obligations.used.commit |= status.commit > 0;
         }
 
         let state = &mut obligations.nodes[node.index()];

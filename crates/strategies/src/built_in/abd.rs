@@ -26,7 +26,7 @@ pub(super) const ENTRY: StrategyEntry = StrategyEntry {
         retries: Retries::GiveUp,
         write: PaperCost::TWO_ROUNDS,
         read: PaperCost::TWO_ROUNDS,
-        ..Mode::BASE
+        ..Mode::ONE_ROUND
     }],
     weakenings: || bug_docs!(InjectedBug::ALL.iter()),
     configure: Configure::Function(|options| DESCRIPTION.configure(options, configure)),

@@ -46,22 +46,29 @@ pub(super) const CRAQ: StrategyEntry = StrategyEntry {
 };
 
 static DESCRIPTION: Description =
-    describe(CHAIN).tagline("Writes enter at the head, and the tail serves reads");
+    describe(CHAIN, chain_promises).tagline("Writes enter at the head, and the tail serves reads");
 
 static CRAQ_DESCRIPTION: Description =
-    describe(CRAQ).tagline("Chain replication in which any member serves reads");
+    describe(CRAQ, craq_promises).tagline("Chain replication in which any member serves reads");
 
-const fn describe(entry: StrategyEntry) -> Description {
+const fn describe(entry: StrategyEntry, promises: fn(Subject<'_>) -> Promises) -> Description {
     Description::new(entry, OPTIONS, promises)
         .prerequisites(&[PREREQUISITES])
         .situations(SITUATIONS)
         .roles(|subject| Roles::managed_by(subject, "master"))
 }
 
-fn promises(_: Subject<'_>) -> Promises {
+fn chain_promises(subject: Subject<'_>) -> Promises {
+    let mut promises = craq_promises(subject);
+    // A member forwards a read to the tail only once.
+    promises.answers_reads = false;
+    promises
+}
+
+fn craq_promises(_: Subject<'_>) -> Promises {
     let mut promises = Promises::state_machine(true);
     // Only the tail reports a success, so a change of the tail may leave a committed update to its client's retry.
-    promises.answers_every_request = false;
+    promises.answers_across_role_changes = false;
     promises
 }
 
@@ -79,7 +86,7 @@ const CHAIN_MODE: Mode = Mode {
         "the paper assumes that a server stops when it is removed from the chain; this implementation \
          confirms the current epoch with the master on each read",
     ),
-    ..Mode::BASE
+    ..Mode::ONE_ROUND
 };
 
 const OPTIONS: &[OptionRow] = &[

@@ -161,7 +161,7 @@ const IN_SYNC_MODE: Mode = Mode {
     goes_on: Some(RequiredLinks::Keeper),
     write: PaperCost { messages: Formula::TWO_FETCH_ROUNDS, delays: Formula::TWO },
     read: PaperCost::LOCAL,
-    ..Mode::BASE
+    ..Mode::ONE_ROUND
 };
 
 fn configure(options: &Options<'_>) -> Result<Box<dyn Strategy>, OptionError> {

@@ -67,7 +67,8 @@ const OPTIONS: &[OptionRow] = &[
              dotted version vector that keeps concurrent writes as siblings; server-vector is a per-node vector \
              that also keeps the values which a client has not read",
     )
-    .default("dotted"),
+    .default("dotted")
+    .drawn_since(4, OneOf(&["version-vector", "server-vector", "client-vector"])),
     OptionRow::new("context", ValueType::Choice(&["coordinator", "client", "carried"]), "which versions a write supersedes when version vectors are used: all versions stored by its \
              coordinator, those that the client has read through that coordinator, or those of its last read at any \
              node, whose context it carries as in Dynamo").default("coordinator").drawn_since(1, OneOf(&["client", "carried"])),
@@ -537,7 +538,7 @@ const QUORUM_ONE: Mode = Mode {
     difference: Some(
         "a read uses only the coordinator's copy, whereas Dynamo asks all replicas and waits for the first",
     ),
-    ..Mode::BASE
+    ..Mode::ONE_ROUND
 };
 
 const QUORUM_MAJORITY: Mode =

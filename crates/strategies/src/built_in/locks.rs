@@ -254,7 +254,7 @@ const LEASE_MODE: Mode = Mode {
     cluster: Cluster::Locks,
     object: Object::List,
     read: RESOURCE_ROUND_TRIP,
-    ..Mode::BASE
+    ..Mode::ONE_ROUND
 };
 
 const REDLOCK_MODES: &[Mode] = &[
@@ -281,7 +281,7 @@ const REDLOCK_MODE: Mode = Mode {
     cluster: Cluster::Locks,
     object: Object::List,
     read: RESOURCE_ROUND_TRIP,
-    ..Mode::BASE
+    ..Mode::ONE_ROUND
 };
 
 /// The cost of a write if the lock service, unlike Raft, sends its followers a separate commit message.

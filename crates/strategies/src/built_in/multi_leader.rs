@@ -181,7 +181,7 @@ const MULTI_LEADER_MODE: Mode = Mode {
     retries: Retries::GiveUp,
     write: PaperCost { messages: Formula::ROUND, delays: Formula::ZERO },
     read: PaperCost::LOCAL,
-    ..Mode::BASE
+    ..Mode::ONE_ROUND
 };
 
 fn configure(options: &Options<'_>) -> Result<Box<dyn Strategy>, OptionError> {

@@ -95,7 +95,7 @@ const MODE: Mode = Mode {
     goes_on: Some(RequiredLinks::Hub),
     write: ROUND_AND_COMMIT_COST,
     read: ROUND_AND_COMMIT_COST,
-    ..Mode::BASE
+    ..Mode::ONE_ROUND
 };
 
 fn configure(options: &Options<'_>) -> Result<Box<dyn Strategy>, OptionError> {

@@ -139,7 +139,7 @@ fn promises(subject: Subject<'_>) -> Promises {
     let mut promises = Promises::state_machine(!has_stale_reads).with_elections(voters, checks_quorum);
     promises.reads_only_replicas = voters + list_length(subject, "learners") >= subject.nodes();
     // A follower asks the leader for a read index only once.
-    promises.answers_every_request = !subject.is("reads", "follower-read-index");
+    promises.answers_reads = !subject.is("reads", "follower-read-index");
     promises
 }
 
@@ -403,7 +403,7 @@ const MODE: Mode = Mode {
     source: "Ongaro and Ousterhout 2014, section 5.3; Ongaro 2014, section 6.4",
     keeps_commits: true,
     goes_on: Some(RequiredLinks::Majority),
-    ..Mode::BASE
+    ..Mode::ONE_ROUND
 };
 
 fn configure(options: &Options<'_>) -> Result<Box<dyn Strategy>, OptionError> {

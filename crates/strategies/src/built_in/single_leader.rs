@@ -245,8 +245,11 @@ const MODES: &[Mode] = &[
 ];
 
 /// The defaults for the modes above.
-const MODE: Mode =
-    Mode { source: "Kleppmann 2017, chapter 5, Leaders and Followers", read: PaperCost::LOCAL, ..Mode::BASE };
+const MODE: Mode = Mode {
+    source: "Kleppmann 2017, chapter 5, Leaders and Followers",
+    read: PaperCost::LOCAL,
+    ..Mode::ONE_ROUND
+};
 
 fn configure(options: &Options<'_>) -> Result<Box<dyn Strategy>, OptionError> {
     let defaults = Config::default();

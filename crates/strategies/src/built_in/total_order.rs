@@ -176,7 +176,7 @@ const MODES: &[Mode] = &[
         goes_on: Some(RequiredLinks::All),
         write: LAMPORT_COST,
         read: LAMPORT_COST,
-        ..Mode::BASE
+        ..Mode::ONE_ROUND
     },
     Mode {
         name: "total-order-local-reads",
@@ -204,7 +204,7 @@ const RAFT: Mode = Mode {
     options: r#"{"protocol": "raft"}"#,
     source: "Chandra and Toueg 1996, section 7; Ongaro and Ousterhout 2014, section 5.3; requests go to the leader",
     goes_on: Some(RequiredLinks::Majority),
-    ..Mode::BASE
+    ..Mode::ONE_ROUND
 };
 
 const MULTI_PAXOS: Mode = Mode {
@@ -217,7 +217,7 @@ const MULTI_PAXOS: Mode = Mode {
         "a heartbeat sent while an entry is in flight carries that entry again; its responses wait for the \
          same disk syncs as the original responses and are included in the count",
     ),
-    ..Mode::BASE
+    ..Mode::ONE_ROUND
 };
 
 const SEQUENCER: Mode = Mode {
@@ -225,7 +225,7 @@ const SEQUENCER: Mode = Mode {
     goes_on: Some(RequiredLinks::Majority),
     write: ROUND_AND_COMMIT_COST,
     read: ROUND_AND_COMMIT_COST,
-    ..Mode::BASE
+    ..Mode::ONE_ROUND
 };
 
 const LAMPORT_COST: PaperCost = PaperCost { messages: Formula::ALL_TO_ALL, delays: Formula::TWO };

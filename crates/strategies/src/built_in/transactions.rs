@@ -70,7 +70,7 @@ fn promises(subject: Subject<'_>) -> Promises {
 
     let mut promises = log.with_elections(subject.nodes(), true);
     // A deposed leader forgets the transactions that it has proposed.
-    promises.answers_every_request = false;
+    promises.answers_across_role_changes = false;
     promises.ordered_updates = ordered_updates;
     promises
 }
@@ -88,7 +88,7 @@ const MODE: Mode = Mode {
     source: "Kung and Robinson 1981; Ongaro and Ousterhout 2014, section 5.3",
     keeps_commits: true,
     goes_on: Some(RequiredLinks::Majority),
-    ..Mode::BASE
+    ..Mode::ONE_ROUND
 };
 
 fn configure(options: &Options<'_>) -> Result<Box<dyn Strategy>, OptionError> {

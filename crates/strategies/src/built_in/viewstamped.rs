@@ -75,7 +75,7 @@ const MODE: Mode = Mode {
     keeps_commits: true,
     goes_on: Some(RequiredLinks::Majority),
     crashes: Crashes::MinorityRestarts,
-    ..Mode::BASE
+    ..Mode::ONE_ROUND
 };
 
 fn configure(options: &Options<'_>) -> Result<Box<dyn Strategy>, OptionError> {

@@ -13,7 +13,7 @@ use super::{CHECKSUM_FIELD, Format, LineEnd, LineWriter, Prefix, StoredPrefix};
 use crate::header::{Case, Header};
 use crate::results::Progress;
 use crate::samples::SavedRun;
-use crate::tally::{StoredTally, Tally};
+use crate::tally::StoredTally;
 use crate::{Error, migrate, records};
 
 const RUN_LINE_START: &[u8] = br#"{"v":1,"kind":"seed","#;
@@ -145,11 +145,6 @@ impl StoredSweep {
     /// Returns whether the sweep has reached its last seed or its stop condition.
     pub fn is_complete(&self) -> bool {
         self.progress.as_ref().is_some_and(|progress| progress.is_complete)
-    }
-
-    /// Returns the header and the totals of each row, if there is a checkpoint.
-    pub fn totals(&self) -> Option<(&Header, &[Tally])> {
-        Some((&self.header, &self.progress.as_ref()?.tallies))
     }
 
     /// Returns the first intact run record, if there is one.

@@ -1,19 +1,20 @@
-//! What the command line knows about the strategy: its name, its options and its promises.
+//! What the test and the command line know about the strategy: its name, its options and its promises.
 
 use anachron::strategy::description::{
     Description, OptionRow, Promises, Purpose, Range, Situation, Subject, ValueType, option_docs,
 };
-use anachron::strategy::{Configured, Mode, OptionError, Options, Strategy, StrategyEntry};
+use anachron::strategy::{Configured, Mode, OptionError, Options, RequiredLinks, Strategy, StrategyEntry};
 
-use super::replica::{Config, MODE, Store};
+use super::replica::{Config, Store};
 
 pub(crate) const ENTRY: StrategyEntry = StrategyEntry {
     options: option_docs!(OPTIONS),
-    modes: &[Mode { name: "my-strategy", ..MODE }],
+    // A protocol with failover sets `goes_on` to `RequiredLinks::Majority`.
+    modes: &[Mode { name: "my-strategy", goes_on: Some(RequiredLinks::All), ..Mode::BASE }],
     ..StrategyEntry::new("my-strategy", |options| DESCRIPTION.configure(options, configure))
 };
 
-/// `--set strategy.options.poll_interval=10ms` sets this option, and `--chaos` draws it from the range.
+/// `--set strategy.options.poll_interval=10ms` sets this option, and a search draws it from the range.
 const OPTIONS: &[OptionRow] =
     &[OptionRow::new("poll_interval", ValueType::Duration, "the time between polls")
         .default("50ms")
@@ -21,7 +22,7 @@ const OPTIONS: &[OptionRow] =
         .purpose(Purpose::Heartbeat)];
 
 /// A search says so if none of its runs reaches one of the situations.
-static DESCRIPTION: Description =
+pub(crate) static DESCRIPTION: Description =
     Description::new(ENTRY, OPTIONS, promises).situations(&[Situation::UNSYNCED_RESTART]);
 
 /// Returns what a search checks. With failover, use `with_elections(subject.nodes(), true)` instead of the assignment.

@@ -1,20 +1,18 @@
 //! A key-value store with a fixed primary. It is linearizable, but unavailable while the primary is down.
 
 use std::collections::BTreeMap;
+use std::fmt::Debug;
 use std::hash::{DefaultHasher, Hash, Hasher};
 
 use anachron::strategy::{
-    Answer, Applied, Context, Disk, Initial, Key, Mode, NodeId, Operation, Quorums, Refusal, Replica, Reply,
-    Request, RequiredLinks, Value, View, VirtualDuration,
+    Answer, Applied, Context, Disk, Initial, Key, NodeId, Operation, Quorums, Refusal, Replica, Reply,
+    Request, Value, View, VirtualDuration,
 };
-
-/// The guarantees and the fault model. A protocol with failover sets `goes_on` to `RequiredLinks::Majority`.
-pub(crate) const MODE: Mode = Mode { goes_on: Some(RequiredLinks::All), ..Mode::BASE };
 
 const PRIMARY: NodeId = NodeId(0);
 
 /// What every node is told when it boots.
-#[derive(Clone)]
+#[derive(Clone, Debug)]
 pub(crate) struct Config {
     pub(crate) poll_interval: VirtualDuration,
     /// The values of the keys that have not been written.
@@ -33,6 +31,7 @@ pub(crate) enum Message {
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 pub(crate) struct PollTimer;
 
+#[derive(Debug)]
 pub(crate) struct Store {
     config: Config,
     is_primary: bool,
@@ -133,6 +132,11 @@ impl Replica for Store {
         self.values.clone().into_iter().collect()
     }
 
+    /// Lets `explore` recognize a state that it has seen.
+    fn whole_state(&self) -> Option<&dyn Debug> {
+        Some(self)
+    }
+
     /// Lets the simulator check that all nodes apply the same writes in the same order.
     fn applied(&self) -> Option<Applied> {
         // The primary applies a write before it is durable, so a crash may still undo it.
@@ -153,10 +157,9 @@ impl Replica for Store {
 
 #[test]
 fn tolerates_faults() {
-    use anachron::strategy::{Check, Declared, Generator, campaign};
-
     let config = Config { poll_interval: VirtualDuration::millis(50), initial: Initial::default() };
-    // The liveness checks that a run must pass. The command line derives them from description.rs.
-    let declared = Declared::new().checks(&[Check::Completion, Check::CatchUp]);
-    campaign::<Store>(config).mode(MODE).declare(declared).generator(Generator::Chaos).seeds(0..50).assert();
+    anachron::strategy::campaign::<Store>(config)
+        .description(&super::description::DESCRIPTION)
+        .seeds(0..100)
+        .assert();
 }

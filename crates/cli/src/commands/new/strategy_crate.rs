@@ -21,6 +21,12 @@ fn main() -> std::process::ExitCode {
 }
 ";
 
+const TEST: &str = r"//! The modules of `cargo test`. The test itself is in replica.rs.
+
+mod description;
+mod replica;
+";
+
 /// The packages that run for every seed of a search.
 const HOT_PACKAGES: [&str; 19] = [
     "anachron-budget",
@@ -58,6 +64,7 @@ pub(super) fn create(directory: &Path, clone: Option<&Path>, output: &mut Output
     super::create(&directory.join("Cargo.toml"), &manifest(&name, &relative_path(directory, &clone)))?;
     super::create(&directory.join(".gitignore"), "/target\n")?;
     super::create(&directory.join("src/main.rs"), MAIN)?;
+    super::create(&directory.join("src/test.rs"), TEST)?;
     let description = include_str!("description.rs").replace("my-strategy", &name);
     super::create(&directory.join("src/description.rs"), &description)?;
     let replica = directory.join("src/replica.rs");
@@ -170,7 +177,7 @@ test = false
 
 [[test]]
 name = "replica"
-path = "src/replica.rs"
+path = "src/test.rs"
 
 # A search spends its time in this crate and in the packages below. Optimizing the others would only lengthen the first build.
 [profile.dev]

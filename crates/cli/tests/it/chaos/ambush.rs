@@ -1,4 +1,4 @@
-//! The ambushes of version 3, and the features that they draw.
+//! The ambushes, and the features that they draw.
 
 use std::collections::BTreeMap;
 use std::sync::atomic::AtomicBool;
@@ -43,7 +43,7 @@ fn each_fault_of_an_ambush_follows_its_cue_in_the_trace() {
     for mode in ["raft-log", "leaderless-majorities", "chain", "viewstamped"] {
         for seed in 0..seeds {
             let dir = TestDir::new();
-            dir.anachron(&format!("run chaos3-{mode}-{seed} --trace t.jsonl --output jsonl"))
+            dir.anachron(&format!("run chaos-{mode}-{seed} --trace t.jsonl --output jsonl"))
                 .run()
                 .assert_code(0);
             let trace: Vec<Json> =
@@ -185,7 +185,7 @@ fn a_failing_ambush_replays_from_a_file_and_shrinks() {
 #[test]
 fn features_are_drawn_with_what_they_need_and_listed() {
     let output =
-        anachron("campaign lamport-majorities --chaos=3 --seed-count 150 --strict -v").run().assert_code(0);
+        anachron("campaign lamport-majorities --chaos --seed-count 150 --strict -v").run().assert_code(0);
     for state in [
         "deletes with purges and a restart",
         "sloppy quorums with a partition",
@@ -195,13 +195,13 @@ fn features_are_drawn_with_what_they_need_and_listed() {
     }
     for bug in ["dynamo-sloppy-quorum", "leaderless-unknown-reported-as-failed", "tombstone-gc-early"] {
         let command =
-            format!("campaign lamport-majorities --chaos=3 --inject-bug {bug} --seed-count 400 --fail-fast");
+            format!("campaign lamport-majorities --chaos --inject-bug {bug} --seed-count 400 --fail-fast");
         anachron(&command).run().assert_code(1);
     }
 
     // A feature that the user's values rule out is not missing.
     let output = anachron(
-        "campaign lamport-majorities --chaos=3 --keys 1 --set strategy.options.n=3 --seed-count 100 --strict -v",
+        "campaign lamport-majorities --chaos --keys 1 --set strategy.options.n=3 --seed-count 100 --strict -v",
     )
     .run();
     let output = output.assert_code(0);
@@ -219,7 +219,7 @@ fn an_observation_has_a_replay_command_whose_run_explains_it() {
 
     let seed = row.coverage().observed_seed().unwrap();
     assert!(
-        results.replay_commands()[0].contains(&format!("--chaos=3 --seed {seed} ")),
+        results.replay_commands()[0].contains(&format!("--chaos --seed {seed} ")),
         "{:?}",
         results.replay_commands()
     );

@@ -52,10 +52,9 @@ fn every_reported_rule_has_an_explanation() {
 
 #[test]
 fn a_broken_promise_shows_what_was_promised_and_what_was_recovered() {
-    let output = anachron(
-        "run chaos3-raft-follower-read-index-2+raft-vote-not-persisted --seed 2 --engine 4 --width 500",
-    )
-    .run();
+    let output = anachron("run --width 500")
+        .arg(&crate::harness::saved_case("raft-follower-read-index-2-raft-vote-not-persisted"))
+        .run();
     output
         .assert_stdout_has("Explain: anachron explain 'Promise Keeping'")
         .assert_stdout_has("recovers differs from what it had");

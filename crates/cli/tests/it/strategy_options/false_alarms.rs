@@ -5,7 +5,7 @@ use anachron_scenario::{Change, parse_duration};
 use anachron_strategies::{OptionType, modes_in};
 use serde_json::{Value as Json, json};
 
-use crate::harness::{anachron, runs_all_cases};
+use crate::harness::{anachron, runs_all_cases, saved_case};
 
 /// A seeded SplitMix64 generator.
 struct Random(u64);
@@ -231,18 +231,13 @@ fn the_data_type_the_roles_and_the_fault_model_follow_the_options() {
 
 #[test]
 fn a_retried_read_does_not_count_the_hint_of_its_earlier_attempt() {
-    let options = "n=2 r=2 w=2 quorums=sloppy hint_after=40ms resend_interval=10ms"
-        .replace(' ', " --set strategy.options.");
-    let search = "campaign leaderless-majorities --chaos=3 --nodes 3 --latency 2ms --seeds 32247..32248";
-    anachron(&format!("{search} --set strategy.options.{options}")).run().assert_code(0);
+    anachron("run --output jsonl").arg(&saved_case("leaderless-majorities-32247")).run().assert_code(0);
 }
 
 #[test]
 fn a_read_that_outlasts_a_purge_does_not_repair_with_the_deleted_value() {
-    for (seed, options) in [(31, "r=3 read_repair=blocking"), (484, "r=1 read_repair=all-replicas")] {
-        let options = format!(" {options} tombstone_grace=20ms").replace(' ', " --set strategy.options.");
-        let search = "campaign lamport-one --nodes 3 --keys 6 --model key-value --chaos=3";
-        anachron(&format!("{search} --seed {seed}{options}")).run().assert_code(0);
+    for case in ["lamport-one-31", "lamport-one-484"] {
+        anachron("run --output jsonl").arg(&saved_case(case)).run().assert_code(0);
     }
 }
 

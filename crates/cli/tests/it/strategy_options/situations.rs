@@ -113,7 +113,7 @@ fn a_situation_that_the_named_faults_rule_out_is_a_note() {
             "clients": [{"name": "c", "count": 3, "workload": {"operations": 20, "think_time": "50ms"}}],
             "fault_plan": {"kinds": {"partition": {"every": "400ms", "lasting": "100ms"}}}}"#,
     );
-    let output = dir.anachron("sweep s.json --chaos=3 --seed-count 5 --strict").run().assert_code(0);
+    let output = dir.anachron("sweep s.json --chaos --seed-count 5 --strict").run().assert_code(0);
     output.assert_stderr_has("your choice of faults rules it out: leader change");
 }
 
@@ -137,7 +137,7 @@ fn the_search_promotes_a_node_under_manual_failover() {
 
 #[test]
 fn a_drawn_run_shows_its_options() {
-    let (_, output) = run("run chaos3-leaderless-majorities-0 --seed 0");
+    let (_, output) = run("run chaos-leaderless-majorities-0 --seed 0");
     let (_, options) = output.split_once("Options: ").expect(&output);
     assert!(options.split(' ').take(15).any(|option| option == "n=2"), "{output}");
     assert!(!run("run --strategy raft").1.contains("Options: "));
@@ -155,7 +155,7 @@ fn a_pass_names_the_checks_that_it_has_not_made() {
 #[test]
 fn a_pass_says_if_no_seed_has_tested_the_answers() {
     let note = "the events that it applies to: an answer without a retry";
-    let notes = |seed| run(&format!("campaign viewstamped --chaos=3 --seed {seed}")).1;
+    let notes = |seed| run(&format!("campaign viewstamped --chaos --seed {seed}")).1;
     assert!(notes(10).contains(note));
     assert!(!notes(11).contains(note));
 }

@@ -25,7 +25,6 @@ fn every_output_has_the_notices_of_each_row() {
     for (sweep, code) in [
         ("--strategy abd --chaos --faults none --seed-count 3", "absent-faults"),
         ("--strategy raft --faults client-pause --seed-count 5", "no-leader-change"),
-        ("--strategy raft --chaos --faults partition --seed-count 3", "short-faults"),
         ("--strategy raft --clock-skew 5ms --faults none --seed-count 12", "not-exercised"),
     ] {
         let dir = TestDir::new();
@@ -68,7 +67,6 @@ fn what_was_not_tested_follows_from_the_runs() {
     };
     assert_eq!(absent("--faults none --seed-count 2"), "partitions, crashes, pauses, clock jumps");
     assert_eq!(absent("--faults crash,pause --seed-count 6"), "partitions, clock jumps");
-    assert!(!codes(&search("--seed-count 2")).contains("short-faults"));
 
     let failover =
         anachron("sweep --strategy raft --faults leader-isolate --seed-count 5 --output jsonl").run();

@@ -94,35 +94,19 @@ fn an_unknown_generator_is_kept_as_data() {
     }
 }
 
-/// Releases 78a96d8f and 90f53199 have run `sweep s.json --chaos=3 --every-run`, and differ on seed 5. Only the build that saved
-/// `78a96d8f-two-seeds.jsonl` knew its commit.
 #[test]
-fn the_earlier_rule_for_manual_failover_is_refused() {
+fn the_runs_that_the_earlier_search_drew_are_refused() {
     let dir = TestDir::new();
-    for name in ["s.json", "78a96d8f.jsonl", "78a96d8f-two-seeds.jsonl", "90f53199.jsonl"] {
-        dir.write(name, data(&format!("manual-failover/{name}")));
-    }
-    let fingerprint = |name: &str| {
-        let text = dir.read(name);
-        let mut records = text.lines().map(|line| serde_json::from_str::<Json>(line).unwrap());
-        records.find(|record| record["seed"] == 5).unwrap()["fingerprint"].as_str().unwrap().to_owned()
-    };
-
-    for (file, seeds) in [("78a96d8f.jsonl", 8), ("78a96d8f-two-seeds.jsonl", 2)] {
-        assert_eq!(merged_seeds(&dir, &format!("{file} --plot {seeds}.svg --report {seeds}.html")), seeds);
-        for refused in [format!("run {file} --seed 5"), format!("sweep --resume {file} --seeds 0..14")] {
-            assert_refused(dir.anachron(&refused).run(), "manual failover");
+    for (name, subcommand) in
+        [("78a96d8f-chaos.jsonl", "sweep"), ("78a96d8f-chaos-campaign.jsonl", "campaign")]
+    {
+        dir.write(name, data(&format!("sweeps-by-release/{name}")));
+        assert_eq!(merged_seeds(&dir, &format!("{name} --plot p.svg --report r.html")), 3);
+        for refused in [format!("run {name} --seed 1"), format!("{subcommand} --resume {name} --seeds 0..14")]
+        {
+            assert_refused(dir.anachron(&refused).run(), "the earlier generator of `--chaos=3`");
         }
     }
-    for command in ["run", "shrink"] {
-        let replay =
-            format!("{command} s.json --chaos=3 --seed 5 --expect-run {}", fingerprint("78a96d8f.jsonl"));
-        dir.anachron(&replay).run().assert_code(4).assert_stderr_has("release 2eaee26b");
-    }
-
-    let replay = dir.anachron("run 90f53199.jsonl --seed 5 --output jsonl").run();
-    replay.assert_code(0).assert_stdout_has(&fingerprint("90f53199.jsonl"));
-    dir.anachron("sweep --resume 90f53199.jsonl --seeds 0..10").run().assert_code(0);
 }
 
 #[test]

@@ -49,7 +49,7 @@ fn generate(seed: u64) -> Case {
     let (entry, mode) = modes[index * 7 % modes.len()];
     let bugs = entry.injectable_bugs();
     let bug = (index % 5 != 0 && !bugs.is_empty()).then(|| bugs[index / 3 % bugs.len()].name);
-    if let Some(generator) = ["full", "swarm", "chaos3"].get(index % 6) {
+    if let Some(generator) = ["full", "swarm", "chaos"].get(index % 6) {
         return Case::of_mode(generator, mode.name, bug, seed);
     }
 

@@ -16,7 +16,7 @@ use anachron_strategies::drill::DrillStep;
 use anachron_vocabulary::{NodeId, Outcome, Reply, VirtualDuration, VirtualTime};
 
 use super::progress::finding;
-use super::timeline::{Node, NodePanic, Timeline};
+use super::timeline::{NodePanic, Timeline};
 use crate::Experiment;
 use crate::assess::Finding;
 use crate::run::with_storm_limit;
@@ -30,11 +30,7 @@ const PATIENCE: u64 = 10;
 /// Returns the failure of the tests that accompany a run.
 pub(super) fn check(experiment: &Experiment, seed: u64, run: &Run) -> Option<Finding> {
     let Some(failure) = confirmed_failure(experiment, seed) else {
-        return if experiment.review.tests.has_general_rules {
-            delays::check_delays(experiment)
-        } else {
-            None
-        };
+        return if experiment.review.tests.checks_costs { delays::check_delays(experiment) } else { None };
     };
     let text = format!("a drill on a new cluster with these options fails: {}", failure.text);
 
@@ -95,7 +91,7 @@ fn first_failure(
             Some(NodePanic { node, message, .. }) => {
                 (index + usize::from(step.is_action()), format!("{} {message}", names[node.index()]))
             }
-            None if holds(step, end, &run.history, &timeline.nodes) => continue,
+            None if holds(step, end, &run.history, &timeline) => continue,
             None => (index, describe(step, names, false)),
         };
         let mut parts: Vec<String> = steps[..done].iter().map(|step| describe(step, names, true)).collect();
@@ -107,7 +103,8 @@ fn first_failure(
 }
 
 /// Returns whether a step that ends at `end` has passed.
-fn holds(step: &DrillStep, end: VirtualTime, history: &History, nodes: &[Node]) -> bool {
+fn holds(step: &DrillStep, end: VirtualTime, history: &History, timeline: &Timeline) -> bool {
+    let nodes = &timeline.nodes;
     let mut called = history.records.iter().filter(|record| record.call.0.unsigned_abs() < end.0);
     match step {
         DrillStep::ExpectWrite(..) | DrillStep::ExpectRead(_, None) => {
@@ -118,6 +115,11 @@ fn holds(step: &DrillStep, end: VirtualTime, history: &History, nodes: &[Node]) 
             called.next_back().and_then(|record| outcome_by(record, end)) == Some(&expected)
         }
         DrillStep::ExpectResponse => called.all(|record| outcome_by(record, end).is_some()),
+        DrillStep::ExpectResponseOrNewRole => {
+            let first_call = history.records.first().map(|record| VirtualTime(record.call.0.unsigned_abs()));
+            Some(timeline.last_role_change) >= first_call
+                || holds(&DrillStep::ExpectResponse, end, history, timeline)
+        }
         DrillStep::ExpectLeader(node) => nodes.get(node.index()).is_some_and(|node| node.leads(end)),
         DrillStep::ExpectVoters(voters) => {
             let mut candidates = voters.iter().filter_map(|node| nodes.get(node.index()));
@@ -145,7 +147,8 @@ fn describe(step: &DrillStep, names: &[String], has_passed: bool) -> String {
         DrillStep::Command(command) => command.describe(&list(command.nodes())),
         DrillStep::Submit(node, value) => format!("send a write of {value} to {}", name(node)),
         DrillStep::LoseMessages => "lose half of the messages".to_owned(),
-        DrillStep::AskEveryNode => "send a write and a read to each node".to_owned(),
+        DrillStep::AskEveryNode { reads: true } => "send a write and a read to each node".to_owned(),
+        DrillStep::AskEveryNode { reads: false } => "send a write to each node".to_owned(),
         DrillStep::Wait => "wait".to_owned(),
         DrillStep::ExpectWrite(node, value) => {
             format!("a write of {value} at {} {}", name(node), verb("succeed"))
@@ -156,10 +159,40 @@ fn describe(step: &DrillStep, names: &[String], has_passed: bool) -> String {
         }
         DrillStep::ExpectResponse if has_passed => "each request has a response".to_owned(),
         DrillStep::ExpectResponse => "a request gets no response".to_owned(),
+        DrillStep::ExpectResponseOrNewRole if has_passed => {
+            "each request has a response, or a role changes".to_owned()
+        }
+        DrillStep::ExpectResponseOrNewRole => {
+            "a request gets no response, although no role changes".to_owned()
+        }
         DrillStep::ExpectLeader(node) => format!("{} {}", name(node), verb("lead")),
         DrillStep::ExpectVoters(voters) => {
             let count = if has_passed { "one" } else { "none" };
             format!("{count} of {} leads with exactly these voters", list(voters))
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_stable_chain_must_resend_a_lost_update() {
+        let steps = |check| {
+            [DrillStep::LoseMessages, DrillStep::AskEveryNode { reads: true }, DrillStep::Heal, check]
+        };
+        let fails = |bugs: &str| {
+            let text = format!(
+                r#"{{"strategy": {{"name": "craq", "injected_bugs": [{bugs}]}}, "cluster": {{"nodes": 4}},
+                "clients": [{{"name": "A", "operations": [{{"at": "1ms", "f": "read"}}]}}]}}"#
+            );
+            let scenario = Scenario::parse(&text).unwrap();
+            let experiment = Experiment::new(&scenario, &scenario.variants[0]).unwrap();
+            let steps = steps(DrillStep::ExpectResponseOrNewRole);
+            (0..10).any(|seed| first_failure(&experiment, seed, &steps, VirtualDuration::secs(1)).is_some())
+        };
+        assert!(!fails(""));
+        assert!(fails(r#""chain-sent-list-not-resent""#));
     }
 }

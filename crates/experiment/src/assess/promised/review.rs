@@ -5,9 +5,11 @@ use std::sync::atomic::AtomicBool;
 use anachron_findings::coverage::{Coverage, FaultClasses, OPTION_EFFECTS, SearchNote};
 use anachron_scenario::{Check, Checks};
 use anachron_sim::{Environment, Run};
+use anachron_strategies::description::Situation;
 use anachron_trace::NoopObserver;
 
 use super::{Promised, background};
+use crate::assess::states::FAILOVER_STATES;
 use crate::assess::{Assessment, Evidence, Kind};
 use crate::requirements::{FAULT_MODEL, Review, incomplete_after_healing, with_longer_deadlines};
 use crate::{Experiment, RunResult};
@@ -29,6 +31,13 @@ impl Review {
         let declared = experiment.strategy.declared();
         if declared.built_in_name().is_some() || declared.is_program {
             coverage.idle_hooks = None;
+        }
+        // Nobody misses a failover in a strategy that is not meant to have any.
+        if declared.protocol.is_some() && !declared.situation_names().contains(&Situation::LEADER_CHANGE.name)
+        {
+            let missed: Vec<&str> =
+                coverage.unreached().filter(|state| FAILOVER_STATES.contains(state)).collect();
+            coverage.omit_states(&missed);
         }
         // The notes of a program's search already say which faults it omits, and why.
         if self.is_drawn && !declared.is_program {

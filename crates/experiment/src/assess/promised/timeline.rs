@@ -11,6 +11,8 @@ pub(super) struct Timeline {
     /// The latest leader's sets of voters, of which joint consensus has two.
     pub(super) leader_voters: Voters,
     pub(super) panic: Option<NodePanic>,
+    /// The last time at which a node changed its role or its term.
+    pub(super) last_role_change: VirtualTime,
     /// The time before which voters are not recorded, because reading them after every step is costly.
     voters_since: VirtualTime,
 }
@@ -25,6 +27,8 @@ pub(super) struct NodePanic {
 /// The changes of one node.
 #[derive(Clone, Default)]
 pub(super) struct Node {
+    /// Its latest role and term.
+    role: (&'static str, u64),
     /// Each change of the term in which it leads, if any.
     pub(super) leader_terms: Vec<(VirtualTime, Option<u64>)>,
     /// Each change of the number of updates that it has applied.
@@ -39,6 +43,7 @@ impl Timeline {
             nodes: vec![Node::default(); nodes.into()],
             leader_voters: Vec::new(),
             panic: None,
+            last_role_change: VirtualTime::ZERO,
             voters_since,
         }
     }
@@ -88,8 +93,11 @@ impl Observer for Timeline {
 
     fn observe(&mut self, event: Event) {
         match event.what {
-            EventKind::Role { node, term, leads, .. } => {
+            EventKind::Role { node, role, term, leads, .. } => {
                 let node = &mut self.nodes[node.index()];
+                if std::mem::replace(&mut node.role, (role, term)) != (role, term) {
+                    self.last_role_change = event.time;
+                }
                 let leader_term = leads.then_some(term);
                 if node.leader_term() != leader_term {
                     node.leader_terms.push((event.time, leader_term));

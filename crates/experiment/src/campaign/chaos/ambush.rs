@@ -6,9 +6,7 @@
 //! Most ambushes also focus on one feature, such as purging deleted keys. A quarter of them end their workload early, because later
 //! requests could repair a stall before it is noticed.
 
-use std::sync::atomic::AtomicBool;
-
-use anachron_scenario::{Check, Checks, Scenario};
+use anachron_scenario::Check;
 use anachron_sim::{
     AMBUSH_CUES, AfterTimeout, AmbushLimits, Distribution, Fault, NodeChoice, ScheduledFault, Workload,
 };
@@ -20,7 +18,6 @@ use anachron_vocabulary::{Endpoint, NodeId, VirtualDuration, VirtualTime};
 use super::situations::add_races;
 use super::{Chaos, Draft, Given, Theme, clients, divide};
 use crate::events::crash;
-use crate::run::storm_limit;
 
 /// The share of ambushes that may crash nodes. The others can draw the options that do not survive a crash.
 const CRASH_PERCENT: u64 = 80;
@@ -153,12 +150,6 @@ impl Chaos<'_> {
         let scenario = &mut draft.scenario;
         scenario.faults.retain(|scheduled| scheduled.label != PLACEHOLDER);
         anachron_sorted::by_key(&mut scenario.faults, |fault| fault.at);
-        scenario.simulation.wait_for_leader = Some(false);
-        // The user's settings have replaced the template's checks. Without any, the rehearsal would derive them from the
-        // template's ID, which costs more than the run.
-        if scenario.checks.clone().is_none() {
-            scenario.checks = Some(Checks::of_mode(self.full.mode.name, None, Vec::new()));
-        }
 
         let median = scenario.cluster.network.between_nodes.latency.sample([u64::MAX / 2; 2]);
         let flight_time = median.max(VirtualDuration::micros(500)).saturating_mul(2 * limits.time_scale);
@@ -171,34 +162,13 @@ impl Chaos<'_> {
         let limits = AmbushLimits { window, last_cue_after, flight_time, ..limits };
 
         let mut cues = Cues::default();
-        let faults = self.rehearse(&draft.scenario, seed, limits, &mut cues).unwrap_or_default();
+        let faults = self.rehearse(draft, seed, Some(limits), &mut cues).unwrap_or_default();
         // A fault's position selects its random numbers, so sorting them would change the run.
         draft.scenario.faults.extend(faults);
         if let Some(at) = cues.last_reaction.filter(|_| ends_abruptly) {
             end_early(draft, at + flight_time);
         }
         cues.kinds
-    }
-
-    /// Simulates a scenario until the end of its ambush, and returns the faults of that. The result is `None` if the strategy
-    /// rejects the scenario, which it then does again for the run itself.
-    fn rehearse(
-        &self,
-        scenario: &Scenario,
-        seed: u64,
-        limits: AmbushLimits,
-        cues: &mut Cues,
-    ) -> Option<Vec<ScheduledFault>> {
-        let experiment = (self.prepare)(scenario, &scenario.variants[0]).ok()?;
-        let mut environment = experiment.environment(seed);
-        environment.step_limit = environment.step_limit.min(storm_limit(&environment));
-        environment.duration = limits.window.end.since(VirtualTime::ZERO);
-        environment.recovery = None;
-        environment.settings.check_obligations = false;
-        environment.settings.ambush = Some(limits);
-
-        let run = experiment.strategy.simulate(&environment, cues, &AtomicBool::new(false));
-        Some(run.settled_faults?.split_off(environment.faults.len()))
     }
 }
 

@@ -1,11 +1,13 @@
 //! Adjusts the clients of the full generator, so that their histories say more.
 
 use anachron_scenario::{Model, Scenario};
-use anachron_sim::{AfterTimeout, Distribution, Generated, NodeChoice, OperationKind, Values, Workload};
+use anachron_sim::{
+    AfterTimeout, ClientPlan, Distribution, Generated, NodeChoice, OperationKind, Values, Workload,
+};
 use anachron_strategies::Mode;
 use anachron_strategies::mode::{Cluster, Retries};
 use anachron_strategies::rng::Rng;
-use anachron_vocabulary::{VirtualDuration, VirtualTime};
+use anachron_vocabulary::{NodeId, VirtualDuration, VirtualTime};
 
 use super::divide;
 use crate::campaign::workload::max_think_time;
@@ -62,6 +64,26 @@ pub(super) fn adapt(scenario: &mut Scenario, mode: &Mode, rng: &mut Rng) {
         }
         first.timeout = first.timeout.max(MIN_TIMEOUT);
     }
+}
+
+/// Replaces the clients with many that each call a few operations, as in a plain sweep. After a failover, some of those still
+/// contact the old leader, whereas a busy client would have moved on.
+pub(super) fn make_many(scenario: &mut Scenario, mode: &Mode) {
+    const CLIENTS: usize = 24;
+    const OPERATIONS: u64 = 6;
+    let mut nodes: Vec<NodeId> = scenario.node_ids().collect();
+    let drawn = std::mem::take(&mut scenario.clients);
+    for (number, client) in (1..=CLIENTS).zip(drawn.iter().cycle()) {
+        let mut client = ClientPlan { name: format!("c{number}"), ..client.clone() };
+        // A session guarantee holds only for a client that stays with one node.
+        if mode.promise.checker_level().is_none() {
+            client.choice = NodeChoice::Leader(nodes.clone());
+            client.retry.attempts = client.retry.attempts.max(MIN_ATTEMPTS);
+            nodes.rotate_left(1);
+        }
+        scenario.clients.push(client);
+    }
+    spread_all(scenario, OPERATIONS, VirtualTime::ZERO + scenario.duration);
 }
 
 /// Ends a run at `end`, and gives its clients enough operations to overlap with a brief event.

@@ -58,6 +58,9 @@ const NOMINAL_OPTION: VirtualDuration = VirtualDuration::millis(500);
 /// The time to recover in a cluster whose speed the user has chosen.
 const SETTLE: VirtualDuration = VirtualDuration::secs(6);
 
+/// The share of runs in which the faults that the user has named are as long and as frequent as in a plain sweep.
+const OWN_PACE_PERCENT: u64 = 50;
+
 /// The prefixes of the paths that can break a mode's timing assumptions.
 const TIMING_PREFIXES: [&str; 6] =
     ["cluster.clock", "cluster.disk", "cluster.network.client", "fault", "strategy.options", "clients.node"];
@@ -286,6 +289,13 @@ impl Given {
         self.names("faults") || self.names_prefix("fault_plan.")
     }
 
+    /// Returns whether a run has the named faults at the pace of the user's scenario, and lasts as long.
+    fn keeps_pace(&self, draft: &Draft) -> bool {
+        self.scenario.fault_plan.has_recurring()
+            && self.fixes_faults()
+            && draft.rng(Stream::Pace).percent(OWN_PACE_PERCENT)
+    }
+
     /// Returns whether the data type and the keys are the user's.
     pub(super) fn fixes_data(&self) -> bool {
         self.names_any(&["model", "initial", "keys", "clients.workload", "clients.operations"])
@@ -368,6 +378,13 @@ impl Given {
         }
         self.apply_duration(draft);
         let duration = draft.scenario.duration;
+        if self.keeps_pace(draft)
+            && !self.names("clients")
+            && !self.keeps_clients()
+            && self.mode.cluster == Cluster::Alike
+        {
+            clients::make_many(&mut draft.scenario, &self.mode);
+        }
         self.apply_clients(&mut draft.scenario, duration, draft.slowdown);
         if self.stores_sets && !self.fixes_data() {
             let rng = &mut draft.rng(Stream::Workload);
@@ -399,8 +416,13 @@ impl Given {
 
     fn apply_duration(&self, draft: &mut Draft) {
         let drawn = draft.scenario.duration;
-        let duration =
-            if self.fixes_timeline() { self.scenario.duration } else { drawn.max(self.workload_duration()) };
+        let duration = if self.fixes_timeline() {
+            self.scenario.duration
+        } else if self.keeps_pace(draft) {
+            self.scenario.duration.max(self.workload_duration())
+        } else {
+            drawn.max(self.workload_duration())
+        };
         let scale = |time: VirtualTime| {
             let nanos = u128::from(time.0) * u128::from(duration.0) / u128::from(drawn.0);
             VirtualTime(u64::try_from(nanos / 1_000 * 1_000).expect("the time is within the run"))
@@ -568,8 +590,9 @@ impl Given {
         }
     }
 
-    /// Keeps the clock skew and drift of a plan and, if the user has named them, its kinds of fault at a drawn pace.
+    /// Keeps the clock skew and drift of a plan and, if the user has named them, its kinds of fault.
     fn apply_plan(&self, plan: FaultPlan, draft: &mut Draft, rng: &mut Rng) {
+        let keeps_pace = self.keeps_pace(draft);
         let scenario = &mut draft.scenario;
         let nodes = u16::try_from(scenario.cluster.nodes.len()).expect("nodes are numbered with 16 bits");
         let (mut kinds, lasting): (Vec<_>, Vec<_>) =
@@ -583,7 +606,7 @@ impl Given {
         if !self.fixes_faults() || kinds.is_empty() || draft.window.is_empty() {
             return;
         }
-        for kind in &mut kinds {
+        for kind in kinds.iter_mut().filter(|_| !keeps_pace) {
             let RandomEntry::Recurring(fault) = kind else { continue };
             let mean = rng.millis(60, 700).saturating_mul(draft.slowdown);
             fault.interval = Interval::Every(Distribution::Exponential { mean });

@@ -155,30 +155,11 @@ impl Chaos<'_> {
             return;
         }
 
-        let scenario = &mut draft.scenario;
-        let is_generated =
-            |index: &usize| matches!(scenario.clients[*index].workload, Workload::Generated(_));
-        let clients = (0..scenario.clients.len()).filter(is_generated);
-        let from: Vec<Endpoint> =
-            clients.map(|index| Endpoint::Client(ClientId::from_index(index))).collect();
-        if from.is_empty() {
-            return;
-        }
-        let to: Vec<Endpoint> = scenario.node_ids().map(Endpoint::Node).collect();
-
-        let low = scenario.clients[0].timeout.min(VirtualDuration::millis(250));
-        let late = Distribution::Uniform { low, high: low + rng.millis(100, 500) };
-        let extra =
-            Distribution::Mixture(vec![(3, Distribution::Constant(VirtualDuration::ZERO)), (1, late)]);
-        let overtaking = Fault::Reordering { from: from.clone(), to: to.clone(), reorder: Ratio::ONE };
-        for fault in [Fault::Slow { from, to, extra }, overtaking] {
-            schedule(scenario, fault, draft.window.start, Some(draft.window.end));
-        }
-        anachron_sorted::by_key(&mut scenario.faults, |fault| fault.at);
+        delay_requests(&mut draft.scenario, [draft.window.start, draft.window.end], rng);
     }
 
     /// Draws the delays of links and disks, and returns the limits of the faults.
-    fn prepare_situation(&self, draft: &mut Draft, theme: Theme) -> Swarm {
+    pub(super) fn prepare_situation(&self, draft: &mut Draft, theme: Theme) -> Swarm {
         let mut limits = self.swarm(draft, theme, &mut draft.rng(Stream::Limits));
         limits.targets = self.full.server_count(&draft.scenario);
         limits.window.end = limits.window.start + VirtualDuration::secs(1);
@@ -195,7 +176,13 @@ impl Chaos<'_> {
     }
 
     /// Makes the leader fail for a time, or any node if the strategy has no leader.
-    fn fail_leader(&self, scenario: &mut Scenario, limits: &Swarm, span: [VirtualTime; 2], rng: &mut Rng) {
+    pub(super) fn fail_leader(
+        &self,
+        scenario: &mut Scenario,
+        limits: &Swarm,
+        span: [VirtualTime; 2],
+        rng: &mut Rng,
+    ) {
         let fallback = rng.node(limits.targets);
         let kind = sample_outage(limits, rng);
         let fault = if self.full.behavior().has_leader {
@@ -205,6 +192,31 @@ impl Chaos<'_> {
         };
         schedule(scenario, fault, span[0], Some(span[1]));
     }
+}
+
+/// Returns the clients whose operations are random.
+pub(super) fn random_clients(scenario: &Scenario) -> Vec<Endpoint> {
+    let is_generated = |index: &usize| matches!(scenario.clients[*index].workload, Workload::Generated(_));
+    let clients = (0..scenario.clients.len()).filter(is_generated);
+    clients.map(|index| Endpoint::Client(ClientId::from_index(index))).collect()
+}
+
+/// Makes a quarter of the requests of those clients outlast their timeouts.
+pub(super) fn delay_requests(scenario: &mut Scenario, [start, end]: [VirtualTime; 2], rng: &mut Rng) {
+    let from = random_clients(scenario);
+    if from.is_empty() {
+        return;
+    }
+    let to: Vec<Endpoint> = scenario.node_ids().map(Endpoint::Node).collect();
+
+    let low = scenario.clients[0].timeout.min(VirtualDuration::millis(250));
+    let late = Distribution::Uniform { low, high: low + rng.millis(100, 500) };
+    let extra = Distribution::Mixture(vec![(3, Distribution::Constant(VirtualDuration::ZERO)), (1, late)]);
+    let overtaking = Fault::Reordering { from: from.clone(), to: to.clone(), reorder: Ratio::ONE };
+    for fault in [Fault::Slow { from, to, extra }, overtaking] {
+        schedule(scenario, fault, start, Some(end));
+    }
+    anachron_sorted::by_key(&mut scenario.faults, |fault| fault.at);
 }
 
 /// Cuts off one minority after another, and restarts members of the majority in between.

@@ -4,7 +4,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use anachron_node::{AuditedVersion, Request};
+use anachron_node::{AuditedVersion, Request, RequestId};
 use anachron_sorted::SortedMap;
 use anachron_vocabulary::{Key, NodeId};
 
@@ -122,6 +122,12 @@ impl Lineage {
             (Some(newer), Some(older)) => newer > older,
             _ => self.past(&[first], second, |origin| origin.has_seen_all).contains(&second),
         }
+    }
+
+    /// Returns whether one of `held` is a version that a request has written, or must supersede one.
+    pub(super) fn has_seen(&self, held: &[VersionIndex], request: RequestId) -> bool {
+        let mut written = (0..self.entries.len()).filter(|&index| self.request(index).id == request);
+        written.any(|index| held.iter().any(|&other| other == index || self.must_supersede(other, index)))
     }
 
     /// Returns whether `first` is `second`, or may replace it without having seen it.

@@ -19,7 +19,8 @@
 //! - Read Repair: With `background`, a read sends its result to each stale member of its quorum, and with `all-replicas` also to
 //!   those that reply later. With `blocking`, `w` replicas have synced the result before it is returned.
 //! - Clock Condition: A Lamport or hybrid timestamp exceeds every timestamp that its node has issued, stored or received.
-//! - Causal Supersession: A version is never the sibling of one in its causal past.
+//! - Causal Supersession: A version is never the sibling of one in its causal past. With `versions=client-vector`, a retry gets no
+//!   new version at a node that has seen the first attempt.
 //! - Delivery Order: With `delivery=causal`, a node applies a write only after all that its leader had applied. With `fifo`, only
 //!   the writes that this leader has made since it booted count, because a crash may make it a new sender.
 //!
@@ -236,7 +237,14 @@ impl VersionAudit {
             (parents, has_seen_all) = self.context_of(node, (request, last_read), context);
             match precision {
                 // The write may be a retry, or its client's next one may have overtaken it.
-                Precision::OrdersClient => sequence = Some((request.id.client.0, request.id.serial)),
+                Precision::OrdersClient => {
+                    if !new.is_empty() && self.keys[&key].lineage.has_seen(&stored, request.id) {
+                        let text =
+                            format!("gives {request:?} a second version, although it has seen the first");
+                        return Err((CAUSAL_SUPERSESSION, text));
+                    }
+                    sequence = Some((request.id.client.0, request.id.serial));
+                }
                 _ if new.is_empty() => {
                     return Err((CAUSAL_SUPERSESSION, format!("gives {request:?} no version of its own")));
                 }

@@ -119,3 +119,18 @@ fn a_node_that_agrees_to_a_purge_must_withhold_the_value() {
     assert_eq!(violation(&mut audit, None, vec![stores(&[])]), None);
     assert_eq!(send_value(&mut audit), None);
 }
+
+#[test]
+fn a_retry_under_client_vectors_must_not_restore_its_value() {
+    let supersession = Supersession::Causal(CausalContext::Stored, Precision::OrdersClient);
+    for (retried_version, expected) in [(2, None), (3, Some(CAUSAL_SUPERSESSION))] {
+        let mut audit = VersionAudit::new(VersionRules { supersession, ..rules() });
+        let mut write = |serial, id| {
+            let versions = vec![version(id, false)];
+            let facts = vec![VersionFact::Wrote { versions: versions.clone(), bytes: 0 }, stores(&versions)];
+            violation(&mut audit, Some(&request(serial, Operation::Write(1.into()))), facts)
+        };
+        assert_eq!([write(1, 1), write(2, 2)], [None, None]);
+        assert_eq!(write(1, retried_version), expected);
+    }
+}

@@ -115,11 +115,14 @@ fn append_step(environment: &mut Environment, step: &DrillStep, period: VirtualD
             let drop = Ratio::new(1, 2).expect("a half is a probability");
             add_fault(Fault::Lossy { to: from.clone(), from, drop }, None);
         }
-        DrillStep::AskEveryNode => {
+        DrillStep::AskEveryNode { reads } => {
             for node in nodes {
-                let value =
-                    i64::try_from(environment.clients.len()).expect("a drill has few clients") / 2 + 1;
-                for operation in [Operation::Write(value.into()), Operation::Read] {
+                let value = i64::try_from(environment.clients.len()).expect("a drill has few clients")
+                    / (1 + i64::from(reads))
+                    + 1;
+                for operation in
+                    [Operation::Write(value.into())].into_iter().chain(reads.then_some(Operation::Read))
+                {
                     add_client(environment, node, operation, period).retry.attempts = 1;
                 }
             }
@@ -153,6 +156,7 @@ fn append_step(environment: &mut Environment, step: &DrillStep, period: VirtualD
         }
         DrillStep::Wait
         | DrillStep::ExpectResponse
+        | DrillStep::ExpectResponseOrNewRole
         | DrillStep::ExpectLeader(_)
         | DrillStep::ExpectVoters(_) => {}
     }

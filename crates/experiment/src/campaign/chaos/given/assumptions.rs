@@ -47,10 +47,12 @@ impl Theme {
     pub(in crate::campaign::chaos) fn assumptions(self) -> &'static [Assumption] {
         use Assumption::{Deadlines, Patience, Peers, Schedule, Script, Steadiness};
         match self {
-            Self::Faults => &[],
+            Self::Faults | Self::Plain => &[],
+            Self::OvertakenRetries => &[Schedule, Peers, Patience],
             Self::Takeover
             | Self::Echoes
             | Self::Succession
+            | Self::HeldMessages
             | Self::InterruptedChange
             | Self::Amnesia
             | Self::Ambush => &[Schedule, Peers],
