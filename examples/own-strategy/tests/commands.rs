@@ -25,7 +25,7 @@ fn commands_treat_the_custom_strategy_like_a_built_in_one() {
     };
 
     run("--help", 0, "Custom strategies: primary-backup");
-    run("campaign --help", 0, "\n  custom-cli campaign --seeds 100\n");
+    run("campaign --help", 0, "\n  custom-cli campaign raft\n");
     run("completions bash", 0, "bashdefault -o default custom-cli");
     run("list --strategies", 0, "primary-backup    the primary orders writes");
     run("list primary-backup", 0, "pb-answer-at-primary");

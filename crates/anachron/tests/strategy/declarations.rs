@@ -34,7 +34,7 @@ struct Push {
 #[derive(Clone, Hash, Debug)]
 enum Message {
     Forward(Request),
-    Copy(RequestId, Key, Value),
+    Copy(Key, Value),
 }
 
 impl Push {
@@ -85,7 +85,7 @@ impl Replica for Push {
             cx.append(request.clone());
             cx.sync();
             for node in (0..cx.nodes()).map(NodeId::from_index) {
-                cx.send(node, Message::Copy(request.id, request.key, self.values[&request.key].clone()));
+                cx.send(node, Message::Copy(request.key, self.values[&request.key].clone()));
             }
             reply
         };
@@ -95,7 +95,7 @@ impl Replica for Push {
     fn on_message(&mut self, _: NodeId, message: Message, cx: &mut Context<'_, Self>) {
         match message {
             Message::Forward(request) => self.on_client(request, cx),
-            Message::Copy(_, key, value) if cx.me() != NodeId(0) => _ = self.values.insert(key, value),
+            Message::Copy(key, value) if cx.me() != NodeId(0) => _ = self.values.insert(key, value),
             Message::Copy(..) => {}
         }
     }
@@ -104,13 +104,6 @@ impl Replica for Push {
 
     fn view(&self) -> View {
         View::default()
-    }
-
-    fn summary(message: &Message) -> Summary {
-        match message {
-            Message::Forward(request) => Summary::new("Forward").about(request.id),
-            Message::Copy(id, ..) => Summary::new("Copy").about(*id),
-        }
     }
 
     fn whole_state(&self) -> Option<&dyn Debug> {

@@ -581,7 +581,8 @@ impl Chaos<'_> {
     }
 
     fn vary_workload(&self, draft: &mut Draft) {
-        if !self.given.is_some_and(Given::fixes_data) {
+        // Clients with few operations would not meet on any of several keys.
+        if !self.given.is_some_and(|given| given.fixes_data() || given.keeps_pace(draft)) {
             self.full.vary_workload(&mut draft.scenario, self.support, draft.seed);
         }
         self.favor_swaps(draft);

@@ -91,7 +91,7 @@ fn held_messages_arrive_as_their_receiver_enters_a_late_term() {
         let Some((receiver, release)) = holds.next().filter(|_| holds.next().is_none()) else { return false };
         let (_, events) = case.experiment.strategy.run_observed(&case.experiment.environment(seed));
         events.iter().any(|event| {
-            matches!(event.what, anachron_trace::EventKind::Role { node, term: 4.., .. } if receiver == node.into())
+            matches!(event.what, anachron_trace::EventKind::Role { node, term: 4.., .. } if receiver == anachron_vocabulary::Endpoint::Node(node))
                 && (1..=2_000).contains(&release.0.saturating_sub(event.time.0))
         })
     };

@@ -70,7 +70,7 @@ pub(super) fn adapt(scenario: &mut Scenario, mode: &Mode, rng: &mut Rng) {
 /// contact the old leader, whereas a busy client would have moved on.
 pub(super) fn make_many(scenario: &mut Scenario, mode: &Mode) {
     const CLIENTS: usize = 24;
-    const OPERATIONS: u64 = 6;
+    const OPERATIONS: u64 = 10;
     let mut nodes: Vec<NodeId> = scenario.node_ids().collect();
     let drawn = std::mem::take(&mut scenario.clients);
     for (number, client) in (1..=CLIENTS).zip(drawn.iter().cycle()) {
@@ -84,6 +84,7 @@ pub(super) fn make_many(scenario: &mut Scenario, mode: &Mode) {
         scenario.clients.push(client);
     }
     spread_all(scenario, OPERATIONS, VirtualTime::ZERO + scenario.duration);
+    set_mix(scenario, 1, 1);
 }
 
 /// Ends a run at `end`, and gives its clients enough operations to overlap with a brief event.

@@ -290,7 +290,7 @@ impl Given {
     }
 
     /// Returns whether a run has the named faults at the pace of the user's scenario, and lasts as long.
-    fn keeps_pace(&self, draft: &Draft) -> bool {
+    pub(super) fn keeps_pace(&self, draft: &Draft) -> bool {
         self.scenario.fault_plan.has_recurring()
             && self.fixes_faults()
             && draft.rng(Stream::Pace).percent(OWN_PACE_PERCENT)
