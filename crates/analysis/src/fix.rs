@@ -45,9 +45,9 @@ pub struct Fix {
     pub takeaway: String,
     /// Sentences about the steps that have no result or no effect.
     pub details: Vec<String>,
-    /// The numbers of the steps that change a wall clock that is never read. They get no warning, because a strategy that ignores
-    /// clocks is the intended fix for skew.
-    pub ignored_clocks: Vec<usize>,
+    /// The numbers of the steps that the fix is meant to leave without a result or an effect, such as one that skews a clock which
+    /// is never read. They get no warning.
+    pub intended_steps: Vec<usize>,
 }
 
 impl Fix {
@@ -71,7 +71,28 @@ impl Fix {
         details.extend(ignored_clocks.iter().map(|number| {
             format!("The skew of step {number} has no effect, because the node does not read its wall clock after it.")
         }));
-        Some(Self { takeaway, details, ignored_clocks })
+        Some(Self { takeaway, details, intended_steps: ignored_clocks })
+    }
+
+    /// Like [`new`](Self::new), for an `other` run that passes because the operation that went wrong has no result.
+    pub fn without_result(
+        original: &ScenarioRun<'_>,
+        other: &AssessedRun,
+        script: &Script,
+        accounts: &[StepAccount],
+    ) -> Option<Self> {
+        let wrong = original.trial.run.history.record(original.report_input(&[]).marks().wrong?);
+        let outcome = &counterpart(&other.result.run.history, wrong)?.outcome;
+        if !has_passed(&other.result) || matches!(outcome, Outcome::Ok(_)) {
+            return None;
+        }
+        let number = step_at(script, wrong.call);
+        let takeaway = format!(
+            "The fix: step {number}, whose result was the violation, now {}. The client gets no result instead of a wrong one, \
+             so the price is availability.",
+            accounts[number - 1].result
+        );
+        Some(Self { takeaway, details: Vec::new(), intended_steps: vec![number] })
     }
 }
 

@@ -56,6 +56,11 @@ pub struct Suggester<'a> {
     pub interrupted: &'a AtomicBool,
 }
 
+fn other_strategies() -> impl Iterator<Item = Suggestion> {
+    let strategies = STRATEGIES.into_iter().map(Strategy::named);
+    strategies.map(|strategy| Suggestion { strategy, change: StrategyChange::Name })
+}
+
 impl Suggester<'_> {
     /// Returns a fix for the run's violation under which every step still acts. That is the one which the script states, or else
     /// one changed option, or else another strategy.
@@ -82,12 +87,32 @@ impl Suggester<'_> {
                 .iter()
                 .any(|option| it.change == StrategyChange::Option(option.name, option.default.to_owned()))
         };
-        let others = STRATEGIES
-            .map(|name| Suggestion { strategy: Strategy::named(name), change: StrategyChange::Name });
 
         (sure.into_iter().find(|it| self.is_fix(&it.strategy) || self.is_slow_fix(&it.strategy)))
             .or_else(|| unsure.into_iter().filter(is_default).find(|it| self.is_free_fix(&it.strategy)))
-            .or_else(|| others.into_iter().find(|it| self.is_fix(&it.strategy)))
+            .or_else(|| other_strategies().find(|it| self.is_fix(&it.strategy)))
+    }
+
+    /// Returns a linearizable strategy that passes, even if it withholds the result that went wrong. That is all that a node behind
+    /// a partition can do, so try this if there is no [`fix`](Self::fix).
+    pub fn fix_without_result(self) -> Option<Suggestion> {
+        let has_bugs = !self.run.variant.strategy.weakenings.is_empty();
+        let options = if has_bugs { Vec::new() } else { self.other_options() };
+        let mut candidates = options.into_iter().chain(other_strategies());
+        candidates.find(|it| {
+            self.is_promised(&it.strategy)
+                && self.simulate(&it.strategy).is_some_and(|other| self.passes(&other))
+        })
+    }
+
+    /// Returns a changed option under which the operation of the step with a number succeeds.
+    pub fn way_to_serve(self, step: usize) -> Option<Suggestion> {
+        self.other_options().into_iter().find(|option| {
+            self.simulate(&option.strategy).is_some_and(|other| {
+                let outcome = other.run.step_outcomes.get(step - 1);
+                matches!(outcome, Some(Some(StepOutcome::Acknowledged | StepOutcome::Returns(_))))
+            })
+        })
     }
 
     /// Returns the injected bugs and changed options, one at a time, under which all that the script states is true.

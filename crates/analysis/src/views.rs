@@ -14,7 +14,7 @@ use anachron_report::{NodeName, Style};
 use anachron_scenario::{ClockSettings, Scenario};
 use anachron_strategies::{OptionType, StrategyEntry, built_in_strategies, is_built_in};
 use captions::read_captions;
-pub use script::script_figure;
+pub use script::{Caption, false_verdict, script_captions, script_figure, script_source, setup_lines};
 use serde_json::Value as Json;
 
 use crate::ScenarioRun;

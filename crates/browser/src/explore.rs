@@ -18,7 +18,7 @@ use serde_json::{Value as Json, json};
 use crate::derived_run;
 
 /// The memory limit of the search, in bytes.
-const MEMORY_LIMIT: usize = 256 << 20;
+pub(crate) const MEMORY_LIMIT: usize = 256 << 20;
 
 /// Explores the scenario's interleavings, stopping at the first violation, after `states` states or at the
 /// memory limit.

@@ -11,6 +11,7 @@
 //! |---|---|
 //! | The list of requests, and the limits of a browser | `requests.rs` |
 //! | Simulating the playground's edited scenario again from the start | `playground.rs` |
+//! | Running, saving and exploring a script | `script.rs` |
 //! | Opening a cell of the report of many runs | `grid.rs` |
 //! | Detecting a stale module | `manifest.rs` |
 

@@ -77,6 +77,10 @@ enum Request {
     Script(script::ScriptParams),
     /// Tries the lines that a menu could add to a script.
     Offers(script::OffersParams),
+    /// Draws the slides of a script.
+    Slides(script::ScriptParams),
+    /// Tries the steps of a script in every order.
+    Orders(script::ScriptParams),
     /// Returns the scenario that `--chaos` draws for a seed.
     Draw {
         #[serde(flatten)]
@@ -159,6 +163,8 @@ pub fn handle_request(request: &[u8]) -> Result<Vec<u8>, String> {
             grid::draw(&PreparedRun::new(&run)?, named, generator.as_deref())?
         }
         Request::Script(params) => script::run(&params)?,
+        Request::Slides(params) => script::slides(&params)?,
+        Request::Orders(params) => script::try_every_order(&params)?,
         Request::Offers(params) => script::try_offers(&params),
         Request::Check(params) => CheckedHistory::new(&params)?.view(params.origin.as_deref()),
         Request::CheckVerdict(params) => CheckedHistory::new(&params)?.with_input(|input| verdict(&input)),
@@ -515,76 +521,5 @@ mod tests {
     #[test]
     fn shrink_rejects_passing_run() {
         assert_eq!(send("shrink", "raft"), Err(anachron_experiment::shrink::ShrinkError::Sound.to_string()));
-    }
-
-    #[test]
-    fn script_gets_a_verdict_and_a_comparison() {
-        let run = |strategy: &str| {
-            let text = "A writes X=5 reaching n1\ncrash n1\npromote n2\nB reads X";
-            let request = json!({"do": "script", "text": text, "strategy": strategy}).to_string();
-            serde_json::from_slice::<Json>(&handle_request(request.as_bytes()).expect("a valid script"))
-                .expect("JSON")
-        };
-        assert_eq!(run("")["verdict"], "✗ NOT LINEARIZABLE: stale read");
-        assert_eq!(run("raft")["verdict"], "✓ LINEARIZABLE");
-        assert!(run("raft")["text"].to_string().contains("Step 1 stays open"));
-    }
-
-    /// Returns the response to a script under a strategy.
-    fn run_script(text: &str, strategy: &str) -> Json {
-        let request = json!({ "do": "script", "text": text, "strategy": strategy }).to_string();
-        serde_json::from_slice(&handle_request(request.as_bytes()).expect("a valid script")).expect("JSON")
-    }
-
-    /// Returns the words of a response's text, without its line breaks.
-    fn unwrapped_text(response: &Json) -> String {
-        response["text"].as_str().expect("a text").split_whitespace().collect::<Vec<_>>().join(" ")
-    }
-
-    /// Returns the data of a response's figure, which has the captions.
-    fn figure_data(response: &Json) -> String {
-        // The data is compressed, and a whole report marks it with an ID.
-        let report =
-            response["figure"].as_str().expect("a figure").replace("<script ", "<script id=\"data\" ");
-        anachron_page::read_data(report.as_bytes()).expect("the figure has data").to_string()
-    }
-
-    #[test]
-    fn fix_says_what_the_script_does_to_unfinished_writes() {
-        let concurrent = include_str!("../../../scenarios/steps/lecture-4-concurrent-writes.steps");
-        let text = unwrapped_text(&run_script(concurrent, "abd"));
-        assert!(text.contains("The client of step 2 abandons that operation to start step 4."), "{text}");
-
-        // This client starts no further operation.
-        let failover = include_str!("../../../scenarios/steps/lecture-7-failover.steps");
-        let text = unwrapped_text(&run_script(failover, "raft"));
-        assert!(!text.contains("abandons"), "{text}");
-    }
-
-    #[test]
-    fn fix_does_not_say_that_a_read_may_take_effect() {
-        let script = "strategy multi-leader\nA writes X=1 at n1 reaching n1 n2 without reply\n\
-                      C reads X at n1 reaching n1\nB reads X at n3";
-        let data = figure_data(&run_script(script, "abd"));
-        assert!(data.contains("The fix: step 3, whose result was the violation, now returns 1."), "{data}");
-    }
-
-    #[test]
-    fn fix_says_which_writes_it_refuses() {
-        let script = "strategy multi-leader\nA writes X=1 at n2 reaching n2\nB reads X at n1";
-        let data = figure_data(&run_script(script, "raft"));
-        let caption = "The fix: the strategy refuses step 1. Step 2 returns";
-        assert!(data.contains(caption), "{data}");
-    }
-
-    #[test]
-    fn only_a_fix_may_ignore_a_clock_without_a_warning() {
-        let skew = include_str!("../../../scenarios/steps/lecture-5-clock-skew.steps");
-        let fixed = run_script(skew, "abd");
-        assert_eq!(fixed["verdict"], "✓ LINEARIZABLE");
-        assert!(unwrapped_text(&fixed).contains("The skew of step 1 has no effect"), "{}", fixed["text"]);
-
-        let idle = run_script("clock n1 +5s\nA writes X=1\nB reads X", "abd");
-        assert_eq!(idle["verdict"], "✓ LINEARIZABLE, BUT SEE STEP 1, with 1 warning");
     }
 }

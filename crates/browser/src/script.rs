@@ -1,32 +1,35 @@
-//! Runs a script that was typed on the site.
+//! Answers the requests of the script editor.
 //!
 //! ```text
-//! {"do":"script","text":"A writes X=5\n…","strategy":"raft"}  ─▶  {"verdict":"✓ LINEARIZABLE","text":"1  A writes X=5 …","figure":"…"}
+//! {"do":"script","text":"A writes X=5\n…","strategy":"raft"}  ─▶  {"verdict":"✓ LINEARIZABLE","figure":"…","saved":"strategy raft\n…",…}
+//! {"do":"slides","text":"A writes X=5\n…","strategy":"raft"}  ─▶  [["step-00.svg","<svg …"],…]
+//! {"do":"orders","text":"A writes X=5\n…","strategy":"raft"}  ─▶  {"summary":"no violation in any order …","script":null,…}
 //! ```
+//!
+//! A text and a strategy first become the script that *Save script* writes, and every response is about that script's own run.
+//! The saved file therefore has the run, the verdict and the captions that the page shows.
 
-use std::sync::atomic::AtomicBool;
+mod orders;
+mod output;
+mod runs;
+mod saved;
+#[cfg(test)]
+mod tests;
 
-use anachron_analysis::fix::Fix;
-use anachron_analysis::suggestion::Suggester;
-use anachron_analysis::views::{self, MAX_NODES, MAX_STEPS};
-use anachron_analysis::{ScenarioRun, node_names, tested_cause};
-use anachron_checker::VerdictKind;
-use anachron_experiment::check::Limits;
-use anachron_experiment::{Coverage, Experiment};
-use anachron_page::data::violation_headline;
-use anachron_page::{Page, View};
+use anachron_analysis::suggestion::StrategyChange;
+use anachron_analysis::{strategy_line, views};
+use anachron_experiment::Experiment;
 use anachron_report::Style;
-use anachron_report::notice::{Account, Level};
-use anachron_report::script::{add_findings, qualification, steps_text};
-use anachron_report::text::paragraph;
-use anachron_run_output::{Comparison, notices, script_cause_text};
-use anachron_scenario::{Scenario, ScenarioError, Script, Strategy, Variant};
-use anachron_strategies::{Declared, built_in_strategies};
+use anachron_report::script::slide_name;
+use anachron_scenario::{Scenario, StepOutcome};
+use anachron_strategies::built_in_strategies;
 use anachron_trace::StepProblem;
 use serde::Deserialize;
 use serde_json::{Value as Json, json};
 
-use crate::requests::{Detail, FinishedRun, PreparedRun};
+use self::output::Output;
+use self::runs::{Problem, ScriptRun, variant_named};
+use self::saved::SavedScript;
 
 #[derive(Deserialize)]
 pub(crate) struct ScriptParams {
@@ -47,196 +50,112 @@ pub(crate) struct OffersParams {
     step: usize,
 }
 
-/// Runs the script that `text` contains under the strategy of a `strategy` line, or under its own if that is empty.
-fn run_under(strategy: &str, scenario: &Scenario, text: &str) -> Result<FinishedRun, String> {
-    let own = &scenario.variants[0];
-    let mut variant = if strategy.is_empty() { own.clone() } else { variant_named(strategy) };
-    let mut own = own.strategy.clone();
-    for written in [&mut variant.strategy, &mut own] {
-        if let Some(resolved) = Experiment::resolve_strategy(built_in_strategies(), written, scenario) {
-            *written = resolved;
+impl ScriptParams {
+    fn style(&self) -> Style {
+        Style { width: self.width.unwrap_or(80).clamp(Style::MIN_WIDTH, 100), ..Style::default() }
+    }
+
+    fn saved_script(&self) -> Result<SavedScript, Problem> {
+        SavedScript::new(&self.text, &self.strategy, self.style())
+    }
+}
+
+/// Returns the `ScriptResponse` of `crates/page/web/src/script/simulator.ts`.
+pub(crate) fn run(params: &ScriptParams) -> Result<Json, String> {
+    let saved = match params.saved_script() {
+        Ok(saved) => saved,
+        Err(problem) => {
+            let start = run_finished_lines(params, &problem);
+            return Ok(json!({ "kind": "unfinished", "problem": problem, "start": start }));
         }
-    }
-    let mut experiment = Experiment::new(scenario, &variant).map_err(|error| {
-        let at_step = Declared::locate_string_list(scenario, text).filter(|_| error.fields().is_empty());
-        describe(
-            &at_step.unwrap_or_else(|| ScenarioError::in_variant(text, 0, &error.fields(), error.problem())),
-        )
-    })?;
-    experiment.world.step_limit = MAX_STEPS;
-    experiment.select_statements(built_in_strategies(), scenario, [&variant.strategy, &own]);
-    PreparedRun { scenario: scenario.clone(), seed: variant.seed, variant, experiment }.finish(Detail::Trace)
+    };
+    let output = Output::new(&saved, params.style());
+    Ok(json!({
+        "kind": "finished",
+        "verdict": output.verdict,
+        "text": output.text,
+        "figure": output.figure()?,
+        "saved": saved.text,
+        "unusedLines": saved.unused_lines,
+        "hasFalseStatement": output.has_false_statement,
+        "fix": find_fix(&saved.run),
+        "permission": find_permission(&saved.run),
+        "strategies": usable_strategies(saved.run.scenario()),
+    }))
 }
 
-fn describe(error: &ScenarioError) -> String {
-    format!("line {}, column {}: {}", error.line, error.column, error.diagnostic)
+/// Runs the lines before a problem, so that an unfinished line leaves the stage in place. Returns their figure and their number of steps.
+fn run_finished_lines(params: &ScriptParams, problem: &Problem) -> Option<Json> {
+    let run = |text: &str| SavedScript::new(text, &params.strategy, params.style());
+    let mut wrong_line = problem.first_line()?;
+    let (saved, added_steps) = loop {
+        let start = params.text.lines().take(wrong_line - 1).collect::<Vec<_>>().join("\n");
+        match run(&start).map_err(|problem| problem.first_line()) {
+            Ok(saved) => break (saved, 0),
+            // A line may need a later one.
+            Err(Some(line)) if 1 < line && line < wrong_line => wrong_line = line,
+            // An error of the whole script, such as that it has no step, is in line 1. The cluster can still be shown.
+            Err(_) => break (run(&format!("{start}\nshow")).ok()?, 1),
+        }
+    };
+    let figure = Output::new(&saved, params.style()).figure().ok()?;
+    Some(json!({ "figure": figure, "steps": saved.run.script.steps.len() - added_steps }))
 }
 
-fn variant_named(strategy: &str) -> Variant {
-    let strategy = Strategy::from_line(strategy).unwrap_or_else(|| Strategy::named(strategy));
-    Variant::new(&strategy.name.clone(), strategy)
+/// Returns the name and the contents of each slide's file.
+pub(crate) fn slides(params: &ScriptParams) -> Result<Json, String> {
+    let slides = Output::new(&params.saved_script()?, params.style()).slides();
+    let files = slides.iter().enumerate();
+    Ok(files.map(|(index, slide)| json!([slide_name(index, slides.len()), slide])).collect())
 }
 
-fn parse(text: &str) -> Result<(Scenario, Script), String> {
-    // A text without a word would be taken for an empty JSON file.
-    let is_empty = text.lines().map(str::trim).all(|line| line.is_empty() || line.starts_with("//"));
-    let scenario = Scenario::parse(if is_empty { "#" } else { text })
-        .map_err(|errors| errors.iter().map(describe).collect::<Vec<_>>().join("\n"))?;
-    let script = scenario.script().ok_or("this is a timed scenario\nhint: open it on the Check page")?;
-    if scenario.cluster.nodes.len() > MAX_NODES {
-        return Err(format!("the browser runs at most {MAX_NODES} nodes\nhint: use `anachron run`"));
-    }
-    Ok((scenario, script))
+/// Returns the `Orders` of `crates/page/web/src/script/simulator.ts`.
+pub(crate) fn try_every_order(params: &ScriptParams) -> Result<Json, String> {
+    orders::explore(&params.saved_script()?)
 }
 
 /// Returns for each text whether it runs, and whether its new step has an effect.
 pub(crate) fn try_offers(OffersParams { texts, strategy, step }: &OffersParams) -> Json {
-    texts.iter().map(|text| has_effect(text, strategy, *step) == Ok(true)).collect()
+    texts.iter().map(|text| ScriptRun::new(text, strategy).is_ok_and(|run| has_effect(&run, *step))).collect()
 }
 
-fn has_effect(text: &str, strategy: &str, step: usize) -> Result<bool, String> {
-    let (scenario, script) = parse(text)?;
-    let account = run_under(strategy, &scenario, text)?.assessed.observed.account;
+fn has_effect(run: &ScriptRun, step: usize) -> bool {
+    let Some(added) = run.script.steps.get(step.wrapping_sub(1)) else { return false };
 
     // A fault that no later step notices yet is still of use, because the user may add such a step next.
-    let added = script.steps.get(step.wrapping_sub(1)).ok_or("the script has no such step")?;
-    let starts_fault = scenario.faults.iter().any(|fault| fault.at == added.at);
-    let is_idle = account.step_findings().iter().any(|finding| {
+    let starts_fault = run.scenario().faults.iter().any(|fault| fault.at == added.at);
+    let is_idle = run.coverage().step_findings().iter().any(|finding| {
         finding.step == step && matches!(finding.problem, StepProblem::Unstated { is_idle: true, .. })
     });
-    Ok(starts_fault || !is_idle)
+    starts_fault || !is_idle
 }
 
 /// Returns a strategy under which a replay of a failing run passes.
-fn find_fix(run: &ScenarioRun<'_>) -> Option<String> {
-    run.explanation?;
-    let (strategies, interrupted) = (built_in_strategies(), &AtomicBool::new(false));
-    let fix = Suggester { run, strategies, limits: Limits::default(), interrupted }.fix()?;
-    Some(anachron_analysis::strategy_line(&fix.strategy))
+fn find_fix(run: &ScriptRun) -> Option<String> {
+    if !run.is_violation() {
+        return None;
+    }
+    let fix = run.suggest(|suggester| suggester.fix().or_else(|| suggester.fix_without_result()))?;
+    Some(strategy_line(&fix.strategy))
+}
+
+/// Returns an option under which a refused step succeeds, unless the script states the refusal.
+fn find_permission(run: &ScriptRun) -> Option<Json> {
+    let outcomes = &run.finished.assessed.result.run.step_outcomes;
+    let mut refusals = run.coverage().step_findings().iter().filter(|finding| {
+        matches!(finding.problem, StepProblem::Unstated { .. })
+            && outcomes.get(finding.step - 1) == Some(&Some(StepOutcome::Refused))
+    });
+    refusals.find_map(|refusal| {
+        let way = run.suggest(|suggester| suggester.way_to_serve(refusal.step))?;
+        let StrategyChange::Option(name, value) = &way.change else { return None };
+        let setup = views::setup_lines(&way.strategy);
+        Some(json!({ "step": refusal.step, "option": format!("{name}={value}"), "setup": setup }))
+    })
 }
 
 /// Returns the built-in strategies that accept the script's nodes and operations.
 fn usable_strategies(scenario: &Scenario) -> Vec<&'static str> {
     let names = built_in_strategies().iter().map(|entry| entry.name);
     names.filter(|name| Experiment::new(scenario, &variant_named(name)).is_ok()).collect()
-}
-
-/// Returns what each step did, and the run's report.
-pub(crate) fn run(ScriptParams { text, strategy, width }: &ScriptParams) -> Result<Json, String> {
-    let (scenario, script) = &parse(text)?;
-    let original = run_under("", scenario, text)?;
-    let other = (!strategy.is_empty()).then(|| run_under(strategy, scenario, text)).transpose()?;
-    let shown = other.as_ref().unwrap_or(&original);
-
-    let run = shown.scenario_run();
-    let experiment = &shown.prepared.experiment;
-    let script = experiment.simulation_settings().script.as_ref().unwrap_or(script);
-    let observed = &shown.assessed.observed.account;
-    let nodes = node_names(&scenario.cluster);
-    let style = Style { width: width.unwrap_or(80).clamp(Style::MIN_WIDTH, 100), ..Style::default() };
-    let view =
-        View { summary: String::new(), ..views::view(&run, &nodes, run.unanswered().clients, String::new()) };
-    let mut coverage = views::coverage(&run);
-    coverage.cause = tested_cause(&run, &view.telling, experiment, true, Style::default());
-    let mut accounts = run.step_accounts(experiment, script, style);
-    add_findings(&mut accounts, script, observed.step_findings(), &observed.false_statements(), None, style);
-    let fix = Fix::new(&original.scenario_run(), &shown.assessed, script, &accounts);
-    let mut script_figure = views::script_figure(&run, script, &accounts);
-    script_figure.withdraw_captions(observed.step_findings());
-    if let Some(fix) = &fix {
-        // The script's comments do not describe a fix, so the verdict's caption is the only one.
-        script_figure.captions = vec![String::new(); script.steps.len() + 1];
-        script_figure.captions.push(fix.takeaway.clone());
-    }
-    coverage.script = Some(script_figure);
-
-    let mut sections =
-        vec![steps_text(&accounts, style) + &script_cause_text(script, coverage.cause.as_ref(), style)];
-    let mut remarks = String::new();
-    let (mut sentences, ignored_clocks) =
-        fix.map(|fix| (fix.details, fix.ignored_clocks)).unwrap_or_default();
-    let name = &run.variant.strategy.name;
-    if run.variant.strategy != original.prepared.variant.strategy {
-        let comparison = Comparison {
-            strategy: &run.variant.strategy,
-            steps: run.step_accounts(experiment, script, style),
-            original_strategy: &original.prepared.variant.strategy,
-            original_steps: original.scenario_run().step_accounts(
-                &original.prepared.experiment,
-                script,
-                style,
-            ),
-        };
-        remarks = comparison.text(style);
-        let entry = built_in_strategies().iter().find(|entry| entry.name == name);
-        sentences.extend(entry.map(|entry| format!("The strategy is now {name} ({}).", entry.summary)));
-    }
-    let has_passed = run.trial.verdict_kind() == VerdictKind::Linearizable && coverage.failure.is_none();
-    if has_passed
-        && experiment.strategy.declared().promises_linearizability(scenario, run.variant) == Some(false)
-    {
-        sentences.push(format!(
-            "This run is linearizable, but {name} with these options does not guarantee that every run is."
-        ));
-    }
-    remarks.extend(sentences.iter().map(|sentence| paragraph("", sentence, style)));
-
-    // The figure takes its caption from the paragraph that starts with the verdict.
-    let (doubt, account) = doubts(observed, &ignored_clocks);
-    let (mut verdict, finding) = verdict(&run, &view, script, doubt.as_deref());
-    if has_passed {
-        verdict += &account.warning_clause();
-    }
-    coverage.text = format!("{verdict}\n  {finding} {}\n", remarks.replace('\n', " "));
-    coverage.account = account;
-    sections.extend((!remarks.is_empty()).then_some(remarks));
-
-    let mut figure = Vec::new();
-    let page = Page { title: scenario.title.clone(), views: vec![view], open: 0, source: None };
-    page.write_figure(&[coverage], &mut figure).map_err(|error| error.to_string())?;
-    Ok(json!({
-        "verdict": verdict,
-        "text": sections.join("\n"),
-        "figure": String::from_utf8_lossy(&figure),
-        "fix": find_fix(&run),
-        "strategies": usable_strategies(scenario),
-    }))
-}
-
-/// Returns the remark that qualifies a pass, and the run's warnings. Both omit the steps that are `intended` to have no effect.
-fn doubts(observed: &Coverage, intended: &[usize]) -> (Option<String>, Account) {
-    let mut steps = observed.warned_steps();
-    steps.retain(|step| !intended.contains(step));
-    let mut warnings = observed.warnings();
-    for omitted in observed.step_warnings().filter(|warning| intended.contains(&warning.step)) {
-        warnings.retain(|warning| *warning != omitted.describe());
-    }
-
-    let mut account = Account::default();
-    account
-        .notices
-        .extend(warnings.iter().map(|warning| notices::of_coverage(observed, warning, Level::Warning)));
-    (qualification(&steps), account)
-}
-
-/// Returns the verdict, and a sentence that says what is wrong, if anything is. `doubt` qualifies a pass.
-fn verdict(run: &ScenarioRun<'_>, view: &View<'_>, script: &Script, doubt: Option<&str>) -> (String, String) {
-    let history = &run.trial.run.history;
-    if let Some(explanation) = run.explanation {
-        let later = view.telling.later_back_in_time(Style::default()).unwrap_or_default();
-        let finding = format!("{} {later}", view.telling.violation_sentence());
-        return (violation_headline(explanation), finding);
-    }
-    if let Some(failure) = run.failure() {
-        return (format!("✗ {}", failure.headline()), failure.in_script(script).sentence());
-    }
-
-    let but = doubt.map(|doubt| format!(", BUT {}", doubt.to_uppercase())).unwrap_or_default();
-    let verdict = match run.trial.verdict_kind() {
-        _ if run.scenario.clients.is_empty() => format!("✓ NO INVARIANT VIOLATED{but}"),
-        _ if history.is_vacuous() => "? NO SUCCESSFUL OPERATIONS".to_owned(),
-        VerdictKind::Linearizable => format!("✓ LINEARIZABLE{but}"),
-        other => format!("? The history is {}", other.name().replace('-', " ")),
-    };
-    (verdict, String::new())
 }

@@ -121,9 +121,8 @@ impl Html<'_> {
         let mut coverage = views::coverage_with_captions(run, source.document.fields());
         coverage.cause = analysis::cause(report, style).cloned();
         coverage.script = report.experiment().simulation_settings().script.as_ref().map(|script| {
-            let mut figure = views::script_figure(run, script, &report.step_accounts(script, style));
-            figure.withdraw_captions(report.coverage.step_findings());
-            figure
+            let captions = views::script_captions(run, report.experiment(), script, &report.coverage);
+            views::script_figure(run, script, &report.step_accounts(script, style), &captions)
         });
         (coverage.text, coverage.account) = match &self.printed {
             Some(printed) if report.variant().name == self.selected.variant().name => printed.clone(),

@@ -1,7 +1,6 @@
 //! Bounded model checking of a scenario.
 
-use std::time::Instant;
-
+use anachron_budget::clock::Instant;
 use anachron_experiment::explore::{self, ExploreError, Outcome, Progress, Start, Violation};
 use anachron_loader::Source;
 use anachron_report::number::count;

@@ -8,16 +8,24 @@ use anachron_report::script::StepAccount;
 use anachron_scenario::Script;
 use anachron_vocabulary::VirtualTime;
 
+pub use self::comments::{Caption, false_verdict, script_captions};
+pub use self::source::{script_source, setup_lines};
 use crate::{ScenarioRun, node_names, strategy_line};
 
-/// Returns the figure of a run of a script, whose steps have the given accounts.
-pub fn script_figure(run: &ScenarioRun<'_>, script: &Script, accounts: &[StepAccount]) -> ScriptFigure {
-    let (lines, _) = run.scenario.script_lines();
-    let is_own = source::is_own_strategy(&lines, &run.variant.strategy);
+/// Returns the figure of a run of a script, whose steps have the given accounts and captions.
+pub fn script_figure(
+    run: &ScenarioRun<'_>,
+    script: &Script,
+    accounts: &[StepAccount],
+    captions: &[Caption],
+) -> ScriptFigure {
     let ends = script.steps.iter().map(|step| step.end);
     ScriptFigure {
-        // The comments describe the run under the script's own strategy.
-        captions: if is_own { comments::captions(&lines, script) } else { Vec::new() },
+        captions: captions
+            .iter()
+            .filter(|caption| caption.holds)
+            .map(|caption| caption.text.clone())
+            .collect(),
         skews: [VirtualTime::ZERO]
             .into_iter()
             .chain(ends)
@@ -26,6 +34,6 @@ pub fn script_figure(run: &ScenarioRun<'_>, script: &Script, accounts: &[StepAcc
         title: run.scenario.title.clone(),
         strategy: strategy_line(&run.variant.strategy),
         diagram: run.report_input(&node_names(&run.scenario.cluster)).diagram(script, accounts),
-        source: source::json(run.scenario, script, (!is_own).then_some(&run.variant.strategy)),
+        source: script_source(run, script),
     }
 }

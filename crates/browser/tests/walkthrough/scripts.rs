@@ -192,7 +192,7 @@ fn figure_has_every_step_and_names_every_message() {
         with_script(&text, |run, script, accounts| {
             let nodes = node_names(&run.scenario.cluster);
             let mut coverage = views::coverage(run);
-            coverage.script = Some(views::script_figure(run, script, accounts));
+            coverage.script = Some(views::script_figure(run, script, accounts, &[]));
             let page = Page {
                 title: String::new(),
                 views: vec![views::view(run, &nodes, run.unanswered().clients, String::new())],

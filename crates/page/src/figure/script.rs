@@ -8,11 +8,8 @@ mod slides;
 mod table;
 mod walls;
 
-use std::collections::BTreeSet;
-
 use anachron_report::script::diagram::{Diagram, Frame, HistoryLine};
 use anachron_report::walkthrough::{Walkthrough, WalkthroughStep};
-use anachron_trace::{StepFinding, StepProblem};
 use anachron_vocabulary::VirtualDuration;
 use serde_json::{Value as Json, json};
 
@@ -49,15 +46,6 @@ pub struct ScriptFigure {
 }
 
 impl ScriptFigure {
-    /// Removes the captions from the first step on that has not gone as the script states, since they describe another run.
-    pub fn withdraw_captions(&mut self, findings: &BTreeSet<StepFinding>) {
-        if let Some(first) =
-            findings.iter().find(|finding| matches!(finding.problem, StepProblem::Differs { .. }))
-        {
-            self.captions.truncate(first.step);
-        }
-    }
-
     /// Returns the lines of a view's cause, each after the number of its step.
     fn cause(&self, view: &Json) -> Vec<String> {
         let lines = view["cause"].as_array().into_iter().flatten().map(|line| {

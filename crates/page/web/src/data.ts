@@ -433,6 +433,8 @@ export interface ScriptRun extends Drawing {
   /** What each node has accepted but does not know to be chosen, at the start and after each step. */
   proposals: string[][][];
   source: ScriptSource;
+  /** Whether the stage ends at an unfinished line of the editor, and so has no verdict. */
+  isUnfinished?: boolean;
 }
 
 /** The values of each option that has a fixed set of them, by strategy and option. */

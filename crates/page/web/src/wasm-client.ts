@@ -51,6 +51,13 @@ export class WasmClient {
     };
   }
 
+  /** Creates a client with a worker of its own, for a request that would keep this one busy for long. */
+  fork(): WasmClient {
+    const client = new WasmClient(this.load);
+    client.module = this.module;
+    return client;
+  }
+
   /**
    * Queues a request, at the front if it is `urgent`. Resolves to `undefined` if the request is dropped or
    * cancelled, and rejects with a `WasmError` if it fails or times out.
@@ -86,13 +93,18 @@ export class WasmClient {
     this.finishJob(() => job.resolve(undefined));
   }
 
-  private terminateWorker(): void {
+  /** Frees the memory of the worker. The next request starts another one. */
+  terminateWorker(): void {
     this.worker?.terminate();
     this.worker = undefined;
   }
 
+  private isIdle(): boolean {
+    return this.running === undefined;
+  }
+
   private async runNext(): Promise<void> {
-    if (this.running !== undefined) return;
+    if (!this.isIdle()) return;
     const job = this.queue.shift();
     if (job === undefined) return;
     this.running = job;
@@ -106,6 +118,8 @@ export class WasmClient {
       this.finishJob(() => job.reject(new WasmError(`The simulator failed to start: ${String(error)}`)));
       return;
     }
+    // A job that was cancelled while its worker started must not leave that behind.
+    if (this.isIdle()) this.terminateWorker();
     if (this.running !== job) return;
     this.timer = setTimeout(() => {
       this.terminateWorker();

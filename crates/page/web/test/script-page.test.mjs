@@ -1,71 +1,27 @@
 // Tests the Script page as a clone of the repository serves it, with nothing built.
 import assert from "node:assert/strict";
-import { spawnSync } from "node:child_process";
-import { copyFileSync, existsSync, mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
-import { after, before, test } from "node:test";
-import { fileURLToPath } from "node:url";
-import { launchBrowser } from "./browser.mjs";
+import { test } from "node:test";
 import { misplacedTexts } from "./misplaced-texts.mjs";
-import { serve } from "./server.mjs";
-
-const ROOT = fileURLToPath(new URL("../../../..", import.meta.url));
-const directory = mkdtempSync(join(tmpdir(), "anachron-"));
-let browser, server;
-before(async () => {
-  browser = await launchBrowser();
-  server = await serve(ROOT);
-});
-after(async () => {
-  await browser.close();
-  server.close();
-  rmSync(directory, { recursive: true });
-});
-
-/** Opens the page at an example. `requests` collects the paths that it loads, and `close` fails if it has logged an error. */
-async function openPage({ width = 1366, hash = "", example = hash === "" ? "Failover" : "" } = {}) {
-  const context = await browser.newContext({ viewport: { width, height: 768 }, reducedMotion: "reduce" });
-  const page = await context.newPage();
-  page.setDefaultTimeout(Number(process.env.BROWSER_TIMEOUT_MS ?? 15_000));
-  const [errors, requests] = [[], []];
-  page.on("pageerror", (error) => errors.push(error.message));
-  page.on("console", (message) => message.type() === "error" && errors.push(message.text()));
-  page.on("request", (request) => /^(blob|data):/.test(request.url()) || requests.push(request.url()));
-  await page.goto(server.address + hash);
-  await settle(page);
-  if (example !== "") await page.selectOption("select[name=example]", example);
-  await settle(page);
-
-  async function close() {
-    await context.close();
-    assert.deepEqual(errors, []);
-  }
-  return { page, requests, close };
-}
-
-const settle = (page) => page.waitForSelector('.result:is([data-state="done"], [data-state="error"])');
-const click = (page, name) => page.getByRole("button", { name, exact: true }).click();
-const text = (page) => page.inputValue("textarea");
-
-async function goToStep(page, number) {
-  await page.focus(".player");
-  await page.keyboard.press(number === Infinity ? "End" : "Home");
-  for (let step = 0; step < number && number < Infinity; step++) await page.keyboard.press("ArrowRight");
-}
-
-/** Downloads the script, and returns the fingerprint of its run on the command line. */
-async function fingerprintOfSaved(page) {
-  const [download] = await Promise.all([page.waitForEvent("download"), click(page, "Save script")]);
-  const file = join(directory, "script.steps");
-  copyFileSync(await download.path(), file);
-  const { stdout } = spawnSync(process.env.ANACHRON ?? "anachron", ["run", file], { encoding: "utf8" });
-  return /--expect-run (\w+)/.exec(stdout)[1];
-}
+import {
+  click,
+  fill,
+  fingerprintOfSaved,
+  fix,
+  goToStep,
+  openExample,
+  openPage,
+  randomBelow,
+  ROOT,
+  settle,
+  struckLines,
+  text,
+} from "./script-user.mjs";
 
 test("a clone plays the failover, lets clicks change its verdict, and saves what it runs", async () => {
   const { page, requests, close } = await openPage();
-  const paths = requests.map((url) => url.slice(server.address.length) || "index.html");
+  const paths = requests.map((url) => url || "index.html");
   const committed = ["index.html", "crates/page/engine/engine.bin"];
   committed.push("crates/page/web/dist/site.css", "crates/page/web/dist/site.js");
   assert.deepEqual(paths.toSorted(), committed.toSorted());
@@ -87,7 +43,10 @@ test("a clone plays the failover, lets clicks change its verdict, and saves what
   await click(page, "Link between n1 and n2");
   await click(page, "deliver n1 to n2");
   await settle(page);
-  assert.match(await text(page), /reaching n1\ndeliver n1 to n2\n# n1 crashes .*\ncrash n1\n/);
+  assert.match(
+    await text(page),
+    /reaching n1\ndeliver n1 to n2\n# n1 crashes .*\n# under raft: .*\ncrash n1\n/,
+  );
   assert.equal(await page.textContent(".caption"), "deliver n1 to n2");
   assert.equal(await page.textContent(".verdict"), "✓ LINEARIZABLE under single-leader");
   assert.equal(await fingerprintOfSaved(page), await page.getAttribute(".result", "data-fingerprint"));
@@ -134,83 +93,95 @@ test("the keyboard alone adds a step, plays it and undoes it", async () => {
   await close();
 });
 
-test("every shipped script is offered, and no text on its stage overlaps another", async () => {
-  const shipped = readdirSync(join(ROOT, "scenarios/steps")).filter((name) => name.endsWith(".steps"));
-  const titles = shipped.map(
-    (name) => readFileSync(join(ROOT, "scenarios/steps", name), "utf8").split("\n")[0],
+/** Returns the pairs of cards that overlap, and the labels of messages that lie on a card or on each other. */
+function overlappingShapes(scene) {
+  const shapes = [...scene.querySelectorAll(".server > .body, .client > rect:first-child, .label > rect")]
+    .map((shape) => [shape.parentNode.textContent, shape.getBoundingClientRect()])
+    .filter(([, box]) => box.width > 0);
+  const overlap = (a, b) =>
+    Math.min(a.right, b.right) > Math.max(a.left, b.left) &&
+    Math.min(a.bottom, b.bottom) > Math.max(a.top, b.top);
+  return shapes.flatMap(([one, a], index) =>
+    shapes.slice(index + 1).flatMap(([other, b]) => (overlap(a, b) ? [[one, other]] : [])),
   );
+}
 
-  for (const width of [390, 1366]) {
-    const { page, close } = await openPage({ width });
-    const offered = [];
-    for (let index = 1; index <= shipped.length; index++) {
-      await page.selectOption("select[name=example]", { index });
-      await page.waitForSelector('.result[data-state="done"]');
-      const [title] = (await text(page)).split("\n");
-      offered.push(title);
-      assert.ok(await page.evaluate(() => document.documentElement.scrollWidth <= window.innerWidth), title);
-
-      await page.focus(".player");
-      while ((await page.textContent(".position")) !== "Verdict") {
-        await page.keyboard.press("ArrowRight");
-        const place = `${title} at ${width}: ${await page.textContent(".caption")}`;
-        assert.deepEqual(await misplacedTexts(page.locator(".scene")), [], place);
-      }
-    }
-    assert.deepEqual(offered.toSorted(), titles.toSorted());
-    await close();
+/** Plays a run from its start, and checks that it has the given captions, the last of which is its lesson. */
+async function play(page, captions) {
+  await goToStep(page, 0);
+  for (const caption of captions.slice(0, -1)) {
+    await page.keyboard.press("ArrowRight");
+    assert.equal(await page.textContent(".caption"), caption);
+    assert.deepEqual(await misplacedTexts(page.locator(".scene")), [], caption);
+    assert.deepEqual(await page.locator(".scene").evaluate(overlappingShapes), [], caption);
   }
-});
+  await page.keyboard.press("ArrowRight");
+  assert.equal(await page.textContent(".position"), "Verdict");
+  assert.equal(await page.textContent(".lesson"), captions.at(-1));
+  assert.deepEqual(await misplacedTexts(page.locator(".scene")), [], captions.at(-1));
+}
 
-test("the verdicts lead through the lecture, and each violation has a cause and a fix in view", async () => {
-  const { page, close } = await openPage({ example: "" });
-  assert.match(await page.textContent(".script-pane"), /A run is linearizable if/);
-  for (const link of await page.locator(".script-pane a").all())
-    assert.ok(existsSync(join(ROOT, await link.getAttribute("href"))));
+for (const width of [390, 1366])
+  test(`every shipped script and its fix have captions and a lesson, and nothing overlaps at ${width}`, async () => {
+    const { page, close } = await openPage({ width, example: "" });
+    assert.match(await page.textContent(".script-pane"), /A run is linearizable if/);
+    for (const link of await page.locator(".script-pane a").all())
+      assert.ok(existsSync(join(ROOT, await link.getAttribute("href"))));
 
-  const lecture = readdirSync(join(ROOT, "scenarios/steps")).filter((name) => name.startsWith("lecture-"));
-  let fixed = 0;
-  for (let example = 0; example < lecture.length; example++) {
-    const script = await text(page);
-    for (const comment of script.match(/(?<=\n# ).*/g).slice(0, -1)) {
-      await click(page, "Next step (→)");
-      assert.equal(await page.textContent(".caption"), comment);
-    }
-    await click(page, "Next step (→)");
-    assert.equal(await page.textContent(".position"), "Verdict", script);
+    const shipped = readdirSync(join(ROOT, "scenarios/steps")).filter((name) => name.endsWith(".steps"));
+    const titles = shipped.map(
+      (name) => readFileSync(join(ROOT, "scenarios/steps", name), "utf8").split("\n")[0],
+    );
+    const offered = [];
+    let fixed = 0;
+    while (offered.length < shipped.length) {
+      if (offered.length > 0) await page.getByRole("button", { name: "Next example" }).click();
+      await settle(page);
+      const script = await text(page);
+      offered.push(script.split("\n")[0]);
+      assert.ok(await page.evaluate(() => document.documentElement.scrollWidth <= window.innerWidth), script);
+      const steps = script.slice(script.indexOf("\nstrategy "));
+      await play(page, steps.match(/(?<=\n# )(?!under ).*/g));
+      if (!(await page.textContent(".caption")).includes("NOT")) continue;
 
-    if ((await page.textContent(".caption")).includes("NOT")) {
       assert.ok((await page.locator(".cause-list li").count()) > 0, script);
       const { y, height } = await page.locator(".fix").boundingBox();
-      assert.ok(y + height <= 768, script);
-      await page.click(".fix");
-      await settle(page);
+      assert.ok(y + height <= 768 || width === 390, script);
+      await fix(page);
       assert.equal(await page.textContent(".caption"), "✓ LINEARIZABLE");
       assert.match(await page.textContent(".lesson"), /^The fix: /);
-      const struck = await page.locator(".line-numbers .outdated span").allTextContents();
-      assert.deepEqual(struck, script.match(/^(#|strategy) .*/gm));
+      assert.ok((await page.locator(".step-notes p:not(.buttons)").count()) <= 2, script);
+      const struck = (await struckLines(page)).filter((line) => !line.startsWith("expect "));
+      assert.deepEqual(struck, script.match(/^(#|strategy) (?!under ).*/gm));
+      await play(page, steps.match(/(?<=\n# under [^:]*: ).*/g));
       fixed++;
     }
-    await page.getByRole("button", { name: "Next example" }).click();
-    await settle(page);
-  }
-  assert.equal(await page.inputValue("select[name=example]"), "Quorums");
-  assert.equal(fixed, 7);
+    assert.deepEqual(offered.toSorted(), titles.toSorted());
+    assert.equal(fixed, 8);
+    await close();
+  });
+
+test("no cards overlap in a cluster of any size", async () => {
+  const { page, close } = await openPage();
+  for (let nodes = 1; nodes <= 9; nodes++)
+    for (const step of ["show", "A writes X=1"]) {
+      await fill(page, `nodes ${nodes}\n${step}`);
+      assert.equal(await page.locator(".scene [data-server]").count(), nodes);
+      assert.deepEqual(await page.locator(".scene").evaluate(overlappingShapes), [], `${nodes} nodes`);
+    }
   await close();
 });
 
-test("a fix says why the result that went wrong is now correct", async () => {
+test("a fix without captions says why the result that went wrong is now correct", async () => {
   const { page, close } = await openPage();
   for (const [example, takeaway] of [
     ["Failover", /no client is told that step 2 has succeeded, .* Step 5 returns 5, which is correct/],
     ["Concurrent writes", /no client is told that step 1 or step 2 has succeeded/],
     ["Clock skew", /step 4, whose result was the violation, now returns 2\.$/],
   ]) {
-    await page.selectOption("select[name=example]", example);
-    await settle(page);
-    await goToStep(page, Infinity);
-    await page.click(".fix");
-    await settle(page);
+    await openExample(page, example);
+    await fill(page, (await text(page)).replaceAll(/^# under .*\n/gm, ""));
+    await fix(page);
     assert.match(await page.textContent(".lesson"), takeaway);
   }
 
@@ -219,6 +190,66 @@ test("a fix says why the result that went wrong is now correct", async () => {
   await settle(page);
   await goToStep(page, Infinity);
   assert.equal(await page.locator(".lesson").count(), 0);
+  await close();
+});
+
+test("the fix of Concurrent writes stores both writes, and ABD shows no clock behind its timestamps", async () => {
+  const { page, close } = await openPage({ example: "Concurrent writes" });
+  await fix(page);
+  await goToStep(page, 6);
+  assert.deepEqual(
+    await page
+      .locator(".client text")
+      .allTextContents()
+      .then((all) => all.filter((line) => /^read \d/.test(line))),
+    ["read 1", "read 2"],
+  );
+
+  await openExample(page, "Leadership");
+  await fix(page);
+  await goToStep(page, 2);
+  assert.match(await page.textContent(".scene"), /2@n1/);
+  assert.doesNotMatch(await page.textContent(".scene"), /logical clock/);
+  await openExample(page, "Lamport clocks");
+  await goToStep(page, 3);
+  assert.match(await page.textContent('[data-server="1"]'), /logical clock 2/);
+  await close();
+});
+
+/** Returns the name of the node whose card is within `reach` pixels of each label that has a text. */
+function nodesBesideLabels(scene, [wanted, reach]) {
+  const gap = (a, b) =>
+    Math.hypot(
+      Math.max(a.left - b.right, b.left - a.right, 0),
+      Math.max(a.top - b.bottom, b.top - a.bottom, 0),
+    );
+  const labels = [...scene.querySelectorAll(".label")].filter((label) => label.textContent.includes(wanted));
+  return labels
+    .map((label) => label.getBoundingClientRect())
+    .filter(({ width }) => width > 0)
+    .flatMap((box) =>
+      [...scene.querySelectorAll(".server")]
+        .filter((card) => gap(box, card.querySelector(".body").getBoundingClientRect()) < reach)
+        .map((card) => card.querySelector("text").textContent),
+    );
+}
+
+test("no refusal is beside a node that voted yes, and a legend names the script's nodes", async () => {
+  const { page, close } = await openPage({ example: "Raft, Figure 7" });
+  await goToStep(page, 2);
+  assert.ok(await page.locator(".label", { hasText: "Vote: no" }).locator("visible=true").count());
+  const neighbours = await page.locator(".scene").evaluate(nodesBesideLabels, ["Vote: no", 15]);
+  assert.deepEqual(
+    neighbours.filter((node) => ["b", "e", "f"].includes(node)),
+    [],
+  );
+
+  await openExample(page, "Paxos");
+  await goToStep(page, 1);
+  assert.match(
+    await page.textContent(".step-notes ul"),
+    /promised 1\.S1 = rejects ballots below S1's ballot 1/,
+  );
   await close();
 });
 
@@ -269,8 +300,11 @@ test("an edit withdraws the example's captions from its line on, but not the use
     "Mine.",
     "promote n2",
   ]);
-  const struck = await page.locator(".line-numbers .outdated span").allTextContents();
-  assert.equal(struck[0], "# n1 crashes with the only copy of X=10.");
+  const struck = await struckLines(page);
+  assert.deepEqual(struck.slice(0, 2), [
+    "# The leader fails before it has propagated X=10",
+    "# n1 crashes with the only copy of X=10.",
+  ]);
   assert.ok(!struck.includes("# Mine."));
   await close();
 });
@@ -332,7 +366,10 @@ for (const [example, step] of [
         assert.equal(await page.textContent(".caption"), line);
         // A fault shows on the stage, even if no later step notices it.
         if (!/^(crash|pause|isolate|cut|clock)/.test(line))
-          assert.ok(!(await page.textContent(".result")).includes(`(\`${line}\`) has no effect`), line);
+          assert.ok(
+            !(await page.textContent(".script-editor")).includes(`(\`${line}\`) has no effect`),
+            line,
+          );
         tried.push(line);
         await click(page, "Undo");
         await settle(page);
@@ -366,15 +403,6 @@ test("a menu adds a step in full screen, which goes on afterwards", async () => 
   assert.equal(await page.textContent(":fullscreen .caption"), "crash n1");
   await close();
 });
-
-/** Returns a function that draws a seeded integer below a bound. */
-function randomBelow(seed) {
-  let state = seed;
-  return (bound) => {
-    state = (Math.imul(state, 1_664_525) + 1_013_904_223) >>> 0;
-    return (state >>> 8) % bound;
-  };
-}
 
 /** Records each moment at which a stage that is not marked as busy is beside a text or a strategy that it was not computed from. */
 function watchForStaleResults() {

@@ -96,6 +96,11 @@ test("a link opens a step with the state after it, and the page saves the figure
   assert.match(page.url(), /#default&moment=3$/);
 
   await page.keyboard.press("Escape");
+  await page.click(".open-walkthrough");
+  await page.goBack();
+  await page.waitForSelector(".player", { state: "detached" });
+  assert.match(page.url(), /siblings\.html#default$/);
+
   const [download] = await Promise.all([page.waitForEvent("download"), page.getByText("Save SVG").click()]);
   const figure = readFileSync(writeReport(script, "siblings.svg"), "utf8");
   assert.equal(readFileSync(await download.path(), "utf8"), figure);

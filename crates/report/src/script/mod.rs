@@ -257,3 +257,9 @@ pub fn events_text(title: &str, events: &[CauseLine], script: &Script, style: St
     };
     format!("{title}\n{}", events.iter().map(line).collect::<String>())
 }
+
+/// Returns the file name of the slide at an index among `count`. The names of the steps have one length, so that they sort in order.
+pub fn slide_name(index: usize, count: usize) -> String {
+    let digits = count.saturating_sub(2).to_string().len().max(2);
+    if index + 1 == count { "verdict.svg".to_owned() } else { format!("step-{index:0digits$}.svg") }
+}

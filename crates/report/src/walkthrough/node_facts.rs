@@ -1,7 +1,7 @@
 //! Describes the protocol state that the walkthrough shows for a node besides its values and log, such as
 //! tokens, votes, leases and unsynced entries.
 
-use anachron_node::{Change, Datum, Naming, Property, State};
+use anachron_node::{Change, Clock, Datum, Naming, Property, State};
 use anachron_sorted::SortedMap;
 use anachron_trace::{Event, EventKind};
 use anachron_vocabulary::{Key, NodeId, VirtualDuration, VirtualTime};
@@ -15,8 +15,22 @@ const SLOW_SYNC: VirtualDuration = VirtualDuration::millis(10);
 /// quadratic time.
 const MAX_LOOKAHEAD: usize = 1_000;
 
+/// The facts that are of interest only in some runs.
+#[derive(Clone, Copy)]
+pub(super) struct OptionalFacts {
+    shows_vote: bool,
+    shows_clock: bool,
+}
+
+impl OptionalFacts {
+    /// Selects the facts for a run with these events.
+    pub(super) fn new(events: &[Event]) -> Self {
+        Self { shows_vote: has_contested_votes(events), shows_clock: !has_lagging_clock(events) }
+    }
+}
+
 /// Returns short descriptions of a node's state, most important first: `token 2`, `1 hint`, `voted for n1`.
-pub(super) fn facts(state: &State, keys: &[Key], names: &dyn Naming, shows_vote: bool) -> Vec<String> {
+pub(super) fn facts(state: &State, keys: &[Key], names: &dyn Naming, optional: OptionalFacts) -> Vec<String> {
     let mut facts = Vec::new();
     for &key in keys {
         if let Some(Datum::Versions(versions)) = state.get(Property::Value(key))
@@ -49,16 +63,47 @@ pub(super) fn facts(state: &State, keys: &[Key], names: &dyn Naming, shows_vote:
         (Property::Promised, "promised"),
         (Property::Own("snapshot up to"), "snapshot up to"),
     ] {
-        facts.extend(state.get(property).map(|datum| format!("{prefix} {}", datum.format(names))));
+        if property != Property::Clock || optional.shows_clock {
+            facts.extend(state.get(property).map(|datum| format!("{prefix} {}", datum.format(names))));
+        }
     }
-    let vote = state.get(Property::VotedFor).filter(|_| shows_vote);
+    let vote = state.get(Property::VotedFor).filter(|_| optional.shows_vote);
     facts.extend(vote.map(|vote| format!("voted for {}", vote.format(names))));
     facts
 }
 
-/// Returns whether nodes have voted for different candidates by `until`. Votes are shown only in that case.
-pub(super) fn has_contested_votes(events: &[Event], until: VirtualTime) -> bool {
-    let changes = events.iter().take_while(|event| event.time <= until).flat_map(|event| match &event.what {
+/// Returns whether a node stores a timestamp above its logical clock. Such a clock only numbers the node's own writes, as in ABD,
+/// and would be mistaken for a Lamport clock.
+fn has_lagging_clock(events: &[Event]) -> bool {
+    let mut clocks: SortedMap<NodeId, u64> = SortedMap::new();
+    for event in events {
+        let EventKind::Facts { node, changed } = &event.what else { continue };
+        let mut highest = 0;
+        for change in changed {
+            match change {
+                (Property::Clock, Some(Datum::Number(counter))) => {
+                    clocks.insert(*node, *counter);
+                }
+                (Property::Value(_), Some(Datum::Versions(versions))) => {
+                    for version in versions {
+                        if let Clock::Stamp { counter, .. } = version.clock {
+                            highest = highest.max(counter);
+                        }
+                    }
+                }
+                _ => {}
+            }
+        }
+        if clocks.get(node).is_some_and(|&clock| clock < highest) {
+            return true;
+        }
+    }
+    false
+}
+
+/// Returns whether nodes have voted for different candidates.
+fn has_contested_votes(events: &[Event]) -> bool {
+    let changes = events.iter().flat_map(|event| match &event.what {
         EventKind::Facts { changed, .. } => &changed[..],
         _ => &[],
     });

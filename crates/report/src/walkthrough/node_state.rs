@@ -6,7 +6,7 @@ use anachron_trace::{Event, EventKind};
 use anachron_vocabulary::{Key, NodeId, Value, VirtualTime};
 
 use super::Walkthrough;
-use super::node_facts::{Disk, facts, has_contested_votes, is_slow_sync, lease};
+use super::node_facts::{Disk, OptionalFacts, facts, is_slow_sync, lease};
 use crate::phrases::{MAX_VALUE_WIDTH, Phrases};
 use crate::text::{sanitize, truncate};
 use crate::trace_index::{Message, TraceIndex, subject};
@@ -93,7 +93,7 @@ pub fn node_snapshots(
     let events = &input.events[..input.events.partition_point(|event| event.time <= until)];
     let trace = TraceIndex::new(history, events, input.nodes, walkthrough.operations.clone(), until);
     let builder = SnapshotBuilder {
-        shows_votes: has_contested_votes(input.events, until),
+        optional_facts: OptionalFacts::new(events),
         input,
         walkthrough,
         phrases: Phrases::new(&trace, style),
@@ -104,7 +104,7 @@ pub fn node_snapshots(
 }
 
 struct SnapshotBuilder<'a> {
-    shows_votes: bool,
+    optional_facts: OptionalFacts,
     input: &'a ReportInput<'a>,
     walkthrough: &'a Walkthrough,
     phrases: Phrases<'a>,
@@ -219,7 +219,7 @@ impl SnapshotBuilder<'_> {
         let term = |entry: &Datum| if let Datum::Entry(entry) = entry { entry.term } else { 0 };
         snapshot.terms = log.iter().map(|(_, entry)| term(entry)).collect();
         snapshot.state.log = log.iter().map(|&(index, entry)| (index, phrases.entry_label(entry))).collect();
-        let facts = facts(state, keys, &phrases.trace.names(), self.shows_votes);
+        let facts = facts(state, keys, &phrases.trace.names(), self.optional_facts);
         snapshot.facts = facts.iter().map(|fact| sanitize(fact, phrases.style)).collect();
         snapshot.lease = lease(state, keys);
     }

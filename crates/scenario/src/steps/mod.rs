@@ -357,6 +357,19 @@ impl Scenario {
         (lines, indices)
     }
 
+    /// Returns the index of each `expect` line of a script, and its text without any clause that names another strategy.
+    pub fn script_statements(&self) -> Vec<(usize, &str)> {
+        let lines = self.steps.iter().flatten().enumerate();
+        let statements = lines.filter_map(|(index, line)| {
+            let mut words = Words::new(line).ok()?;
+            sentence::first_word(&mut words).filter(|word| word.is("expect"))?;
+            let clause = alternatives::clause_position(&words);
+            let end = clause.map_or(line.len(), |position| words.rest()[position].offset);
+            Some((index, line[..end].trim_end()))
+        });
+        statements.collect()
+    }
+
     /// Returns the names by which a script's lines refer to its clients.
     pub fn script_clients(&self) -> Vec<String> {
         self.script().map(|script| script.clients).unwrap_or_default()

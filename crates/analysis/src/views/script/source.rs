@@ -6,7 +6,7 @@ use anachron_strategies::built_in_strategies;
 use serde_json::{Value as Json, json};
 
 use super::comments;
-use crate::strategy_line;
+use crate::{ScenarioRun, strategy_line};
 
 /// Returns whether a script's lines select `strategy`. The command line or a menu may have changed it.
 pub(super) fn is_own_strategy(lines: &[String], strategy: &Strategy) -> bool {
@@ -16,9 +16,11 @@ pub(super) fn is_own_strategy(lines: &[String], strategy: &Strategy) -> bool {
         || Experiment::resolve_strategy(built_in_strategies(), own, &scenario).as_ref() == Some(strategy)
 }
 
-/// Returns the `ScriptSource` of `crates/page/web/src/data.ts`, for a run of `script` under its own strategy or an `other` one.
-pub(super) fn json(scenario: &Scenario, script: &Script, other: Option<&Strategy>) -> Json {
+/// Returns the `ScriptSource` of `crates/page/web/src/data.ts`, for a run of `script`.
+pub fn script_source(run: &ScenarioRun<'_>, script: &Script) -> Json {
+    let (scenario, strategy) = (run.scenario, &run.variant.strategy);
     let (lines, strategy_lines) = scenario.script_lines();
+    let replacement = if is_own_strategy(&lines, strategy) { Vec::new() } else { setup_lines(strategy) };
 
     // A new step goes after the `expect` lines of the one before it, because those state what holds at that point.
     // It goes before the comments of the one after it.
@@ -35,12 +37,12 @@ pub(super) fn json(scenario: &Scenario, script: &Script, other: Option<&Strategy
         "clients": scenario.script_clients(),
         "insertions": insertions,
         "strategyLines": strategy_lines,
-        "replacement": other.map(setup_lines).unwrap_or_default(),
+        "replacement": replacement,
     })
 }
 
 /// Returns the lines that select a strategy and inject its bugs.
-fn setup_lines(strategy: &Strategy) -> Vec<String> {
+pub fn setup_lines(strategy: &Strategy) -> Vec<String> {
     let mut correct = strategy.clone();
     let bugs = std::mem::take(&mut correct.weakenings);
 

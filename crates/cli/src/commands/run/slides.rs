@@ -7,6 +7,7 @@ use anachron::runs::Report;
 use anachron::scenarios::Source;
 use anachron_report::notice::{Account, Notice};
 use anachron_report::number::count;
+use anachron_report::script::slide_name;
 
 use crate::exit::CliError;
 use crate::output::Output;
@@ -36,13 +37,9 @@ pub(super) fn write(
 ) -> Result<(), CliError> {
     let slides = report.html()?.printed(printed).slides();
 
-    // The names have one length, so that they sort in the order of the steps.
-    let digits = slides.len().saturating_sub(2).to_string().len().max(2);
     let mut files = Vec::new();
-    for (number, slide) in slides.iter().enumerate() {
-        let is_verdict = number + 1 == slides.len();
-        let name = if is_verdict { "verdict.svg".to_owned() } else { format!("step-{number:0digits$}.svg") };
-        files.push((name, slide.clone().into_bytes()));
+    for (index, slide) in slides.iter().enumerate() {
+        files.push((slide_name(index, slides.len()), slide.clone().into_bytes()));
     }
     outputs.write_directory(directory, &files)?;
 

@@ -25,6 +25,8 @@ export interface Layout {
   height: number;
   /** The largest y coordinate for messages and their labels. On wide screens, the legend is below it. */
   messageBottom: number;
+  /** Whether the stage has no margin at its sides, into which a message could go. */
+  isFramed?: boolean;
   nodes: Map<number, CenteredBox>;
   clients: Map<number, CenteredBox>;
   /** The font size of message labels. */
@@ -243,10 +245,10 @@ export function routePrefix({ x1, y1, x2, y2, waypoints = [] }: Route, fraction:
 }
 
 /**
- * Routes around unrelated boxes with one or two waypoints, none of them below `bottom`. Returns the straight route if
+ * Routes around unrelated boxes with one or two waypoints, all of them on the stage. Returns the straight route if
  * that is impossible.
  */
-function avoidBoxes(route: Route, boxes: CenteredBox[], margin: number, bottom: number): Route {
+function avoidBoxes(route: Route, boxes: CenteredBox[], margin: number, layout: Layout): Route {
   const isClear = (a: Point, b: Point): boolean =>
     boxes.every(
       ({ x, y, width, height }) =>
@@ -266,7 +268,9 @@ function avoidBoxes(route: Route, boxes: CenteredBox[], margin: number, bottom: 
         [-1, 1].map((signY): Point => [x + signX * (width / 2 + margin), y + signY * (height / 2 + margin)]),
       ),
     )
-    .filter(([, y]) => y <= bottom);
+    .filter(
+      ([x, y]) => y <= layout.messageBottom && (layout.isFramed !== true || (0 <= x && x <= layout.width)),
+    );
   const fromStart = corners.filter((corner) => isClear(start, corner));
   const toEnd = corners.filter((corner) => isClear(corner, end));
   const routes = [
@@ -292,11 +296,8 @@ function edgePoint(box: CenteredBox, x: number, y: number, gap: number): [number
 }
 
 /** Returns a message's route between two cards. The two directions are offset to opposite sides. */
-export function routeMessage(
-  { nodes, clients, narrow, messageBottom }: Layout,
-  from: number,
-  to: number,
-): Route {
+export function routeMessage(layout: Layout, from: number, to: number): Route {
+  const { nodes, clients, narrow } = layout;
   // A client's messages attach next to its list of operations.
   const port = (endpoint: number): CenteredBox => {
     const box = (endpoint < 0 ? nodes.get(nodeIndex(endpoint)) : clients.get(endpoint)) ?? EMPTY_BOX;
@@ -316,7 +317,7 @@ export function routeMessage(
   const others = [...nodes]
     .filter(([node]) => node !== nodeIndex(from) && node !== nodeIndex(to))
     .map(([, box]) => box);
-  return from < 0 && to < 0 ? straight : avoidBoxes(straight, others, from < 0 ? 22 : 11, messageBottom);
+  return from < 0 && to < 0 ? straight : avoidBoxes(straight, others, from < 0 ? 22 : 11, layout);
 }
 
 /** Shortens a route until both ends are outside the node cards that it connects. */

@@ -22,6 +22,15 @@ function timestampLegend(states: NodeState[]): string[] {
   return example === undefined ? [] : [`${example} = timestamp ${time ?? ""}, assigned by ${node ?? ""}`];
 }
 
+/** Explains the ballots that the nodes have promised, using the first one as the example. */
+function ballotLegend(states: NodeState[]): string[] {
+  const promises = states.flatMap((state) =>
+    state[7].facts.map((fact) => /^promised (\d+)\.(.+)$/.exec(fact)),
+  );
+  const [example, round = "", node = ""] = promises.find((match) => match !== null) ?? [];
+  return example === undefined ? [] : [`${example} = rejects ballots below ${node}'s ballot ${round}`];
+}
+
 /** Explains the barriers that are drawn at `time`. */
 function barrierLegend(run: Run, time: number): string[] {
   const cuts = run.linkFaultsAt(time).flatMap((fault) => fault.cuts ?? []);
@@ -96,7 +105,7 @@ export function stepEntries(run: Run, stepIndex: number, messages: Message[]): E
   const hasAnnotation = (prefix: string): boolean =>
     states.some((state) => state[7].facts.some((text) => text.startsWith(prefix)));
   add(hasAnnotation("seen ["), "seen = number of writes received from each node");
-  add(hasAnnotation("promised "), "promised 2.n1 = rejects ballots below n1's ballot 2");
+  for (const text of ballotLegend(states)) add(true, text);
   return entries;
 }
 

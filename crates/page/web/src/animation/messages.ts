@@ -188,6 +188,21 @@ export function animateMessages(
   });
 }
 
+/** Returns the distance between two boxes, which is 0 if they overlap. */
+const gapBetween = (a: CenteredBox, b: CenteredBox): number =>
+  Math.hypot(
+    Math.max(Math.abs(a.x - b.x) - (a.width + b.width) / 2, 0),
+    Math.max(Math.abs(a.y - b.y) - (a.height + b.height) / 2, 0),
+  );
+
+/** Returns whether the label of a message between nodes would seem to come from a third node. */
+function isBesideOtherNode(label: CenteredBox, { from, to }: Message, layout: Layout): boolean {
+  if (from >= 0 || to >= 0) return false;
+  const sender = layout.nodes.get(nodeIndex(from));
+  const reach = Math.min(1.5 * layout.labelSize, sender === undefined ? 0 : gapBetween(label, sender));
+  return [...layout.nodes].some(([node, box]) => node !== nodeIndex(to) && gapBetween(label, box) < reach);
+}
+
 /**
  * Returns the final position of each message's label: near its route and clear of cards, barriers and other
  * labels. A label with no free position has no entry.
@@ -197,6 +212,8 @@ export function placeMessageLabels(
   barriers: Barrier[],
   layout: Layout,
   endTime: number,
+  /** Whether to keep labels away from other nodes. A script draws so many messages that a label's route is hard to tell. */
+  avoidsOtherNodes: boolean,
 ): Map<number, [number, number]> {
   const boxes: CenteredBox[] = [...layout.nodes.values(), ...layout.clients.values()];
   for (const { x, y, dx, dy, halfLength } of barriers) {
@@ -236,7 +253,10 @@ export function placeMessageLabels(
       y - height / 2 >= -4 &&
       y + height / 2 <= layout.messageBottom;
     const position = candidates.find(
-      (candidate) => isInBounds(candidate) && !boxes.some((box) => overlaps(candidate, box)),
+      (candidate) =>
+        isInBounds(candidate) &&
+        !boxes.some((box) => overlaps(candidate, box)) &&
+        !(avoidsOtherNodes && isBesideOtherNode(candidate, animated.message, layout)),
     );
     if (position === undefined) continue;
     boxes.push(position);

@@ -26,8 +26,8 @@ export interface PlayerHost {
   whatIf?: ((time: number) => void) | undefined;
   /** Draws a layer above the scene of a script's step. */
   overlay?: ((run: Run, layout: Layout, stepIndex: number) => SVGSVGElement) | undefined;
-  /** The buttons to offer at a script's verdict. */
-  actions?: HTMLElement[];
+  /** Returns the buttons to offer at a script's step. */
+  actions?: (stepIndex: number) => HTMLElement[];
   /** The element that fills the screen, if that is more than the player. */
   screen?: HTMLElement;
 }
@@ -117,7 +117,7 @@ export class Player {
     );
     this.element = htmlEl(
       "section",
-      { class: narrow ? "player narrow" : "player", "aria-label": "Walkthrough" },
+      { class: narrow ? "player narrow" : "player", "aria-label": "Walkthrough", tabindex: "-1" },
       // The steps of a script differ in height, which must not move the buttons.
       ...(this.run.isScript
         ? [toolbar, this.caption, this.canvas, this.notes]
@@ -141,6 +141,11 @@ export class Player {
       signal: this.abortController.signal,
     });
     this.goTo(stepIndex);
+  }
+
+  /** The index of the step that is shown. */
+  get step(): number {
+    return this.stepIndex;
   }
 
   private createTimeline(): MiniTimeline | undefined {
@@ -193,8 +198,8 @@ export class Player {
       this.canvas.firstElementChild?.replaceWith(this.scene.svg);
     else this.canvas.replaceChildren(this.scene.svg, this.timeline.svg);
     this.scene.svg.prepend(hatchPatterns());
-    this.buttons.back.disabled = this.stepIndex === 0;
-    this.buttons.next.disabled = this.stepIndex === last;
+    this.setDisabled(this.buttons.back, this.stepIndex === 0);
+    this.setDisabled(this.buttons.next, this.stepIndex === last);
     this.buttons.variant.hidden = this.stepIndex < last || this.host.nextVariant === undefined;
     this.progressDots.replaceChildren(
       ...this.run.steps.map((_, index) => htmlEl("i", { class: index <= this.stepIndex ? "on" : "" })),
@@ -221,14 +226,20 @@ export class Player {
     this.frameId = requestAnimationFrame(onFrame);
   }
 
+  /** A disabled button cannot keep the focus, so the player takes it. */
+  private setDisabled(button: HTMLButtonElement, isDisabled: boolean): void {
+    if (isDisabled && document.activeElement === button) this.element.focus({ preventScroll: true });
+    button.disabled = isDisabled;
+  }
+
   private showScriptStep(scene: Scene): void {
     const { run, stepIndex } = this;
     const overlay = this.host.overlay?.(run, this.layout, stepIndex);
     this.canvas.replaceChildren(scene.svg, ...(overlay === undefined ? [] : [overlay]));
-    this.position.textContent = positionText(stepIndex, run.steps.length);
+    this.position.textContent = positionText(run, stepIndex);
     if (run.view.script !== undefined)
       this.notes.replaceChildren(
-        ...renderNotes(run, run.view.script, stepIndex, scene.legend, this.host.actions ?? []),
+        ...renderNotes(run, run.view.script, stepIndex, scene.legend, this.host.actions?.(stepIndex) ?? []),
       );
   }
 
@@ -255,9 +266,9 @@ export class Player {
 
   private updateCaption(): void {
     this.caption.classList.remove("past");
-    const { steps, view } = this.run;
+    const { steps, view, scriptLength } = this.run;
     // The verdict keeps its headline, and has its caption in the notes.
-    const own = this.stepIndex < steps.length - 1 ? (view.script?.captions[this.stepIndex] ?? "") : "";
+    const own = this.stepIndex <= scriptLength ? (view.script?.captions[this.stepIndex] ?? "") : "";
     this.caption.replaceChildren(...(own === "" ? renderCaption(steps[this.stepIndex]?.say ?? []) : [own]));
     fitCaption(this.caption);
   }
@@ -338,10 +349,11 @@ export class Player {
     const figures = this.run.steps.map(({ say: spans, to }, stepIndex) => {
       const scene = new Scene(this.run, this.layout, stepIndex);
       scene.seek(to, 1);
+      const number = this.run.isScript ? `${positionText(this.run, stepIndex)}:` : stepIndex + 1;
       return htmlEl(
         "figure",
         {},
-        htmlEl("figcaption", {}, htmlEl("b", {}, `${stepIndex + 1} `), ...renderCaption(spans)),
+        htmlEl("figcaption", {}, htmlEl("b", {}, `${number} `), ...renderCaption(spans)),
         scene.svg,
       );
     });

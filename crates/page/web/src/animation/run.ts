@@ -84,6 +84,8 @@ export class Run {
   /** Whether the run has followed a script, whose steps are those of the walkthrough. */
   readonly isScript: boolean;
   readonly steps: WalkthroughStep[];
+  /** The number of a script's steps. They lie between the start and any verdict. */
+  readonly scriptLength: number;
   readonly operations: Operation[];
   readonly clients: number[];
   readonly nodes: number[];
@@ -101,6 +103,7 @@ export class Run {
   ) {
     this.isScript = view.script !== undefined;
     this.steps = walkthrough.moments;
+    this.scriptLength = this.steps.length - (view.script?.isUnfinished === true ? 1 : 2);
     this.end = walkthrough.moments.at(-1)?.to ?? 0;
     const states = walkthrough.servers.flat();
     this.showsTerms = states.some((state) => state[7].terms.some((term) => term > 1));
@@ -124,7 +127,9 @@ export class Run {
     }
     const hasSeveralKeys = new Set(walkthrough.operations.map((index) => at(operations.key, index))).size > 1;
     this.operations = walkthrough.operations.map((index) => {
-      const { verb: baseVerb, value: baseValue, read } = at(view.labels, at(operations.label, index));
+      const { verb: baseVerb, value: label, read } = at(view.labels, at(operations.label, index));
+      // A script has its own word for the absence of a value.
+      const baseValue = this.isScript && label === "null" ? "nothing" : label;
       const key = hasSeveralKeys && baseVerb !== "txn" ? (view.keys[at(operations.key, index)] ?? "") : "";
       const isReadOrWrite = baseVerb === "read" || baseVerb === "write";
       const verb = key === "" || isReadOrWrite ? baseVerb : `${baseVerb} ${key}`;
@@ -186,7 +191,7 @@ export class Run {
 
   /** Returns the number of a script's last step that has ended by `time`. The start is 0. */
   scriptStepAt(time: number): number {
-    return this.steps.slice(0, -1).findLastIndex(({ to }) => to <= time);
+    return this.steps.slice(0, this.scriptLength + 1).findLastIndex(({ to }) => to <= time);
   }
 
   /** Returns the annotations on a node's card, most important first. */

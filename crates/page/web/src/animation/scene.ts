@@ -105,6 +105,7 @@ export class Scene {
       [...this.barriers.flatMap(({ segments }) => segments), ...clocks],
       layout,
       step.to,
+      run.isScript,
     );
     const linkLines = run.nodes.flatMap((node, index) =>
       run.nodes.slice(index + 1).flatMap((other) => {

@@ -18,7 +18,7 @@ const MIN_NARROW_HEIGHT = 476;
 /** The number of log entries that fit on the smaller card of a narrow screen. */
 const SHORT_LOG = 6;
 
-/** The results of `widePositions` for small clusters. */
+/** The centres of the cards for each number of nodes, as fractions of the area in which a centre may be. */
 // prettier-ignore
 const POSITIONS: Record<number, Point[]> = {
   1: [[0.5, 0.5]],
@@ -26,6 +26,10 @@ const POSITIONS: Record<number, Point[]> = {
   3: [[0.5, 0], [0, 1], [1, 1]],
   4: [[0.1, 0], [1, 0], [1, 1], [0.1, 1]],
   5: [[0.5, 0], [1, 0.46], [0.86, 1], [0.14, 1], [0, 0.46]],
+  6: [[0.14, 0], [0.86, 0], [1, 0.5], [0.86, 1], [0.14, 1], [0, 0.5]],
+  7: [[0.5, 0], [1, 0.08], [1, 0.55], [0.78, 1], [0.22, 1], [0, 0.55], [0, 0.08]],
+  8: [[0.5, 0], [1, 0.05], [1, 0.5], [1, 0.95], [0.5, 1], [0, 0.95], [0, 0.5], [0, 0.05]],
+  9: [[0.5, 0], [1, 0.05], [1, 0.37], [1, 0.68], [0.72, 1], [0.28, 1], [0, 0.68], [0, 0.37], [0, 0.05]],
 };
 
 /** The size of a node's card and of its text. */
@@ -42,17 +46,6 @@ function wideCard(count: number, hasClients: boolean): Card {
   return { width: 200, height: 100, textSize: 17 };
 }
 
-/** Returns the centres of the cards as fractions of the area in which a centre may be. */
-function widePositions(count: number): Point[] {
-  return (
-    POSITIONS[count] ??
-    Array.from({ length: count }, (_, index) => {
-      const angle = (2 * Math.PI * index) / count;
-      return [(1 + Math.sin(angle)) / 2, (1 - Math.cos(angle)) / 2];
-    })
-  );
-}
-
 function wideLayout(run: Run): Layout {
   const count = run.clients.length;
   const card = wideCard(run.nodes.length, count > 0);
@@ -61,7 +54,7 @@ function wideLayout(run: Run): Layout {
   const top = 6 + card.height / 2;
   const bottom = WIDE.height - top;
 
-  const boxes = widePositions(run.nodes.length).map(([x, y]) => ({
+  const boxes = (POSITIONS[run.nodes.length] ?? []).map(([x, y]) => ({
     ...card,
     x: left + x * (right - left),
     y: top + y * (bottom - top),
@@ -117,6 +110,7 @@ function narrowLayout(run: Run): Layout {
   const height = Math.max(...boxes.map(({ y }) => y + card.height / 2 + 4), MIN_NARROW_HEIGHT);
   return {
     narrow: true,
+    isFramed: true,
     width: NARROW_WIDTH,
     height,
     messageBottom: height,

@@ -6,14 +6,14 @@ import { renderLogTable } from "../playground/log-table";
 import type { Entry } from "./legend";
 import type { Run } from "./run";
 
-/** Names a step of the stage, whose first is the start and whose last is the verdict. */
-export function positionText(index: number, count: number): string {
+/** Names a step of the stage, whose first is the start and whose last is any verdict. */
+export function positionText({ scriptLength }: Run, index: number): string {
   if (index === 0) return "Start";
-  return index === count - 1 ? "Verdict" : `Step ${index} of ${count - 2}`;
+  return index > scriptLength ? "Verdict" : `Step ${index} of ${scriptLength}`;
 }
 
 /** Sets the parts of a sentence that are between backticks as code. */
-const withCode = (sentence: string): Content[] =>
+export const withCode = (sentence: string): Content[] =>
   sentence.split("`").map((part, index) => (index % 2 === 0 ? part : htmlEl("code", {}, part)));
 
 function renderList(title: string, items: HTMLElement[]): HTMLElement[] {
@@ -34,7 +34,7 @@ function renderEvidence({ history, cause }: ScriptRun): HTMLElement[] {
   ];
 }
 
-/** Renders the notes of a step. `actions` are the buttons of the verdict. */
+/** Renders the notes of a step. `actions` are its buttons. */
 export function renderNotes(
   run: Run,
   script: ScriptRun,
@@ -52,14 +52,14 @@ export function renderNotes(
     htmlEl("li", {}, ...(tone === "" ? [] : [htmlEl("i", { class: `swatch ${tone}` })]), description),
   );
   const key = entries.length === 0 ? [] : [htmlEl("ul", { "aria-label": "Legend" }, ...entries)];
+  const buttons = actions.length === 0 ? [] : [htmlEl("p", { class: "buttons" }, ...actions)];
 
-  if (index === run.steps.length - 1) {
+  if (index > run.scriptLength) {
     const lesson = caption === "" ? [] : [htmlEl("p", { class: "lesson" }, caption)];
-    const buttons = htmlEl("p", { class: "buttons" }, ...actions);
-    return [htmlEl("div", {}, ...key, ...lesson, ...account, ...renderEvidence(script), buttons)];
+    return [htmlEl("div", {}, ...key, ...lesson, ...account, ...buttons, ...renderEvidence(script))];
   }
   // A caption takes the place of the step's line above the stage.
   const line = caption === "" ? [] : [htmlEl("p", {}, htmlEl("code", {}, ...say.map(({ text }) => text)))];
   const logs = renderLogTable(run, to);
-  return [htmlEl("div", {}, ...line, ...account, ...key), ...(logs === undefined ? [] : [logs])];
+  return [htmlEl("div", {}, ...line, ...account, ...buttons, ...key), ...(logs === undefined ? [] : [logs])];
 }

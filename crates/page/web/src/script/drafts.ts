@@ -1,10 +1,6 @@
 // The recent versions of the script in the editor. An edit never replaces one, and the list survives a reload.
 
-/** What the editor holds. An empty `strategy` stands for the script's own. */
-export interface Draft {
-  text: string;
-  strategy: string;
-}
+import { isDraft, isSameDraft, type Draft } from "./view";
 
 interface Stored {
   versions: Draft[];
@@ -15,11 +11,6 @@ interface Stored {
 type Typing = "insertion" | "deletion";
 
 const MAX_VERSIONS = 500;
-
-export function isDraft(value: unknown): value is Draft {
-  const { text, strategy } = (value ?? {}) as Partial<Record<string, unknown>>;
-  return typeof text === "string" && typeof strategy === "string";
-}
 
 /** Returns whether `longer` is `shorter` with some text inserted in one place. */
 function isExtension(shorter: string, longer: string): boolean {
@@ -77,10 +68,16 @@ export class Drafts {
     this.store();
   }
 
-  add(draft: Draft): void {
+  /** Returns the newest version that matches. */
+  findLast(matches: (draft: Draft) => boolean): Draft | undefined {
+    return this.versions.findLast(matches);
+  }
+
+  add({ text, strategy }: Draft): void {
+    const draft = { text, strategy };
     const { current } = this;
     this.typing = undefined;
-    if (draft.text === current.text && draft.strategy === current.strategy) return;
+    if (isSameDraft(draft, current)) return;
 
     // The versions that were undone stay, further back.
     if (this.has(1)) this.versions.push(current);
@@ -90,10 +87,10 @@ export class Drafts {
   }
 
   /** Records a keystroke. It extends the current version only if that version or the one before has all typed text. */
-  type(text: string): void {
-    const draft = { ...this.current, text };
+  type({ text, strategy }: Draft): void {
+    const draft = { text, strategy };
     const kind = typingKind(this.current.text, text);
-    if (kind !== undefined && kind === this.typing) {
+    if (kind !== undefined && kind === this.typing && strategy === this.current.strategy) {
       this.versions[this.index] = draft;
       this.store();
     } else {

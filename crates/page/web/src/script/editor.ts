@@ -1,30 +1,35 @@
-// The script editor beside its stage. Every change, whether typed or clicked, is a new version of the text, and runs at once.
+// The script editor beside its stage. Every control passes a new `ScriptView` to `show`, which derives the whole page from it.
 
-import { FONTS } from "../animation/player";
-import { at, loadReport, type ScriptSource } from "../data";
+import { at, type ScriptSource } from "../data";
 import { download, htmlEl } from "../dom";
-import { decodeJson, encodeJson } from "../link";
 import { button } from "../playground/controls";
+import { saveSvg } from "../report/save-figure";
 import { copyToClipboard } from "../site/share";
-import { replaceUrl } from "../url";
-import type { WasmChannel } from "../wasm-client";
-import { Drafts, isDraft, type Draft } from "./drafts";
+import { pushUrl, replaceUrl } from "../url";
+import { errorMessage, type WasmClient } from "../wasm-client";
+import { Drafts } from "./drafts";
 import { LineNumbers } from "./line-numbers";
 import { renderNotation } from "./notation";
-import { ResultPane, type Outcome } from "./result-pane";
+import { OrderSearch } from "./order-search";
+import { ResultPane, type Editing, type Motion } from "./result-pane";
+import { failure, ScriptSimulator, type FinishedResult, type Result } from "./simulator";
+import { insertLine, isJson, linePositions, replaceStrategy, stepAtLine } from "./text";
 import {
-  insertLine,
-  linePositions,
-  outdatedLines,
-  replaceStrategy,
-  stepAtLine,
-  withoutStaleComments,
-} from "./text";
+  afterTyping,
+  isSameDraft,
+  LINK_PREFIX,
+  linkTo,
+  readView,
+  viewOfFragment,
+  type Draft,
+  type ScriptView,
+} from "./view";
+import { zip } from "./zip";
 
-export const LINK_PREFIX = "#script=";
-/** Chat and mail programs truncate links to much longer scripts. */
-const MAX_LINKED_LENGTH = 20_000;
-const TAG = "script";
+const FILE_NAME = "script.steps";
+const NEW_SCRIPT = "# My script\nstrategy single-leader\nA writes X=1\nB reads X\n";
+const BROKEN_LINK =
+  "this link is incomplete\nhint: the editor shows your last script, and runs it when you change it";
 
 /** The width of a character of the output, and the padding around it, in pixels. */
 const CHARACTER_WIDTH = 7.9;
@@ -43,17 +48,19 @@ export interface EditorOptions {
   header: HTMLElement[];
 }
 
-/** The step to show after a change: a given one, one that was just added, or the one at the caret. */
-type Destination = { step: number; isAdded?: boolean } | "caret";
+/**
+ * What has changed the view. A `choice`, such as another example, gets its own entry in the browser's history. A `button` changes
+ * the current entry. Both bring the stage into view, unlike `typing`, `stepping`, and `loading` an entry or a link.
+ */
+type Cause = "choice" | "button" | "typing" | "stepping" | "loading";
 
-/** A run as the simulator returns it. The figure holds its view. */
-type ScriptResponse = Omit<Outcome, "view" | "script"> & { figure: string };
-
-const messageOf = (error: unknown): string => (error instanceof Error ? error.message : String(error));
-
-/** Returns the numbers of the lines at which the simulator has located errors. */
-const wrongLines = (message: string): number[] =>
-  [...message.matchAll(/^line (\d+)/gm)].map(([, line]) => Number(line));
+/** The run of one draft. */
+interface Simulation {
+  draft: Draft;
+  /** Absent until `finished` resolves. */
+  result?: Result | undefined;
+  finished?: Promise<void>;
+}
 
 export class ScriptEditor {
   readonly element: HTMLElement;
@@ -67,52 +74,166 @@ export class ScriptEditor {
   private readonly strategy = htmlEl("select", { name: "strategy" });
   private readonly undo = button("Undo", () => this.move(-1), "box");
   private readonly redo = button("Redo", () => this.move(1), "box");
+  private readonly copy: HTMLButtonElement = button(
+    "Copy link",
+    () => void copyToClipboard(this.copy, linkTo(this.view) ?? ""),
+    "box",
+  );
   private readonly share = htmlEl("span");
-  private readonly save = button("Save script", () => this.saveScript(), "box");
   private readonly problem = htmlEl("pre", { class: "problem", role: "status" });
-  private readonly result = new ResultPane();
+  private readonly command = htmlEl("p", { class: "command dim small" });
+  private readonly tools: HTMLButtonElement[];
+  private readonly simulator: ScriptSimulator;
+  private readonly orders: OrderSearch;
+  private readonly pane: ResultPane;
   private readonly lineNumbers: LineNumbers;
   private readonly drafts: Drafts;
   private readonly listeners = new AbortController();
-  /** The lines of the current draft, once it has run. */
-  private source: ScriptSource | undefined;
-  /** The number of runs that were requested. Only the response to the last is shown. */
-  private requests = 0;
-  private step = 0;
+  private view: ScriptView;
+  /** The run of the view's draft. That of any earlier draft is discarded. */
+  private simulation: Simulation | undefined;
 
   constructor(
-    private readonly wasm: WasmChannel,
+    wasm: WasmClient,
     private readonly options: EditorOptions,
   ) {
     const key = `anachron-script ${location.pathname} ${options.name}`;
     this.drafts = new Drafts(key, { text: options.text, strategy: "" });
-    this.element = htmlEl(
-      "div",
-      { class: "script-editor" },
-      htmlEl("div", {}, this.renderPane(), this.result.element),
+    this.view = { ...this.drafts.current, step: 0 };
+    this.simulator = new ScriptSimulator(wasm, [options.text, ...options.examples.values()]);
+    this.orders = new OrderSearch(this.simulator, (found) =>
+      this.show({ ...found, step: 0 }, "choice", "play"),
     );
+    this.tools = [
+      this.orders.button,
+      button("Save slide", () => void this.saveSlides("current"), "box"),
+      button("Save all slides", () => void this.saveSlides("all"), "box"),
+    ];
+    this.pane = new ResultPane(this.tools, this.orders.status);
+    const parts = [this.renderPane(), this.pane.element, this.pane.details];
+    this.element = htmlEl("div", { class: "script-editor" }, htmlEl("div", {}, ...parts));
     this.lineNumbers = new LineNumbers(this.text);
     this.listen();
   }
 
-  /** Shows the script of the page's link, or else the last version. Call this once the editor is in the document. */
+  /** Shows the view of the page's address, or else the last version. Call this once the editor is in the document. */
   resume(): void {
-    // A link can lag behind the last keystrokes, so after a reload the stored version is the newer.
+    // The address can lag behind the last keystrokes, so after a reload the stored version is the newer.
     const [navigation] = performance.getEntriesByType("navigation") as PerformanceNavigationTiming[];
-    if (this.drafts.isResumed && navigation?.type === "reload") this.update({ step: 0 });
-    else this.followLink();
+    if (this.drafts.isResumed && navigation?.type === "reload")
+      this.show({ ...this.view, step: this.viewOfAddress()?.step ?? 0 }, "loading");
+    else if (!this.followAddress()) this.show(this.view, "loading");
   }
 
-  /** Shows a script at a step. The earlier versions stay available to Undo. */
-  open(text: string, step: number): void {
-    this.change({ text, strategy: "" }, { step });
-    this.result.element.focus({ preventScroll: true });
+  /** Shows a view. The earlier versions stay available to Undo. */
+  open(view: ScriptView): void {
+    this.show(view, "choice");
+    this.pane.element.focus({ preventScroll: true });
   }
 
   close(): void {
-    this.requests++;
+    this.simulation = undefined;
     this.listeners.abort();
-    this.result.close();
+    this.orders.cancel();
+    this.pane.close();
+  }
+
+  /** Makes a view the current one. This is the only way to change the page. */
+  private show(view: ScriptView, cause: Cause, motion: Motion = "none"): void {
+    this.view = view;
+    if (cause === "typing") this.drafts.type(view);
+    else if (cause !== "stepping") this.drafts.add(view);
+
+    if (this.options.ownsUrl) {
+      if (cause === "choice") pushUrl();
+      replaceUrl(linkTo(view) ?? location.pathname + location.search, view);
+    }
+    this.orders.follow(view);
+
+    const reveals = cause === "choice" || cause === "button";
+    if (this.simulation === undefined || !isSameDraft(this.simulation.draft, view)) {
+      const simulation: Simulation = { draft: view };
+      this.simulation = simulation;
+      this.drawDraft();
+      simulation.finished = this.simulate(simulation, motion, reveals);
+    } else if (this.simulation.result !== undefined) this.drawStep(this.simulation.result);
+    if (reveals) this.pane.reveal();
+  }
+
+  private async simulate(simulation: Simulation, motion: Motion, reveals: boolean): Promise<void> {
+    const width = Math.max(0, Math.floor((this.pane.element.clientWidth - PADDING) / CHARACTER_WIDTH));
+    simulation.result = await this.simulator.run(simulation.draft, width);
+    if (simulation !== this.simulation || simulation.result === undefined) return;
+    this.drawResult(simulation.result, motion);
+    if (reveals) this.pane.reveal();
+  }
+
+  /** Draws the controls of a draft that has not run yet. */
+  private drawDraft(): void {
+    const { text } = this.view;
+    if (this.text.value !== text) this.text.value = text;
+    this.drawStrategies([...this.strategy.options].map(({ value }) => value));
+    this.example.value = [...this.options.examples].find(([, example]) => example === text)?.[0] ?? "";
+    this.lineNumbers.update();
+    this.problem.textContent = "";
+    this.command.replaceChildren();
+    this.pane.showProgress();
+
+    // A disabled button would lose the focus.
+    this.undo.ariaDisabled = String(!this.drafts.has(-1));
+    this.redo.ariaDisabled = String(!this.drafts.has(1));
+    if (!this.options.ownsUrl) return;
+    if (linkTo(this.view) === undefined) this.share.replaceChildren("Too long for a link.");
+    else if (!this.copy.isConnected) this.share.replaceChildren(this.copy);
+  }
+
+  /** Fills the menu of strategies, which always has the script's own and the chosen one. */
+  private drawStrategies(names: string[]): void {
+    const { strategy } = this.view;
+    const options = [...new Set(["", ...names, strategy])].map(
+      (name) => new Option(name || "as in the script", name),
+    );
+    this.strategy.replaceChildren(...options);
+    this.strategy.value = strategy;
+  }
+
+  private drawResult(result: Result, motion: Motion): void {
+    const { text } = this.view;
+    const isFinished = result.kind === "finished";
+    // A scenario in JSON may have steps too, but not as lines of this text.
+    const isEditable = isFinished && !isJson(text);
+    for (const tool of this.tools) tool.disabled = !isFinished;
+    if (isFinished) {
+      this.drawStrategies(isEditable ? result.strategies : []);
+      const positions = linePositions(text);
+      this.lineNumbers.strikeOut(result.unusedLines.map((index) => at(positions, index)));
+      const command = `anachron run ${FILE_NAME} --expect-run ${result.stage.view.fingerprint ?? ""}`;
+      this.command.replaceChildren("Run the saved script with ", htmlEl("code", {}, command));
+    } else {
+      this.problem.textContent = `error: ${result.problem.message}`;
+      this.lineNumbers.update(result.problem.lines);
+    }
+
+    this.pane.showResult(result, this.stepIn(result), motion, {
+      onStep: (step) => this.show({ ...this.view, step }, "stepping"),
+      editing: isEditable ? this.editing(result) : undefined,
+      actions: (step) => (isFinished ? this.renderActions(result, step) : []),
+    });
+  }
+
+  private drawStep(result: Result): void {
+    const step = this.stepIn(result);
+    const index = isJson(this.view.text) ? undefined : result.stage?.script.source.steps[step - 1];
+    this.lineNumbers.mark(index === undefined ? undefined : linePositions(this.view.text)[index]);
+    this.pane.showStep(step);
+  }
+
+  /** Returns the number of the view's step among those of its result. */
+  private stepIn({ stage }: Result): number {
+    const { text, step } = this.view;
+    if (stage === undefined) return 0;
+    const number = typeof step === "number" ? step : stepAtLine(text, stage.script.source, step.line);
+    return Math.min(number, (stage.view.stage?.moments.length ?? 1) - 1);
   }
 
   private renderPane(): HTMLElement {
@@ -122,6 +243,7 @@ export class ScriptEditor {
       ...titles.map((title, index) => new Option(`${index + 1}. ${title}`, title)),
     );
     const examples = titles.length === 0 ? [] : [htmlEl("label", {}, "Example", this.example)];
+    const save = button("Save script", () => void this.saveScript(), "box");
     return htmlEl(
       "div",
       { class: "script-pane" },
@@ -130,196 +252,31 @@ export class ScriptEditor {
       htmlEl("div", { class: "lines" }, this.text),
       htmlEl("p", { class: "outdated-note dim" }, "Struck-out lines do not apply to this run."),
       this.problem,
-      htmlEl("p", { class: "buttons" }, this.undo, this.redo, this.share, this.save),
+      htmlEl("p", { class: "buttons" }, this.undo, this.redo, this.share, save),
+      this.command,
       renderNotation(),
     );
   }
 
-  private listen(): void {
-    this.text.addEventListener("input", () => {
-      this.drafts.type(this.text.value);
-      this.update("caret");
-    });
-    this.strategy.addEventListener("change", () =>
-      this.change({ ...this.drafts.current, strategy: this.strategy.value }, { step: this.step }),
-    );
-    this.example.addEventListener("change", () => this.openExample(this.example.value));
-
-    // The text area's own history knows nothing of the lines that clicks have added.
-    this.element.addEventListener("keydown", (event) => {
-      const key = event.key.toLowerCase();
-      if (!(event.ctrlKey || event.metaKey) || event.altKey || (key !== "z" && key !== "y")) return;
-      event.preventDefault();
-      this.move(key === "y" || event.shiftKey ? 1 : -1);
-    });
-    addEventListener("hashchange", () => this.followLink(), { signal: this.listeners.signal });
-  }
-
-  private openExample(title: string): void {
-    const text = this.options.examples.get(title);
-    if (text !== undefined) this.change({ text, strategy: "" }, { step: 0 });
-  }
-
-  private followLink(): void {
-    if (!this.options.ownsUrl || !location.hash.startsWith(LINK_PREFIX)) {
-      this.update({ step: this.step });
-      return;
-    }
-    const linked = decodeJson(location.hash.slice(LINK_PREFIX.length));
-    const draft = { strategy: "", ...(typeof linked === "object" ? linked : {}) };
-    if (isDraft(draft)) {
-      this.change({ text: draft.text.replaceAll(/\r\n?/g, "\n"), strategy: draft.strategy }, { step: 0 });
-      return;
-    }
-    this.requests++;
-    this.showDraft();
-    this.showProblem(
-      "this link is incomplete\nhint: the editor shows your last script, and runs it when you change it",
-    );
-    this.result.showError(false);
-  }
-
-  private change(draft: Draft, destination: Destination): void {
-    this.drafts.add(draft);
-    this.update(destination);
-  }
-
-  private move(offset: number): void {
-    if (!this.drafts.has(offset)) return;
-    this.drafts.move(offset);
-    this.update({ step: this.step });
-  }
-
-  private update(destination: Destination): void {
-    this.showDraft();
-    this.result.showProgress();
-    void this.run(destination);
-  }
-
-  /** Makes the controls and the URL show the current draft. */
-  private showDraft(): void {
-    const { text } = this.drafts.current;
-    if (this.text.value !== text) this.text.value = text;
-    this.offerStrategies([...this.strategy.options].map(({ value }) => value));
-    this.example.value = [...this.options.examples].find(([, example]) => example === text)?.[0] ?? "";
-    this.lineNumbers.update();
-    this.source = undefined;
-
-    // A disabled button would lose the focus.
-    this.undo.ariaDisabled = String(!this.drafts.has(-1));
-    this.redo.ariaDisabled = String(!this.drafts.has(1));
-    if (this.options.ownsUrl) this.updateLink();
-  }
-
-  private updateLink(): void {
-    const { text, strategy } = this.drafts.current;
-    if (text.length > MAX_LINKED_LENGTH) {
-      replaceUrl(location.pathname + location.search);
-      this.share.replaceChildren("Too long for a link.");
-      return;
-    }
-    const link = new URL(LINK_PREFIX + encodeJson({ text, strategy }), location.href).href;
-    const copy = button("Copy link", () => void copyToClipboard(copy, link), "box");
-    replaceUrl(link);
-    this.share.replaceChildren(copy);
-  }
-
-  /** Fills the menu of strategies, which always has the script's own and the chosen one. */
-  private offerStrategies(names: string[]): void {
-    const { strategy } = this.drafts.current;
-    const options = [...new Set(["", ...names, strategy])].map(
-      (name) => new Option(name || "as in the script", name),
-    );
-    this.strategy.replaceChildren(...options);
-    this.strategy.value = strategy;
-  }
-
-  private showProblem(message: string): void {
-    this.problem.textContent = message && `error: ${message}`;
-    this.lineNumbers.update(wrongLines(message));
-  }
-
-  private async run(destination: Destination): Promise<void> {
-    const request = ++this.requests;
-    const { text } = this.drafts.current;
-    let problem = "";
-    const outcome = await this.simulate(text, request).catch((error: unknown) => {
-      problem = messageOf(error);
-      return this.simulateBefore(text, problem, request);
-    });
-    if (request !== this.requests) return;
-
-    this.showProblem(problem);
-    if (outcome !== undefined) this.showOutcome(outcome, destination);
-    if (problem !== "") this.result.showError(outcome !== undefined);
-  }
-
-  /** Runs the lines before the first that `problem` names, so that an unfinished line leaves the stage in place. */
-  private async simulateBefore(text: string, problem: string, request: number): Promise<Outcome | undefined> {
-    const lines = text.split("\n");
-    const wrong = Math.min(...wrongLines(problem));
-    if (wrong > lines.length) return undefined;
-
-    const start = lines.slice(0, wrong - 1).join("\n");
-    try {
-      return await this.simulate(start, request);
-    } catch (error) {
-      // A line may need a later one. An error of the whole script, such as that it has no step, is in line 1.
-      if (!wrongLines(messageOf(error)).includes(1))
-        return this.simulateBefore(start, messageOf(error), request);
-      return this.simulate(`${start}\nshow`, request).catch(() => undefined);
-    }
-  }
-
-  /** Runs a text. Resolves to `undefined` if a later request has replaced this one before it started. */
-  private async simulate(typed: string, request: number): Promise<Outcome | undefined> {
-    if (request !== this.requests) return undefined;
-    const width = Math.max(0, Math.floor((this.result.element.clientWidth - PADDING) / CHARACTER_WIDTH));
-    const text = withoutStaleComments(typed, [this.options.text, ...this.options.examples.values()]);
-    this.wasm.dropQueued(TAG);
-
-    // See `crates/browser/src/script.rs`.
-    const params = { do: "script", ...this.drafts.current, text, width };
-    const response = await this.wasm.request<ScriptResponse>(TAG, params, true);
-    if (response === undefined) return undefined;
-
-    const data = new DOMParser().parseFromString(response.figure, "text/html").querySelector("script");
-    const view = data === null ? undefined : at((await loadReport(data)).views, 0);
-    if (view?.script?.captions === undefined) throw new Error("the simulator is older than this page");
-    await Promise.all(FONTS.map((font) => document.fonts.load(font)));
-    return { ...response, view, script: view.script };
-  }
-
-  private showOutcome(outcome: Outcome, destination: Destination): void {
-    const { source } = outcome.script;
-    const { text } = this.drafts.current;
-    this.offerStrategies(outcome.strategies);
-    // A scenario in JSON may have steps too, but not as lines of this text.
-    const hasLines = !/^\s*\{/m.test(text);
-    this.source = hasLines ? source : undefined;
-    if (hasLines) this.lineNumbers.strikeOut(outdatedLines(text, source));
-
-    const caretLine = text.slice(0, this.text.selectionStart).split("\n").length - 1;
-    const { step, isAdded = false } =
-      destination === "caret" ? { step: stepAtLine(text, source, caretLine) } : destination;
-    const editing = {
-      tryLines: (lines: string[]) => this.tryLines(source, lines),
-      addLine: (line: string) => this.addLine(source, line),
-    };
-    this.result.showOutcome(outcome, step, isAdded, {
-      onStep: (shown) => this.markStep(shown),
-      editing: hasLines ? editing : undefined,
-      actions: this.renderActions(outcome),
-    });
-  }
-
-  /** Renders the ways to go on from a verdict: to its fix, and to the next example. */
-  private renderActions({ fix }: Outcome): HTMLElement[] {
+  /** Renders the ways to go on from a step: to the option that allows it and, from the verdict, to the fix and the next example. */
+  private renderActions({ stage, fix, permission }: FinishedResult, step: number): HTMLElement[] {
+    const { source } = stage.script;
+    const verdict = source.steps.length + 1;
     const actions = [];
-    if (fix !== null) {
+    if (permission !== null && [permission.step, verdict].includes(step) && !isJson(this.view.text)) {
+      const allowed = {
+        text: replaceStrategy(this.view.text, source, permission.setup),
+        strategy: "",
+        step: verdict,
+      };
+      const label = `Allow step ${permission.step} with ${permission.option}`;
+      actions.push(button(label, () => this.show(allowed, "choice"), "box allow"));
+    }
+    if (step !== verdict) return actions;
+
+    if (fix !== null && !isJson(this.view.text)) {
       const label = `Fix it: run the same steps under ${fix}`;
-      const fixed = { ...this.drafts.current, strategy: fix };
-      actions.push(button(label, () => this.change(fixed, { step: Infinity }), "box fix"));
+      actions.push(button(label, () => this.show({ ...this.view, strategy: fix }, "choice"), "box fix"));
     }
     const next = this.example.value === "" ? undefined : this.example.options[this.example.selectedIndex + 1];
     if (next !== undefined)
@@ -327,44 +284,115 @@ export class ScriptEditor {
     return actions;
   }
 
-  private markStep(step: number): void {
-    this.step = step;
-    const index = this.source?.steps[step - 1];
-    this.lineNumbers.mark(index === undefined ? undefined : linePositions(this.drafts.current.text)[index]);
-  }
-
-  /** Returns the draft with a line after the step that is shown, and the number of the new step. */
-  private withLine({ insertions }: ScriptSource, line: string): Draft & { step: number } {
-    const step = Math.min(this.step, insertions.length - 1);
-    const { text, strategy } = this.drafts.current;
-    return { text: insertLine(text, at(insertions, step), line), strategy, step: step + 1 };
-  }
-
-  private async tryLines(source: ScriptSource, lines: string[]): Promise<string[]> {
-    // Only the lines on the stage count, and not an unfinished one below them.
-    const end = linePositions(this.drafts.current.text)[source.lines.length];
-    const texts = lines.map((line) =>
-      this.withLine(source, line)
-        .text.split("\n", end === undefined ? undefined : end + 1)
-        .join("\n"),
+  private listen(): void {
+    const { text, strategy, example } = this;
+    text.addEventListener("input", () =>
+      this.show(afterTyping(this.view, text.value, text.selectionStart), "typing"),
     );
-    const request = { do: "offers", ...this.withLine(source, ""), texts };
-    const results = await this.wasm.request<boolean[]>("offers", request, true).catch(() => undefined);
-    return lines.filter((_, index) => results?.[index] === true);
+    strategy.addEventListener("change", () =>
+      this.show({ ...this.view, strategy: strategy.value }, "choice"),
+    );
+    example.addEventListener("change", () => this.openExample(example.value));
+
+    // The text area's own history knows nothing of the lines that clicks have added.
+    this.element.addEventListener("keydown", (event) => {
+      const key = event.key.toLowerCase();
+      if (!(event.ctrlKey || event.metaKey) || event.altKey || (key !== "z" && key !== "y")) return;
+      event.preventDefault();
+      this.move(key === "y" || event.shiftKey ? 1 : -1, event.target === text ? "loading" : "button");
+    });
+    this.element.addEventListener("click", ({ target }) => {
+      if (target instanceof HTMLButtonElement && this.element.isConnected) this.pane.reveal();
+    });
+    addEventListener("popstate", () => this.followAddress(), { signal: this.listeners.signal });
   }
 
-  private addLine(source: ScriptSource, line: string): void {
-    const { step, ...draft } = this.withLine(source, line);
-    this.change(draft, { step, isAdded: true });
+  /** Opens an example or, for an empty title, the last script that is none. */
+  private openExample(title: string): void {
+    const examples = [...this.options.examples.values()];
+    const own = this.drafts.findLast(({ text }) => !examples.includes(text))?.text ?? NEW_SCRIPT;
+    this.show({ text: this.options.examples.get(title) ?? own, strategy: "", step: 0 }, "choice");
   }
 
-  /** Downloads the text, with the strategy of the menu as its own, so that the command line gives the same run. */
-  private saveScript(): void {
-    const { text, strategy } = this.drafts.current;
-    let saved = text;
-    if (strategy !== "" && this.source !== undefined)
-      saved = replaceStrategy(text, this.source, [`strategy ${strategy}`]);
-    else if (strategy !== "") saved = `${text.trimEnd()}\n# Run this with --strategy ${strategy}`;
-    download("script.steps", new Blob([`${saved.trimEnd()}\n`]));
+  private viewOfAddress(): ScriptView | undefined {
+    // The entry also holds a script that is too long for a link.
+    return this.options.ownsUrl ? (viewOfFragment(location.hash) ?? readView(history.state)) : undefined;
   }
+
+  /** Shows the view of the current entry in the browser's history. Returns whether that entry is about a script. */
+  private followAddress(): boolean {
+    const view = this.viewOfAddress();
+    if (view !== undefined) this.show(view, "loading");
+    else if (this.options.ownsUrl && location.hash.startsWith(LINK_PREFIX)) {
+      this.simulation = undefined;
+      this.drawDraft();
+      this.drawResult(failure(BROKEN_LINK), "none");
+    } else return false;
+    return true;
+  }
+
+  private move(offset: number, cause: Cause = "button"): void {
+    if (!this.drafts.has(offset)) return;
+    this.drafts.move(offset);
+    this.show({ ...this.view, ...this.drafts.current }, cause);
+  }
+
+  /** Returns the functions with which the stage's menus add a line after the step that is shown. */
+  private editing(result: FinishedResult): Editing {
+    const { text, strategy } = this.view;
+    const { source } = result.stage.script;
+    const withLine = (line: string): Draft & { step: number } => ({
+      strategy,
+      ...addStep(text, source, this.stepIn(result), line),
+    });
+    return {
+      tryLines: async (lines) => {
+        const texts = lines.map((line) => withLine(line).text);
+        const works = await this.simulator.tryOffers(texts, strategy, withLine("").step);
+        return lines.filter((_, index) => works[index] === true);
+      },
+      addLine: (line) => this.show(withLine(line), "button", "step"),
+    };
+  }
+
+  /** Resolves to the result of the current view, once that has run. */
+  private async currentResult(): Promise<Result | undefined> {
+    let awaited;
+    while (awaited !== this.simulation) {
+      awaited = this.simulation;
+      await awaited?.finished;
+    }
+    return awaited?.result;
+  }
+
+  /** Downloads the script that gives this run on the command line, or else the unfinished text. */
+  private async saveScript(): Promise<void> {
+    const result = await this.currentResult();
+    download(FILE_NAME, new Blob([result?.kind === "finished" ? result.saved : this.view.text]));
+  }
+
+  /** Downloads the slide of the step that is shown, or an archive of all slides and the diagram. */
+  private async saveSlides(which: "current" | "all"): Promise<void> {
+    const result = await this.currentResult();
+    if (result?.kind !== "finished") return;
+    const step = this.stepIn(result);
+    try {
+      const slides = await this.simulator.slides(this.view);
+      if (which === "current") await saveSvg(...at(slides, step));
+      else download("slides.zip", zip([...slides, ["diagram.svg", result.stage.script.slide]]));
+    } catch (error) {
+      this.problem.textContent = `error: ${errorMessage(error)}`;
+    }
+  }
+}
+
+/** Returns a text with a line after a step, and the number of the new step. */
+function addStep(
+  text: string,
+  { insertions }: ScriptSource,
+  after: number,
+  line: string,
+): { text: string; step: number } {
+  const last = Math.min(after, insertions.length - 1);
+  return { text: insertLine(text, at(insertions, last), line), step: last + 1 };
 }

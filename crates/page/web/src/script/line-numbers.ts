@@ -1,6 +1,7 @@
 // Numbers the lines of a text area. Each number has a hidden copy of its line on top of the text, and so wraps to the same height.
 
 import { htmlEl } from "../dom";
+import { isComment } from "./text";
 
 export class LineNumbers {
   private readonly gutter = htmlEl("div", { class: "line-numbers", "aria-hidden": "true" });
@@ -15,7 +16,7 @@ export class LineNumbers {
   update(wrong: number[] = []): void {
     const rows = this.text.value.split("\n").map((line, index) => {
       const number = htmlEl("b", { class: wrong.includes(index + 1) ? "wrong" : "" }, String(index + 1));
-      return htmlEl("div", {}, number, htmlEl("span", {}, line));
+      return htmlEl("div", { class: isComment(line) ? "comment" : "" }, number, htmlEl("span", {}, line));
     });
     this.gutter.replaceChildren(...rows);
     this.gutter.scrollTop = this.text.scrollTop;

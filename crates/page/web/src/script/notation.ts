@@ -9,6 +9,10 @@ const NOTATION: [string[], string][] = [
     "The start. By default, the nodes are n1, n2 and n3, and the first one leads.",
   ],
   [
+    ["strategy single-leader reads=any"],
+    "An option changes the strategy. This one lets followers answer reads, which only the leader does by default.",
+  ],
+  [
     ["log n2 1 1 4", "term 7"],
     "For Raft, the terms of a node's entries, and the current term. A term is the number of an election.",
   ],
@@ -27,7 +31,10 @@ const NOTATION: [string[], string][] = [
     "An operator promotes a node, its election timer fires, or time passes. No timer fires otherwise.",
   ],
   [["clock n2 +5s", "clock n2 -5s"], "The node's wall clock jumps."],
-  [["# The leader crashes."], "A comment is the caption of the next step. The first one is the title."],
+  [
+    ["# The leader crashes.", "# under raft: Nobody leads."],
+    "A comment is the caption of the next step, under the script's own strategy or under its fix. The first one is the title.",
+  ],
   [["show"], "Prints each node's role and its log, timestamps or version vectors."],
   [
     ["B reads X: returns 5", "A writes X=1 reaching n1: stays open", "expect n2 leads"],

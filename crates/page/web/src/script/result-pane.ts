@@ -1,27 +1,16 @@
-// The result beside the script editor: the stage with its menus, the verdict, the steps' text and the figure.
+// The result beside the script editor: the verdict, the stage with its menus, the steps' text and the figure.
 
 import { Player } from "../animation/player";
-import type { ScriptRun, View } from "../data";
 import { htmlEl, type Content } from "../dom";
 import { button } from "../playground/controls";
 import { Popover } from "../playground/popover";
 import { renderRemarks } from "../report/result";
 import { downloadBar } from "../site/wasm-loader";
-import { renderDrawing, saveButtons } from "./drawing";
+import { renderDrawing } from "./drawing";
+import type { FinishedResult, Result, Stage } from "./simulator";
 import { drawTargets } from "./targets";
 
-/** A finished run. `text` says what each step did. */
-export interface Outcome {
-  view: View;
-  script: ScriptRun;
-  text: string;
-  /** A strategy under which a replay has passed, if this run fails. */
-  fix: string | null;
-  /** The strategies that can run the script. */
-  strategies: string[];
-}
-
-interface Editing {
+export interface Editing {
   /** Resolves to those of the lines that would run, and have an effect, after the step that is shown. */
   tryLines: (lines: string[]) => Promise<string[]>;
   /** Adds a line after that step. */
@@ -31,65 +20,108 @@ interface Editing {
 interface ResultHost {
   /** Called with the number of each step that is shown. The start is 0. */
   onStep: (step: number) => void;
-  /** Absent if the text is not a list of lines. */
+  /** Absent if the text is not a finished list of lines. */
   editing: Editing | undefined;
-  /** The buttons of the verdict. */
-  actions: HTMLElement[];
+  /** Returns the buttons of a step. */
+  actions: (step: number) => HTMLElement[];
 }
+
+/** How to arrive at a step: at once, with its animation, or by playing on from it. */
+export type Motion = "none" | "step" | "play";
 
 export class ResultPane {
   readonly element = htmlEl("section", { class: "result", "aria-label": "Result", tabindex: "-1" });
+  /** The parts that are too long to go with the stage. */
+  readonly details = htmlEl("section", { class: "result-details", "aria-label": "Details" });
+  private readonly verdict = htmlEl("p", { class: "verdict", role: "status" });
+  private readonly frame = htmlEl("div", { class: "player-frame" });
+  private readonly hint = htmlEl(
+    "p",
+    { class: "hint dim small", hidden: "" },
+    "Click a node, a link or a client to add a step after this one.",
+  );
   private readonly menu = new Popover();
   private player: Player | undefined;
 
-  constructor() {
+  /** `tools` are the buttons beside the verdict, and `status` is their line below it. */
+  constructor(tools: HTMLElement[], status: HTMLElement) {
     this.menu.element.addEventListener("keydown", ({ key }) => key === "Escape" && this.menu.close());
-  }
-
-  /** Marks the result as outdated. A stage stays in view until the next one is ready. */
-  showProgress(): void {
-    if (this.player === undefined)
-      this.show("busy", htmlEl("p", { class: "progress" }, "Running… ", downloadBar()));
-    this.menu.close();
-    this.element.dataset.state = "busy";
-    delete this.element.dataset.fingerprint;
-  }
-
-  /** Marks the script as faulty. Unless the pane shows the lines before the fault, it is emptied. */
-  showError(hasOutcome: boolean): void {
-    if (!hasOutcome) this.show("error", htmlEl("p", { class: "dim" }, "No step can run yet."));
-    this.element.dataset.state = "error";
-    delete this.element.dataset.fingerprint;
-  }
-
-  /** Shows a run at a step, which is played if `animate` is set. */
-  showOutcome({ view, script, text }: Outcome, step: number, animate: boolean, host: ResultHost): void {
-    const { onStep, editing, actions } = host;
-    const verdict = button(view.status ?? "", () => this.player?.goTo(Infinity), "headline");
-    verdict.dataset.verdict = view.verdict;
-    const frame = htmlEl("div", { class: "player-frame" });
-    const hint = "Click a node, a link or a client to add a step after this one.";
-    this.show(
-      "done",
-      htmlEl(
-        "p",
-        { class: "verdict", role: "status" },
-        verdict,
-        htmlEl("span", {}, ` under ${script.strategy}`),
-      ),
-      frame,
-      ...(editing === undefined ? [] : [htmlEl("p", { class: "dim small" }, hint), this.menu.element]),
-      ...renderRemarks({ ...view, caveats: [] }),
-      htmlEl("pre", { class: "output", tabindex: "0" }, text),
-      htmlEl("figure", {}, renderDrawing(script)),
-      htmlEl("p", { class: "buttons" }, ...saveButtons(script)),
+    const top = htmlEl(
+      "div",
+      { class: "top" },
+      this.verdict,
+      htmlEl("p", { class: "buttons tools" }, ...tools),
     );
-    this.element.dataset.fingerprint = view.fingerprint ?? "";
+    this.element.append(top, status, this.frame, this.hint, this.menu.element);
+  }
 
+  /** Withdraws the result. Its parts keep their room, so that the page does not jump. */
+  showProgress(): void {
+    this.player?.pause();
+    this.menu.close();
+    if (this.element.contains(document.activeElement)) this.element.focus({ preventScroll: true });
+    this.verdict.replaceChildren("Running… ", ...(this.player === undefined ? [downloadBar()] : []));
+    this.setState("busy");
+  }
+
+  showResult(result: Result, step: number, motion: Motion, host: ResultHost): void {
+    const hadFocus = this.element.contains(document.activeElement);
+    this.close();
+    this.hint.hidden = true;
+    if (result.kind === "finished") {
+      this.verdict.replaceChildren(...this.renderVerdict(result));
+      this.details.replaceChildren(...renderDetails(result));
+      this.setState("done");
+      this.element.dataset.fingerprint = result.stage.view.fingerprint ?? "";
+    } else {
+      const [line] = result.problem.lines;
+      this.verdict.replaceChildren(line === undefined ? "No verdict" : `No verdict: see line ${line}`);
+      this.details.replaceChildren();
+      this.setState("error");
+    }
+    if (result.stage !== undefined) this.openPlayer(result.stage, step, motion, host);
+    if (hadFocus) (this.player?.element ?? this.element).focus({ preventScroll: true });
+  }
+
+  showStep(step: number): void {
+    if (this.player !== undefined && this.player.step !== step) this.player.goTo(step);
+  }
+
+  /** Scrolls as little as possible to bring the stage into view, and its verdict too if there is room. */
+  reveal(): void {
+    const { top } = this.element.getBoundingClientRect();
+    const player = this.frame.getBoundingClientRect();
+    const { bottom } = (this.frame.querySelector(".canvas") ?? this.frame).getBoundingClientRect();
+    const least = Math.min(bottom - document.documentElement.clientHeight, player.top);
+    scrollBy({ top: Math.max(least, Math.min(top, 0)), behavior: "instant" });
+  }
+
+  close(): void {
+    this.menu.close();
+    this.player?.close();
+    this.player = undefined;
+  }
+
+  private setState(state: "busy" | "done" | "error"): void {
+    this.element.dataset.state = state;
+    delete this.element.dataset.fingerprint;
+  }
+
+  private renderVerdict({ stage: { view, script }, hasFalseStatement }: FinishedResult): Content[] {
+    const headline = button(view.status ?? "", () => this.player?.goTo(Infinity), "headline");
+    headline.dataset.verdict = hasFalseStatement ? "false-statement" : view.verdict;
+    return [headline, " ", htmlEl("span", {}, `under ${script.strategy}`)];
+  }
+
+  private openPlayer({ view }: Stage, step: number, motion: Motion, host: ResultHost): void {
+    const { onStep, editing, actions } = host;
     const player = new Player(
       view,
       {
-        onStep,
+        onStep: (shown) => {
+          // The player reports its first step before it exists.
+          if (this.player !== undefined) onStep(shown);
+        },
         actions,
         // Unlike the player, the pane has the menu and outlasts a change to the script.
         screen: this.element,
@@ -97,28 +129,29 @@ export class ResultPane {
           editing &&
           ((run, layout, index) => {
             this.menu.close();
-            return drawTargets(run, layout, index, (...offer) => void this.openMenu(editing, ...offer));
+            const targets = drawTargets(
+              run,
+              layout,
+              index,
+              (...offer) => void this.openMenu(editing, ...offer),
+            );
+            this.hint.hidden = targets.childElementCount === 0;
+            return targets;
           }),
       },
       step,
-      frame.clientWidth || undefined,
+      this.frame.clientWidth || undefined,
     );
     this.player = player;
-    frame.append(player.element);
-    player.goTo(step, animate);
+    this.frame.append(player.element);
+    player.goTo(step, motion === "step");
+    if (motion === "play") player.togglePlay();
 
     player.element.tabIndex = 0;
     player.element.addEventListener("keydown", (event) => {
-      // The next step may remove or disable the element that has the focus.
+      // The next step may remove the element that has the focus.
       if (player.handleKey(event)) player.element.focus({ preventScroll: true });
     });
-    if (document.activeElement === this.element) player.element.focus({ preventScroll: true });
-  }
-
-  close(): void {
-    this.menu.close();
-    this.player?.close();
-    this.player = undefined;
   }
 
   private async openMenu(
@@ -135,12 +168,10 @@ export class ResultPane {
     if (content.length === 0) content.push(htmlEl("p", {}, "No step fits here."));
     this.menu.open({ title, content }, target, this.element);
   }
-
-  private show(state: string, ...content: Content[]): void {
-    const hadFocus = this.element.contains(document.activeElement);
-    this.close();
-    this.element.dataset.state = state;
-    this.element.replaceChildren(...content);
-    if (hadFocus) this.element.focus({ preventScroll: true });
-  }
 }
+
+const renderDetails = ({ stage: { view, script }, text }: FinishedResult): HTMLElement[] => [
+  ...renderRemarks({ ...view, caveats: [] }),
+  htmlEl("pre", { class: "output", tabindex: "0" }, text),
+  htmlEl("figure", {}, renderDrawing(script)),
+];

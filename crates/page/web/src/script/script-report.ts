@@ -7,11 +7,12 @@ import { parseFragment } from "../link";
 import { button } from "../playground/controls";
 import { renderBanner, renderTabs } from "../report/header";
 import { renderRemarks, ResultText } from "../report/result";
-import { replaceUrl } from "../url";
+import { pushUrl, replaceUrl } from "../url";
 import type { WasmClient } from "../wasm-client";
 import { renderDrawing, saveButtons } from "./drawing";
-import { LINK_PREFIX, ScriptEditor } from "./editor";
+import { ScriptEditor } from "./editor";
 import { replaceStrategy } from "./text";
+import { LINK_PREFIX, type Draft } from "./view";
 
 export const isScriptReport = ({ views }: Report): boolean =>
   views.length > 0 && views.every(({ script }) => script !== undefined);
@@ -83,27 +84,30 @@ export class ScriptReport {
     });
   }
 
-  /** Returns the script's text, with any strategy and bugs that the command line has set. */
-  private get text(): string {
-    const source = this.view.script?.source;
-    return source === undefined
-      ? ""
-      : `${replaceStrategy(source.lines.join("\n"), source, source.replacement)}\n`;
+  /** Returns the script, with any strategy and bugs that the command line has set. */
+  private get draft(): Draft {
+    const { script } = this.view;
+    if (script === undefined) return { text: "", strategy: "" };
+    const { lines, replacement } = script.source;
+    const text = `${lines.join("\n")}\n`;
+    // The editor's menu can choose a strategy, but only a line can inject a bug.
+    if (replacement.length === 1) return { text, strategy: script.strategy };
+    return { text: replaceStrategy(text, script.source, replacement), strategy: "" };
   }
 
   private editAt(step: number): void {
-    this.openEditor()?.open(this.text, step);
+    this.openEditor()?.open({ ...this.draft, step });
   }
 
   /** Replaces the report with the editor. */
   private openEditor(): ScriptEditor | undefined {
     if (this.wasm === undefined) return undefined;
     this.close();
-    const back = button("◂ Back to the report", () => this.openTab(this.viewIndex), "box");
+    const back = button("◂ Back to the report", () => this.openTab(this.viewIndex), "box back");
     const note =
       "The stage runs these lines. Of the command line's options, they have the strategy and its bugs.";
-    this.editor = new ScriptEditor(this.wasm.channel(), {
-      text: this.text,
+    this.editor = new ScriptEditor(this.wasm, {
+      text: this.draft.text,
       examples: new Map(),
       name: this.standalone ? "" : (this.view.fingerprint ?? ""),
       ownsUrl: this.standalone,
@@ -162,10 +166,15 @@ export class ScriptReport {
   private renderButtons(script: ScriptRun): HTMLElement {
     const { steps } = script.source;
     const label = `▸ Walkthrough (${steps.length} ${steps.length === 1 ? "step" : "steps"})`;
+    const open = (): void => {
+      // Back then returns to the report.
+      if (this.standalone) pushUrl();
+      this.openWalkthrough(0);
+    };
     return htmlEl(
       "p",
       { class: "buttons" },
-      button(label, () => this.openWalkthrough(0), "box open-walkthrough"),
+      button(label, open, "box open-walkthrough"),
       ...(this.isEditable ? [button("What if…", () => this.editAt(0), "box")] : []),
       ...saveButtons(script),
     );

@@ -29,7 +29,7 @@ export function replaceStrategy(text: string, source: ScriptSource, setup: strin
   return lines.join("\n");
 }
 
-const isComment = (line: string): boolean => /^\s*(#|\/\/)/.test(line);
+export const isComment = (line: string): boolean => /^\s*(#|\/\/)/.test(line);
 const isCode = (line: string): boolean => line.trim() !== "" && !isComment(line);
 
 /** Returns the number of the step that a line belongs to, or 0 if it precedes the steps. A comment belongs to the next step. */
@@ -39,38 +39,49 @@ export function stepAtLine(text: string, source: ScriptSource, position: number)
   return source.steps.findLastIndex((line) => line <= index) + (isCaption ? 2 : 1);
 }
 
-/** Returns the positions of the comments and settings that do not apply to the run that `source` describes. */
-export function outdatedLines(text: string, { lines, replacement, strategyLines }: ScriptSource): number[] {
-  const typed = text.split("\n");
-  return linePositions(text).filter((position, index) => {
-    const line = typed[position] ?? "";
-    if (replacement.length > 0) return isComment(line) || strategyLines.includes(index);
-    // `withoutStaleComments` has emptied it.
-    return lines[index] === "#" && line.trim() !== "#";
-  });
+/** Returns whether a text is a scenario in JSON, which may have steps too. */
+export const isJson = (text: string): boolean => /^\s*\{/m.test(text);
+
+/** Returns whether `after` is still the script `before`: it has the same strategy and bugs, and at least half of its steps. */
+export function isEditOf(before: string, after: string): boolean {
+  const [earlier, later] = [before.split("\n").filter(isCode), after.split("\n").filter(isCode)];
+  const isSetup = (line: string): boolean => /\b(strategy|inject)\b/i.test(line);
+  const setup = (lines: string[]): string => lines.filter(isSetup).join("\n");
+  const steps = earlier.filter((line) => !isSetup(line));
+  const kept = steps.filter((line) => later.includes(line));
+  return setup(earlier) === setup(later) && kept.length > 0 && 2 * kept.length >= steps.length;
 }
 
-/** Returns a script without the results that it states. */
-export const withoutOutcomes = (text: string): string =>
-  text.replaceAll(/^expect .*\n?|: (returns .*|is (acknowledged|granted|elected))$/gm, "");
+/** Returns the indices of the lines that differ between two texts with the same blank lines. */
+export function changedLines(one: string, other: string): number[] {
+  const [lines, others] = [one.split("\n"), other.split("\n")];
+  return linePositions(one).flatMap((position, index) =>
+    lines[position] === others[position] ? [] : [index],
+  );
+}
 
-/** Returns the lines that decide what happens up to the end of the step that follows a comment. */
+/** Returns a script without the results that it states for its own strategy. */
+export const withoutOutcomes = (text: string): string =>
+  text.replaceAll(/^expect (?!.* under ).*\n?|: (returns .*|is (acknowledged|granted|elected))$/gm, "");
+
+/** Returns the lines that decide what happens up to the end of the step that follows a comment. The title is about all of them. */
 function linesUpToStep(lines: string[], position: number): string {
   const next = lines.findIndex((line, other) => other > position && isCode(line));
-  const code = lines.slice(0, next < 0 ? undefined : next + 1).filter(isCode);
-  return withoutOutcomes(code.map((line) => `${line.trim()}\n`).join(""));
+  const code = lines.slice(0, next < 0 || position === 0 ? undefined : next + 1).filter(isCode);
+  const steps = code.map((line) => line.trim()).filter((line) => !line.startsWith("expect "));
+  return withoutOutcomes(steps.join("\n"));
 }
 
 /**
  * Empties each comment that comes from one of the `originals`, if its step or an earlier line has been changed since.
- * It may then be false, so the simulator's account takes over. The user's own comments and the title stay.
+ * It may then be false, so the simulator's account takes over. The user's own comments stay.
  */
 export function withoutStaleComments(text: string, originals: string[]): string {
   const sources = originals.map((original) => original.split("\n"));
   const lines = text.split("\n");
   function isStale(line: string, position: number): boolean {
     const matches = sources.flatMap((source) =>
-      source.flatMap((other, index) => (index > 0 && other === line ? [linesUpToStep(source, index)] : [])),
+      source.flatMap((other, index) => (other === line ? [linesUpToStep(source, index)] : [])),
     );
     return matches.length > 0 && !matches.includes(linesUpToStep(lines, position));
   }
