@@ -12,7 +12,7 @@
 //! - `<!-- file: PATH -->` on the line before a code block saves that block as `PATH`.
 //!
 //! There is no shell. The supported commands are `anachron ARGUMENTS`, optionally followed by `< PATH`,
-//! `cat PATH` and `echo $?`. Double quotes group words, and a trailing `\` continues a line.
+//! `cat PATH`, `grep -v 'TEXT' PATH` and `echo $?`. Double quotes group words, and a trailing `\` continues a line.
 //!
 //! `ANACHRON_PAGE=TEXT` selects the pages whose path contains `TEXT`. `UPDATE_EXPECT=1` rewrites the output and the plots. For an excerpt
 //! between two `…` it picks the most similar lines, so review the diff together with the text around it.
@@ -187,6 +187,10 @@ impl<'a> Session<'a> {
             self.run_anachron(arguments)
         } else if let Some(file) = command.strip_prefix("$ cat ") {
             Some(self.read(file))
+        } else if let Some((text, file)) =
+            command.strip_prefix("$ grep -v '").and_then(|rest| rest.split_once("' "))
+        {
+            Some(self.read(file).split_inclusive('\n').filter(|line| !line.contains(text)).collect())
         } else if command == "$ echo $?" {
             Some(format!("{}\n", self.last_exit_code))
         } else {

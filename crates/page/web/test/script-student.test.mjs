@@ -308,6 +308,17 @@ for (const [width, height] of [
     await close();
   });
 
+test("on a phone, the text stays under the caret while the stage above it changes", async () => {
+  const { page, close } = await openPage({ width: 390, height: 664 });
+  await page.focus("textarea");
+  const { y } = await page.locator("textarea").boundingBox();
+  for (const script of ["nodes 7\nA writes X=1", "A raeds"]) {
+    await fill(page, script);
+    assert.ok(Math.abs((await page.locator("textarea").boundingBox()).y - y) <= 2, script);
+  }
+  await close();
+});
+
 test("a long caption is whole, the focus stays on the stage, and the words agree", async () => {
   const { page, close } = await openPage({ width: 1280 });
   const caption =

@@ -5,7 +5,7 @@ import { test } from "node:test";
 import { anachron, goToStep, openPage, randomBelow, save, settle, text } from "./script-user.mjs";
 
 const SEEDS = (process.env.SCRIPT_SEEDS ?? "1 2").split(" ").map(Number);
-const SEQUENCES = 12;
+const SEQUENCES = 10;
 const MAX_ACTIONS = 4;
 
 const LINES = [

@@ -199,7 +199,9 @@ const gapBetween = (a: CenteredBox, b: CenteredBox): number =>
 function isBesideOtherNode(label: CenteredBox, { from, to }: Message, layout: Layout): boolean {
   if (from >= 0 || to >= 0) return false;
   const sender = layout.nodes.get(nodeIndex(from));
-  const reach = Math.min(1.5 * layout.labelSize, sender === undefined ? 0 : gapBetween(label, sender));
+  // A label may be near a third node if it is clearly nearer to its sender.
+  const senderGap = sender === undefined ? 0 : gapBetween(label, sender);
+  const reach = Math.min(1.5 * layout.labelSize, senderGap + layout.labelSize / 2);
   return [...layout.nodes].some(([node, box]) => node !== nodeIndex(to) && gapBetween(label, box) < reach);
 }
 

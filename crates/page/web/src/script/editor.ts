@@ -58,7 +58,7 @@ type Cause = "choice" | "button" | "typing" | "stepping" | "loading";
 interface Simulation {
   draft: Draft;
   /** Absent until `finished` resolves. */
-  result?: Result | undefined;
+  result?: Result;
   finished?: Promise<void>;
 }
 
@@ -144,17 +144,14 @@ export class ScriptEditor {
     if (cause === "typing") this.drafts.type(view);
     else if (cause !== "stepping") this.drafts.add(view);
 
-    if (this.options.ownsUrl) {
-      if (cause === "choice") pushUrl();
-      replaceUrl(linkTo(view) ?? location.pathname + location.search, view);
-    }
+    if (this.options.ownsUrl) this.drawLink(cause === "choice");
     this.orders.follow(view);
 
     const reveals = cause === "choice" || cause === "button";
     if (this.simulation === undefined || !isSameDraft(this.simulation.draft, view)) {
       const simulation: Simulation = { draft: view };
       this.simulation = simulation;
-      this.drawDraft();
+      this.keepingCaret(() => this.drawDraft());
       simulation.finished = this.simulate(simulation, motion, reveals);
     } else if (this.simulation.result !== undefined) this.drawStep(this.simulation.result);
     if (reveals) this.pane.reveal();
@@ -162,10 +159,27 @@ export class ScriptEditor {
 
   private async simulate(simulation: Simulation, motion: Motion, reveals: boolean): Promise<void> {
     const width = Math.max(0, Math.floor((this.pane.element.clientWidth - PADDING) / CHARACTER_WIDTH));
-    simulation.result = await this.simulator.run(simulation.draft, width);
-    if (simulation !== this.simulation || simulation.result === undefined) return;
-    this.drawResult(simulation.result, motion);
+    const result = await this.simulator.run(simulation.draft, width);
+    if (simulation !== this.simulation || result === undefined) return;
+    simulation.result = result;
+    this.keepingCaret(() => this.drawResult(result, motion));
     if (reveals) this.pane.reveal();
+  }
+
+  private drawLink(isNewEntry: boolean): void {
+    const link = linkTo(this.view);
+    if (isNewEntry) pushUrl();
+    replaceUrl(link ?? location.pathname + location.search, this.view);
+    if (link === undefined) this.share.replaceChildren("Too long for a link.");
+    else if (!this.copy.isConnected) this.share.replaceChildren(this.copy);
+  }
+
+  /** Draws without moving the text under the user's caret. In one column, the stage is above it and changes its height. */
+  private keepingCaret(draw: () => void): void {
+    const { top } = this.text.getBoundingClientRect();
+    draw();
+    if (document.activeElement !== this.text) return;
+    scrollBy({ top: this.text.getBoundingClientRect().top - top, behavior: "instant" });
   }
 
   /** Draws the controls of a draft that has not run yet. */
@@ -182,9 +196,6 @@ export class ScriptEditor {
     // A disabled button would lose the focus.
     this.undo.ariaDisabled = String(!this.drafts.has(-1));
     this.redo.ariaDisabled = String(!this.drafts.has(1));
-    if (!this.options.ownsUrl) return;
-    if (linkTo(this.view) === undefined) this.share.replaceChildren("Too long for a link.");
-    else if (!this.copy.isConnected) this.share.replaceChildren(this.copy);
   }
 
   /** Fills the menu of strategies, which always has the script's own and the chosen one. */
