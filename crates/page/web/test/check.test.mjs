@@ -299,7 +299,7 @@ for (const device of ["mouse", "touch"])
   test(`the site's Script page runs what is typed (${device})`, async () => {
     const { page, close } = await visit("script.html", device);
     await page.locator('.headline[data-verdict="not-linearizable"]').waitFor();
-    assert.match(await page.locator(".result figure svg:visible").textContent(), /promote n2/);
+    assert.match(await page.locator(".result-details figure svg:visible").textContent(), /promote n2/);
     assert.ok(
       await page.evaluate(() => document.documentElement.scrollWidth <= document.documentElement.clientWidth),
     );
@@ -323,7 +323,7 @@ test("on a laptop, the script's editor stays beside the stage and the figure", a
   assert.ok((await isOnScreen(".player")) && (await isOnScreen("textarea")));
   await page.evaluate(() => window.scrollTo(0, 900));
   const editor = await page.locator("textarea").boundingBox();
-  assert.ok(editor.x + editor.width <= (await page.locator(".result figure").boundingBox()).x);
+  assert.ok(editor.x + editor.width <= (await page.locator(".result-details figure").boundingBox()).x);
   assert.ok(await isOnScreen("textarea"));
   await close();
 });
