@@ -47,7 +47,7 @@ fn catalogue_verifies_the_shipped_scripts() {
         .arg(SCRIPTS)
         .run()
         .assert_code(0)
-        .assert_stdout_has("18 scenarios, 29 variants: all passed");
+        .assert_stdout_has("18 scenarios, 31 variants: all passed");
 
     let dir = TestDir::new();
     dir.write("wrong.steps", format!("{FAILOVER}expect linearizable"))
