@@ -101,7 +101,13 @@ fn check(request: &Request) -> Result<Vec<u8>, Box<dyn Error>> {
     // A history without a verdict has no timeline.
     let figure = report.write_figure(&mut figure).ok().map(|()| String::from_utf8_lossy(&figure));
     let style = Style { width: 80, ..Style::default() };
-    let response =
-        json!({ "verdict": verdict, "text": report.text(style), "notes": report.notes(), "figure": figure });
+    let unwrapped = report.text(Style { width: 1_000, ..style });
+    let response = json!({
+        "verdict": verdict,
+        "heading": unwrapped.lines().next(),
+        "text": report.text(style),
+        "notes": report.notes(),
+        "figure": figure,
+    });
     Ok(serde_json::to_vec(&response)?)
 }

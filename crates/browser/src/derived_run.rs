@@ -1,13 +1,12 @@
 //! Builds the report for a scenario found by shrinking or model checking. The browser shows it instead of the
 //! original run.
 
-use anachron_analysis::{ScenarioRun, node_names, views};
-use anachron_experiment::Experiment;
+use anachron_analysis::views;
 use anachron_page::{Page, data};
 use anachron_scenario::Scenario;
 use serde_json::Value as Json;
 
-use crate::requests::{Detail, assess};
+use crate::report::{load, view};
 
 /// Runs every variant of a scenario and returns the report data.
 ///
@@ -15,35 +14,16 @@ use crate::requests::{Detail, assess};
 /// Returns an error if a variant cannot be run.
 pub(crate) fn report(scenario: &Scenario) -> Result<Json, String> {
     let text = scenario.to_json().map_err(|error| error.to_string())?;
-    let mut results = Vec::new();
-    for variant in &scenario.variants {
-        let experiment = Experiment::new(scenario, variant).map_err(|error| error.message())?;
-        results.push((variant, assess(&experiment, variant.seed, Detail::Trace), experiment.options));
-    }
-    let nodes = node_names(&scenario.cluster);
-    let tabs = results.iter().map(|(variant, assessed, options)| {
-        let run = ScenarioRun {
-            scenario,
-            variant,
-            options,
-            trial: &assessed.result,
-            events: &assessed.observed.trace.events,
-            explanation: assessed.explanation.as_ref(),
-            original: None,
-        };
-        let command = format!("anachron run {}.json --variant {}", scenario.id, variant.name);
-        views::view(
-            &run,
-            &nodes,
-            run.unanswered().clients,
-            command + "  # download the file with “Save scenario”",
-        )
-    });
+    let source = load(&text)?;
+    let tabs = source.scenario.variants.iter().map(|variant| view(&source, variant, variant.seed));
+
     let page = Page {
         title: scenario.title.clone(),
-        views: tabs.collect(),
+        views: Vec::new(),
         open: 0,
         source: Some(views::scenario_source(scenario, &text, &scenario.id)),
     };
-    Ok(data::report(&page, &[]))
+    let mut report = data::report(&page, &[]);
+    report["views"] = tabs.collect::<Result<_, _>>()?;
+    Ok(report)
 }

@@ -1,10 +1,6 @@
 //! Reproduces the run of a cell in the WebAssembly module.
 
-use anachron_analysis::ScenarioRun;
-use anachron_analysis::investigation::broken_guarantee;
-use anachron_experiment::assess::Kind;
 use anachron_experiment::campaign::{self, Generator, Runner};
-use anachron_page::{Coverage, PropertyVerdict, View};
 use anachron_strategies as strategy;
 use serde_json::{Value as Json, json};
 
@@ -28,22 +24,5 @@ pub(crate) fn draw(run: &PreparedRun, named: Vec<String>, generator: Option<&str
     let runner = runner.map_err(|error| error.message())?;
     let case = runner.case(run.seed);
     let text = case.scenario.to_json().map_err(|error| error.to_string())?;
-    Ok(json!({ "id": case.scenario.id, "scenario": text }))
-}
-
-/// Centres the view of a mode's run on the broken guarantee, rather than on an anomaly or an outage that the strategy permits.
-pub(crate) fn show_guarantee(
-    run: &ScenarioRun<'_>,
-    mode: &strategy::Mode,
-    view: &mut View<'_>,
-    coverage: &mut Coverage,
-) {
-    view.unanswered.clear();
-    let is_history_allowed = run.trial.assessment.find(Kind::Consistency).is_none();
-    let failure = if is_history_allowed { run.failure() } else { broken_guarantee(run, mode) };
-    if let Some(failure) = failure {
-        view.ruling = Some(PropertyVerdict::from(&failure));
-        view.telling.explanation = None;
-        coverage.failure = Some(failure);
-    }
+    Ok(json!({ "scenario": text }))
 }

@@ -10,6 +10,7 @@
 //! | Topic | Location |
 //! |---|---|
 //! | The list of requests, and the limits of a browser | `requests.rs` |
+//! | Running a report's edited scenario as the command does | `report.rs` |
 //! | Simulating the playground's edited scenario again from the start | `playground.rs` |
 //! | Opening a cell of the report of many runs | `grid.rs` |
 //! | Detecting a stale module | `manifest.rs` |
@@ -19,6 +20,7 @@ mod explore;
 mod grid;
 mod manifest;
 mod playground;
+mod report;
 mod requests;
 mod script;
 mod shrink;

@@ -3,13 +3,15 @@
 //!
 //! ```text
 //! {"do":"run","story":"{…}","variant":"raft","seed":"7"}        ─▶ {"view":{…}}
+//! {"do":"report","story":"{…}","variant":"raft","seed":"7"}     ─▶ {"view":{…}}
 //! {"do":"glance","story":"{…}","variant":"raft","seed":"7"}     ─▶ {"verdict":"linearizable","said":"…",…}
 //! {"do":"judge","history":"…","model":"register","initial":0}   ─▶ {"view":{…}}
 //! {"do":"order","story":"{…}",…,"order":[3,1,2]}                ─▶ {"placed":1,"state":"10"}
 //! {"do":"shrink","story":"{…}","variant":"raft","seed":"7"}     ─▶ {"report":{…},"after":"2 operations, …",…}
+//! {"do":"example","story":"{…}","variant":"raft","seed":"7"}    ─▶ {"script":"…"}
 //! {"do":"explore","story":"{…}",…,"states":20000}               ─▶ {"over":true,"said":"No violation: …",…}
 //! {"do":"fork","story":"{…}","variant":"raft","seed":"7"}       ─▶ {"scenario":"{…}","operations":["read",…],…}
-//! {"do":"draw","story":"{…}",…,"named":["cluster.nodes"]}       ─▶ {"id":"chaos-…","scenario":"{…}"}
+//! {"do":"draw","story":"{…}",…,"named":["cluster.nodes"]}       ─▶ {"scenario":"{…}"}
 //! {"do":"play","story":"{…}","variant":"raft","seed":"7"}       ─▶ {"view":{…},"captions":[…],"violation":{…},…}
 //! {"do":"save","story":"{…}"}                                   ─▶ {"changes":"{…}"}
 //! ```
@@ -34,15 +36,16 @@ use anachron_history::History;
 use anachron_page::data::{self, describe_operation};
 use anachron_page::{Coverage, MAX_OPERATIONS, View};
 use anachron_report::{ReportInput, Style, jsonl};
-use anachron_scenario::{Scenario, Variant};
+use anachron_scenario::{Scenario, ScenarioError, Variant};
 use anachron_trace::{MAX_EVENTS, TraceLimits};
 use anachron_vocabulary::{OperationId, Outcome};
+use pulldown_cmark::{Options, Parser};
 use serde::Deserialize;
 use serde_json::{Value as Json, json};
 
 use crate::explore::explore_scenario;
 use crate::shrink::shrink_run;
-use crate::{grid, playground, script};
+use crate::{grid, playground, report, script};
 
 /// The checker's memory limit in bytes, which corresponds to a few seconds of search.
 const MEMORY_LIMIT: usize = 64 << 20;
@@ -50,8 +53,14 @@ const MEMORY_LIMIT: usize = 64 << 20;
 #[derive(Deserialize)]
 #[serde(tag = "do", rename_all = "lowercase")]
 enum Request {
-    /// Runs a scenario and returns its view.
+    /// Runs a scenario and returns its view, in which only an invariant violation replaces the verdict on the history.
     Run(RunParams),
+    /// Runs a scenario and returns its view, with every result and notice of `anachron run`.
+    Report(RunParams),
+    /// Writes a failing run as a script.
+    Example(RunParams),
+    /// Converts a page of the manual to HTML.
+    Markdown { text: String },
     /// Runs a scenario and returns only its verdict, anomalous operation and fingerprint.
     #[serde(rename = "glance")]
     RunVerdict(RunParams),
@@ -87,17 +96,21 @@ enum Request {
 }
 
 #[derive(Deserialize)]
-struct RunParams {
+pub(crate) struct RunParams {
     /// The contents of the scenario file.
     #[serde(rename = "story")]
-    scenario: String,
+    pub(crate) scenario: String,
     /// The first variant by default.
-    variant: Option<String>,
+    pub(crate) variant: Option<String>,
     /// A string, because JavaScript numbers cannot represent all 64-bit integers. The variant's seed by default.
     seed: Option<String>,
-    /// Whether the scenario is unedited, so that a liveness failure replaces the verdict, as in `anachron run`.
-    #[serde(default)]
-    assess: bool,
+}
+
+impl RunParams {
+    pub(crate) fn seed_of(&self, variant: &Variant) -> Result<u64, String> {
+        let seed = self.seed.as_deref().map_or(Ok(variant.seed), str::parse);
+        seed.map_err(|_| format!("the seed must be an integer from 0 to {}", u64::MAX))
+    }
 }
 
 #[derive(Deserialize)]
@@ -143,6 +156,9 @@ pub fn handle_request(request: &[u8]) -> Result<Vec<u8>, String> {
     let request = serde_json::from_slice(request).map_err(|error| error.to_string())?;
     let response = match request {
         Request::Run(params) => run_view(&params)?,
+        Request::Report(params) => report::rerun(&params)?,
+        Request::Example(params) => report::example(&params)?,
+        Request::Markdown { text } => json!({ "html": markdown_to_html(&text) }),
         Request::RunVerdict(params) => run_verdict(&params)?,
         Request::Shrink(params) => {
             let PreparedRun { scenario, variant, seed, .. } = PreparedRun::timed(&params)?;
@@ -183,6 +199,12 @@ fn declarations(mut scenario: Scenario) -> Result<Json, String> {
         declared.changes.into_iter().map(|change| (change.path.replace('.', "/"), change.value)).collect();
     // As text, the seeds keep their precision in JavaScript.
     Ok(json!({ "changes": changes.to_string() }))
+}
+
+fn markdown_to_html(markdown: &str) -> String {
+    let mut html = String::new();
+    pulldown_cmark::html::push_html(&mut html, Parser::new_ext(markdown, Options::ENABLE_TABLES));
+    html
 }
 
 pub(crate) fn limits() -> Limits {
@@ -233,20 +255,8 @@ impl PreparedRun {
     }
 
     fn new(params: &RunParams) -> Result<Self, String> {
-        let scenario = Scenario::parse(&params.scenario).map_err(|errors| {
-            let messages: Vec<String> =
-                errors.iter().map(|error| format!("{}: {}", error.path, error.diagnostic)).collect();
-            messages.join("\n")
-        })?;
-        let sizes = [
-            ("nodes", scenario.cluster.nodes.len(), MAX_NODES),
-            ("clients", scenario.clients.len(), MAX_CLIENTS),
-        ];
-        if let Some((noun, count, limit)) = sizes.into_iter().find(|(_, count, limit)| count > limit) {
-            return Err(format!(
-                "Too large for the browser: {count} {noun}, but the limit is {limit}. Use the command line instead."
-            ));
-        }
+        let scenario = Scenario::parse(&params.scenario).map_err(|errors| describe_errors(errors.iter()))?;
+        check_size(&scenario)?;
         let variant = match &params.variant {
             Some(name) => scenario.variant(name).ok_or_else(|| format!("variant `{name}` not found"))?,
             None => scenario.variants.first().ok_or("the scenario has no variant")?,
@@ -254,11 +264,7 @@ impl PreparedRun {
         let variant = variant.clone();
         let mut experiment = Experiment::new(&scenario, &variant).map_err(|error| error.message())?;
         experiment.world.step_limit = MAX_STEPS;
-        let seed = params
-            .seed
-            .as_deref()
-            .map_or(Ok(variant.seed), str::parse)
-            .map_err(|_| format!("the seed must be an integer from 0 to {}", u64::MAX))?;
+        let seed = params.seed_of(&variant)?;
         Ok(Self { scenario, variant, experiment, seed })
     }
 
@@ -290,6 +296,25 @@ impl FinishedRun {
     }
 }
 
+/// Returns a line for each error. It names the field, because the user has never seen the text.
+pub(crate) fn describe_errors<'a>(errors: impl IntoIterator<Item = &'a ScenarioError>) -> String {
+    let lines = errors.into_iter().map(|error| format!("{}: {}", error.path, error.diagnostic));
+    lines.collect::<Vec<_>>().join("\n")
+}
+
+pub(crate) fn check_size(scenario: &Scenario) -> Result<(), String> {
+    let sizes = [
+        ("nodes", scenario.cluster.nodes.len(), MAX_NODES),
+        ("clients", scenario.clients.len(), MAX_CLIENTS),
+    ];
+    match sizes.into_iter().find(|(_, count, limit)| count > limit) {
+        Some((noun, count, limit)) => Err(format!(
+            "Too large for the browser: {count} {noun}, but the limit is {limit}. Use the command line instead."
+        )),
+        None => Ok(()),
+    }
+}
+
 pub(crate) fn check_step_limit(limit_reached: bool) -> Result<(), String> {
     if limit_reached {
         let steps = anachron_report::number::thousands(MAX_STEPS);
@@ -312,10 +337,8 @@ fn run_view(params: &RunParams) -> Result<Json, String> {
     coverage.cause = tested_cause(&run, &view.telling, experiment, true, Style::default());
     let account = &finished.assessed.observed.account;
     coverage.note = views::coverage_note(&run, account, &account.warnings());
-    if let Some(requirements) = &experiment.requirements {
-        grid::show_guarantee(&run, &requirements.mode, &mut view, &mut coverage);
-    } else if !params.assess && coverage.failure.take_if(|failure| failure.time().is_none()).is_some() {
-        // Edits often make a cluster unavailable on purpose, so only an invariant violation replaces the verdict.
+    if coverage.failure.take_if(|failure| failure.time().is_none()).is_some() {
+        // Exercises and the playground often make a cluster unavailable on purpose.
         view.ruling = None;
     }
     coverage.failure = coverage.failure.map(|failure| with_evidence(&run, failure, experiment));

@@ -16,7 +16,7 @@ use crate::derived_run;
 
 /// The number of runs after which the search stops, once its current batch is complete. This many take a few
 /// seconds in a browser. The catalogue's scenarios need fewer.
-const MAX_RUNS: u64 = 10_000;
+pub(crate) const MAX_RUNS: u64 = 10_000;
 
 /// Shrinks a failing run and returns the report of the result, with statistics.
 ///

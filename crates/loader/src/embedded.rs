@@ -51,12 +51,12 @@ pub fn grid_subject<'a>(
     };
     let mut subject = Subject {
         variant: variant.name.clone(),
-        arguments: format!("{}{}", source.name, source.options),
+        is_loaded: true,
         chaos: is_chaos.then(|| named_paths(source, variant)),
         replay: replay_template(&command),
         ..Subject::default()
     };
-    if let Some(hint) = browser_obstacle(source, variant) {
+    if let Some(hint) = browser_obstacle(variant) {
         subject.hint.push_str(hint);
         return subject;
     }
@@ -64,11 +64,9 @@ pub fn grid_subject<'a>(
 }
 
 /// Returns what a report says instead of running a variant, if it cannot run it.
-pub fn browser_obstacle(source: &Source, variant: &Variant) -> Option<&'static str> {
-    if !strategy::is_built_in(&variant.strategy.name) {
-        return Some("This report's simulator has only the built-in strategies.");
-    }
-    source.scenario.has_steps().then_some("The command prints what each step of this script does.")
+pub fn browser_obstacle(variant: &Variant) -> Option<&'static str> {
+    let is_custom = !strategy::is_built_in(&variant.strategy.name);
+    is_custom.then_some("This report's simulator has only the built-in strategies.")
 }
 
 /// Returns this scenario, or one with fewer variants, as strict JSON.

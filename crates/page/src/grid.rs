@@ -64,8 +64,9 @@ pub struct Subject {
     pub variant: String,
     /// The index of the scenario, unless the module cannot run it.
     pub scenario: Option<usize>,
-    /// The arguments of `anachron run` that load the scenario.
-    pub arguments: String,
+    /// Whether the scenario was loaded. Otherwise only a sweep file describes it.
+    #[serde(skip)]
+    pub is_loaded: bool,
     /// The fields that the user has named, if each seed draws the others.
     pub chaos: Option<Vec<String>>,
     /// The generator that draws the whole scenario, if the variant is a mode of a campaign.

@@ -33,9 +33,7 @@ impl Source<'_> {
 
     pub(crate) fn json(&self) -> Json {
         match self {
-            Self::Story { text, name, choices } => {
-                json!({ "kind": "story", "text": text, "name": name, "choices": choices })
-            }
+            Self::Story { text, choices, .. } => json!({ "kind": "story", "text": text, "choices": choices }),
             Self::History { history, options } => {
                 let mut text = Vec::new();
                 write_json_lines(history, &mut text).expect("writing to a vector cannot fail");

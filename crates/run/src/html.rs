@@ -54,6 +54,12 @@ pub(super) fn html<'a>(report: &'a Report<'a>) -> Result<Html<'a>, Error> {
     Ok(Html { selected: report, others: others.collect::<Result<_, _>>()?, is_editable, printed: None })
 }
 
+/// Implements [`Report::view_data`].
+pub(super) fn view_data(report: &Report<'_>) -> serde_json::Value {
+    let html = Html { selected: report, others: Vec::new(), is_editable: true, printed: None };
+    anachron_page::data::view(&report.view(String::new()), &html.analyse(report, &[], true), None)
+}
+
 impl Html<'_> {
     /// Sets whether to embed the simulator, which adds 3 MB and lets readers edit the scenario.
     ///

@@ -359,6 +359,12 @@ impl<'a> Report<'a> {
         html::html(self)
     }
 
+    /// Returns the data of this run's tab in an HTML report, without a command.
+    #[doc(hidden)] // only for `anachron-browser`
+    pub fn view_data(&self) -> serde_json::Value {
+        html::view_data(self)
+    }
+
     /// Writes the history as JSON Lines, in the format that [`check`] reads.
     ///
     /// # Errors

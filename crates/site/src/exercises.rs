@@ -64,7 +64,8 @@ impl Exercises {
             .map(|note| format!("<p class=\"note\">{}</p>", escape(note)))
             .unwrap_or_default();
         Some(format!(
-            "<section class=\"exercise\" id=\"exercise-{id}\" aria-labelledby=\"ask-{id}\"><h3 id=\"ask-{id}\">{question}</h3>{note}\
+            "<section class=\"exercise\" id=\"exercise-{id}\" aria-labelledby=\"ask-{id}\">\
+             <p class=\"number\">Exercise {id}</p><h3 id=\"ask-{id}\">{question}</h3>{note}\
              <p class=\"needs\">This exercise requires JavaScript.</p>{}</section>\n",
             json_script(exercise)
         ))

@@ -52,7 +52,7 @@ fn open(grid: &Grid, run: &Run) -> Json {
     let send = |action: &str, scenario: &str| -> Json {
         let request = json!({
             "do": action, "story": scenario, "variant": subject.variant, "seed": run.seed.to_string(),
-            "named": subject.chaos, "assess": true,
+            "named": subject.chaos,
         });
         serde_json::from_slice(&anachron_browser::handle_request(request.to_string().as_bytes()).unwrap())
             .unwrap()
@@ -61,7 +61,7 @@ fn open(grid: &Grid, run: &Run) -> Json {
     if subject.chaos.is_some() {
         scenario = serde_json::from_value(send("draw", &scenario)["scenario"].take()).unwrap();
     }
-    let view = send("run", &scenario)["view"].take();
+    let view = send("report", &scenario)["view"].take();
     assert_eq!(view["fingerprint"].as_str(), run.fingerprint.as_deref(), "{} {run:?}", subject.label);
     view
 }

@@ -149,7 +149,7 @@ fn print_replays(results: &Results, grid: &Grid, output: &mut Output) -> Result<
             && commands.insert(command)
         {
             output.verbatim(&format!("Replay: {}\n", sanitize(command, Style::default())))?;
-            if subject.arguments.is_empty() {
+            if !subject.is_loaded {
                 hint = &subject.hint;
             }
         }

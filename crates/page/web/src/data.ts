@@ -440,7 +440,7 @@ export type OptionChoices = Record<string, Record<string, (string | boolean)[]>>
 
 /** The editable input of a report: a scenario file (`story`) or a recorded history. */
 export type Source =
-  | { kind: "story"; text: string; name: string; choices?: OptionChoices }
+  | { kind: "story"; text: string; choices?: OptionChoices }
   | { kind: "history"; text: string; model: string; initial: unknown; any_initial: boolean };
 
 export interface Report {
@@ -494,8 +494,6 @@ export interface DerivedRun {
   report: Report;
   /** The text of the banner above the run. */
   description: string;
-  /** The label of the button that returns to the original run. */
-  backLabel: string;
 }
 
 /** Decodes the report that is embedded in an element as base64-encoded gzip. */

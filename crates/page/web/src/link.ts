@@ -6,16 +6,27 @@ import { toNamedEdits, resolveNamedEdits } from "./link-paths";
 import { encodedEdits, readEdits } from "./migrate";
 import { sourceToJson, type Edits } from "./editor/source";
 
+/** A search whose result replaces the run. */
+export interface Search {
+  kind: "shrink" | "explore";
+  /** The fragment that describes the view of that result. */
+  fragment: string;
+}
+
+/** Everything that determines what a report shows. */
 export interface ViewState {
+  /** The index of the variant. */
   view: number;
   viewport: Viewport;
+  /** The changes to the source, including the seed. */
   edits: Edits;
   /** A warning to display if the link does not match this report, or an empty string. */
   warning: string;
   /** The current walkthrough step, starting at 1. Absent if the walkthrough is closed. */
-  step?: number;
+  step?: number | undefined;
   /** The encoded attempt in the playground. Absent if the playground is closed. */
   attempt?: string | undefined;
+  search?: Search | undefined;
 }
 
 /** Encodes a value as JSON in URL-safe base64. */
@@ -50,7 +61,8 @@ function encodeEdits(source: Source, edits: Edits): string {
  * Formats a fragment such as `raft&moment=4` or `raft&from=0&to=97&at=45&all&engine=2&changes=…`. Times are
  * in the report's unit, and edits use named paths.
  */
-export function formatFragment(report: Report, { view, viewport, edits, step, attempt }: ViewState): string {
+export function formatFragment(report: Report, state: ViewState): string {
+  const { view, viewport, edits, step, attempt, search } = state;
   const viewData = report.views[view];
   if (viewData === undefined) return "";
   const parts = [encodeURIComponent(viewData.name)];
@@ -65,6 +77,7 @@ export function formatFragment(report: Report, { view, viewport, edits, step, at
   if (report.source !== null && Object.keys(edits).length > 0)
     parts.push(`engine=${report.engine}`, `changes=${encodeEdits(report.source, edits)}`);
   if (attempt !== undefined) parts.push(`play=${attempt}`);
+  if (search !== undefined) parts.push(`search=${search.kind}/${search.fragment}`);
   return parts.join("&");
 }
 
@@ -99,15 +112,22 @@ function parseEdits(report: Report, parts: string[]): { edits: Edits; warning: s
   };
 }
 
-/** Parses a fragment. Invalid parts are ignored, with a warning if they refer to a variant or to edits. */
-export function parseFragment(report: Report, hash: string): ViewState {
-  const [name = "", ...parts] = hash.replace(/^#/, "").split("&");
-  let decoded = name;
+/** Returns the name of the variant with which a fragment starts. */
+export function linkedVariant(hash: string): string {
+  const [name = ""] = hash.replace(/^#/, "").split("&");
   try {
-    decoded = decodeURIComponent(name);
+    return decodeURIComponent(name);
   } catch {
     // The escape sequence is malformed, so use the name as it is.
+    return name;
   }
+}
+
+/** Parses a fragment. Invalid parts are ignored, with a warning if they refer to a variant or to edits. */
+export function parseFragment(report: Report, whole: string): ViewState {
+  const [hash = "", kind, fragment = ""] = whole.split(/&search=(shrink|explore)\/(.*)/);
+  const parts = hash.split("&").slice(1);
+  const decoded = linkedVariant(hash);
   const namedViewIndex = report.views.findIndex((view) => view.name === decoded);
   const view =
     namedViewIndex < 0 ? Math.min(Math.max(report.open, 0), report.views.length - 1) : namedViewIndex;
@@ -129,6 +149,10 @@ export function parseFragment(report: Report, hash: string): ViewState {
   return {
     ...(attempt === undefined ? {} : { attempt }),
     ...(step === undefined ? {} : { step: Number(step) }),
+    // A search of another run than the linked one would find something else.
+    ...(kind !== undefined &&
+      namedViewIndex >= 0 &&
+      warning === "" && { search: { kind: kind as Search["kind"], fragment } }),
     view,
     edits,
     warning:

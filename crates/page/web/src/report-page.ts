@@ -1,9 +1,9 @@
-// The interactive view of one report: its layout, input handling and URL state.
+// The interactive view of one report: its layout and its input handling. `CurrentView` holds what it shows.
 
 import { at, plainText, type DerivedRun, type PendingVariant, type Report, type View } from "./data";
-import { WasmError, type WasmClient } from "./wasm-client";
+import type { WasmClient } from "./wasm-client";
 import { describeMissingFaults, renderFaultList } from "./timeline/faults";
-import { parseFragment, formatFragment, type ViewState } from "./link";
+import { formatFragment, type ViewState } from "./link";
 import { HostCharts } from "./hosts";
 import { EventLog, focusTime, isForDebugging } from "./log/event-log";
 import { renderFinalState, renderStateList, renderStateTable } from "./node-state";
@@ -13,9 +13,15 @@ import { renderCause, renderHeadline, renderExplanation, renderOperationTable } 
 import { renderTimeline } from "./timeline/renderer";
 import { READ_ONLY, type Timeline } from "./timeline/types";
 import { Editor } from "./editor/editor";
+import { Reruns } from "./editor/reruns";
+import { createEditableSource } from "./editor/source";
 import { renderContext } from "./context";
 import { clearWidthCache, htmlEl, present } from "./dom";
-import { actionButton, smallPrint } from "./elements";
+import { smallPrint } from "./elements";
+import { Address } from "./report/address";
+import { CurrentView } from "./report/current-view";
+import { Redraw } from "./report/redraw";
+import { revealStage } from "./report/reveal";
 import { renderControls } from "./report/controls";
 import { enableScrubbing, enableWheel } from "./report/gestures";
 import { renderBanner, renderPendingVariants, renderPlayerButtons, renderTabs } from "./report/header";
@@ -27,30 +33,29 @@ import { isSmallRun } from "./timeline/rows";
 import { Navigation } from "./report/navigation";
 import { Players } from "./report/players";
 import { shareUrl } from "./site/share";
-import { currentUrl, replaceUrl } from "./url";
+import { currentUrl } from "./url";
 
-/** A derived run that temporarily replaces the original, and a callback that restores the original. */
+/** A run that replaces the one from which it is derived. */
 interface DerivedRunContext {
   run: DerivedRun;
-  goBack: () => void;
+  address: Address;
+  /** Shows the original run again. If `isNewEntry` is false, the address already describes it. */
+  leave: (isNewEntry: boolean) => void;
 }
 
 export class ReportPage {
-  private state: ViewState;
+  private readonly address: Address;
+  private readonly current: CurrentView;
+  private readonly redraw: () => void;
   /** Removes this page's event listeners when another page replaces it. */
   private readonly abortController = new AbortController();
   private timeline: Timeline | undefined;
   /** The list of faults that accompanies a vertical timeline. */
   private faultList: HTMLElement[] = [];
-  /** The pending variants that are being run. */
-  private readonly running = new Set<PendingVariant>();
   /** The page that has replaced this one, and closes with it. */
   private successor: ReportPage | undefined;
-  /** The frame of the scheduled redraw, or 0 if there is none. */
-  private pendingFrame = 0;
-  private pointerDown = false;
-  /** Whether a redraw is waiting for the pointer to be released. */
-  private redrawDeferred = false;
+  /** Whether a button has been pressed whose effect on the timeline is still to be shown. */
+  private mustReveal = false;
   private readonly editor: Editor | undefined;
   /** The view that the headline, tabs and explanation currently describe. */
   private renderedView: View | undefined;
@@ -60,16 +65,17 @@ export class ReportPage {
   private readonly navigation = new Navigation({
     view: () => this.view,
     viewport: () => this.state.viewport,
-    redraw: () => this.scheduleRedraw(),
+    redraw: () => this.redraw(),
   });
 
   private readonly header = htmlEl("div", { class: "head" });
+  private readonly searchStatus = htmlEl("div");
   private readonly overview = htmlEl("div", { class: "overview" });
   private readonly figure = htmlEl("div", { class: "timeline" });
   private readonly controls = htmlEl("div", { class: "controls" });
   private readonly aside = htmlEl("aside");
   private readonly below = htmlEl("div", { class: "below" });
-  private readonly keyList = new KeyList(() => this.scheduleRedraw());
+  private readonly keyList = new KeyList(() => this.redraw());
   private readonly order = htmlEl("div", { class: "legal-order" });
   private readonly resultText: ResultText;
   private readonly eventLog: EventLog;
@@ -87,8 +93,23 @@ export class ReportPage {
     private readonly standalone: boolean,
     private readonly derived?: DerivedRunContext,
   ) {
-    this.state = parseFragment(report, this.ownsUrl ? location.hash : "");
-    const initial = at(report.views, this.state.view);
+    const { signal } = this.abortController;
+    this.address = derived?.address ?? new Address(root, standalone);
+    const isDragging = (): boolean => isScrubbing() || this.editor?.isDragging === true;
+    this.redraw = new Redraw(() => this.render(), isDragging, [root, this.toolbar], signal).request;
+    const { address, redraw } = this;
+    const reruns =
+      wasm === undefined || report.source === null
+        ? undefined
+        : new Reruns(report, wasm.channel(), createEditableSource(report.source));
+    const onChange = (): void => {
+      this.renderedView = undefined;
+      this.editor?.follow();
+      this.players.follow();
+    };
+    this.current = new CurrentView({ report, address, reruns, onChange, redraw });
+
+    const initial = this.current.view;
     this.eventLog = new EventLog(initial);
     // Beside a violation and its cause, or a run's remarks, the terminal's text would repeat the page.
     const hasRemarks = initial.seed !== null && renderRemarks(initial).length > 0;
@@ -96,33 +117,23 @@ export class ReportPage {
     this.isForDebugging = standalone && isForDebugging(initial);
     // The report of a cluster has a single view.
     this.hostCharts = initial.hosts === undefined ? undefined : new HostCharts(initial, initial.hosts);
-    if (wasm !== undefined && report.source !== null) {
-      const host = {
-        figure: this.figure,
-        variant: () => this.state.view,
-        viewport: () => this.state.viewport,
-        timeline: () => this.timeline,
-        redraw: () => this.redrawUnlessPressed(),
-        openDerivedRun:
-          derived === undefined && report.isExample !== true
-            ? (run: DerivedRun) => this.openDerivedRun(run)
-            : undefined,
-      };
-      this.editor = new Editor(host, report, wasm, report.source);
+    const host = { figure: this.figure, timeline: () => this.timeline, redraw };
+    if (reruns !== undefined) {
+      const canSearch = derived === undefined && report.isExample !== true;
+      const openDerivedRun = canSearch ? (run: DerivedRun) => this.openDerivedRun(run) : undefined;
+      this.editor = new Editor({ ...host, openDerivedRun }, report, this.current, reruns);
+      this.toolbar.append(...this.editor.tools);
       if (root.id === "page") document.querySelector("header")?.append(this.toolbar);
     }
+    const { editor, current, navigation } = this;
+    const gestures = { ...host, navigation, editor, viewport: () => this.state.viewport };
+    const isScrubbing = enableScrubbing(gestures);
+    enableWheel(gestures);
     // A figure in a chapter links to its scenario's page.
-    const isShared = derived === undefined && root.parentElement?.dataset.story !== undefined;
-    this.players = new Players({
-      report,
-      wasm,
-      editor: this.editor,
-      state: () => this.state,
-      view: () => this.view,
-      openView: (index) => this.openView(index),
-      updateUrl: () => this.updateUrl(),
-      url: this.ownsUrl ? currentUrl : isShared ? () => shareUrl(root, "stories") : undefined,
-    });
+    const isShared = root.parentElement?.dataset.story !== undefined;
+    const url = standalone ? currentUrl : isShared ? () => shareUrl(root, "stories") : undefined;
+    this.players = new Players({ report, root, wasm, editor, current, url });
+
     // While debugging, the events share a column with the timeline, so that the nodes' state stays beside them.
     const details = present(
       this.below,
@@ -135,6 +146,7 @@ export class ReportPage {
     root.replaceChildren(
       ...(root.id === "page" ? [] : [this.toolbar]),
       this.header,
+      ...present(this.searchStatus, editor?.seeds.element),
       htmlEl(
         "div",
         { class: "cols" },
@@ -146,102 +158,58 @@ export class ReportPage {
     );
     root.classList.add("live");
     this.addListeners();
-    this.openView(this.state.view, this.state);
-    void this.editor?.session.setEdits(this.state.view, this.state.edits);
-    this.runLinkedVariant();
+    this.followAddress();
   }
 
-  /** Runs the pending variant that the URL fragment names, if there is one. */
-  private runLinkedVariant(): void {
-    const [encodedName = ""] = this.ownsUrl ? location.hash.slice(1).split("&") : [];
-    const linked = this.report.pending?.find(({ name }) => encodeURIComponent(name) === encodedName);
-    if (linked !== undefined) void this.runPending(linked, location.hash);
+  private followAddress(): void {
+    const fragment = this.address.read();
+    if (fragment === undefined) this.derived?.leave(false);
+    else void this.current.follow(fragment);
   }
 
-  /**
-   * Runs a pending variant and opens it. If the URL fragment `hash` is given, restores the state it
-   * describes.
-   */
-  private async runPending(variant: PendingVariant, hash?: string): Promise<void> {
-    const { report, wasm, editor } = this;
-    if (report.source?.kind !== "story" || wasm === undefined || editor === undefined) return;
-    const { name, seed, command } = variant;
-    this.running.add(variant);
-    this.state.warning = "";
-    this.scheduleRedraw();
-    try {
-      const request = { do: "run", story: report.source.text, variant: name, seed };
-      const response = await wasm.request<{ view: View }>("pending-variant", request, true);
-      if (response === undefined || this.abortController.signal.aborted) return;
-      report.pending = (report.pending ?? []).filter((other) => other !== variant);
-      const index = report.views.push({ ...response.view, command }) - 1;
-      const state = hash === undefined ? undefined : parseFragment(report, hash);
-      this.openView(index, state);
-      await editor.session.setEdits(index, state?.edits ?? editor.session.edits);
-    } catch (error) {
-      if (!(error instanceof WasmError)) throw error;
-      this.state.warning = error.message;
-    } finally {
-      this.running.delete(variant);
-      this.redrawUnlessPressed();
-    }
+  private async openPending(variant: PendingVariant): Promise<void> {
+    const view = await this.current.start(variant);
+    if (view !== undefined && !this.abortController.signal.aborted) await this.current.change({ view });
   }
 
-  /** Whether this page stores its state in the URL fragment. */
-  private get ownsUrl(): boolean {
-    return this.standalone && this.derived === undefined;
-  }
-
-  /** Replaces this page with one that shows a derived run and has a button to go back. */
+  /** Replaces this page with one that shows the result of its search, and has a button to go back. */
   private openDerivedRun(run: DerivedRun): void {
-    const { report, root, wasm, standalone, derived } = this;
+    const { report, root, wasm, standalone, address, state } = this;
+    if (state.search === undefined) return;
+    this.current.save();
     this.close();
-    const page: ReportPage = new ReportPage(run.report, root, wasm, standalone, {
-      run,
-      goBack: () => {
-        page.close();
-        this.successor = new ReportPage(report, root, wasm, standalone, derived);
-      },
-    });
-    this.successor = page;
+
+    const replaceSuccessor = (create: () => ReportPage): void => {
+      this.successor?.close();
+      this.successor = create();
+      this.successor.mustReveal = true;
+    };
+    const leave = (isNewEntry: boolean): void => {
+      if (isNewEntry) address.push(formatFragment(report, { ...state, search: undefined }));
+      replaceSuccessor(() => new ReportPage(report, root, wasm, standalone));
+    };
+    const prefix = formatFragment(report, { ...state, search: { ...state.search, fragment: "" } });
+    const derived = { run, address: address.after(prefix), leave };
+    replaceSuccessor(() => new ReportPage(run.report, root, wasm, standalone, derived));
   }
 
   close(): void {
     this.successor?.close();
-    this.cancelRedraw();
+    this.current.close();
+    this.editor?.search.close();
     this.players.close();
     this.abortController.abort();
     this.toolbar.remove();
+    this.root.classList.remove("loading", "changed");
+    this.root.ariaBusy = null;
+  }
+
+  private get state(): ViewState {
+    return this.current.state;
   }
 
   private get view(): View {
-    return this.editor?.session.view(this.state.view) ?? at(this.report.views, this.state.view);
-  }
-
-  private openView(view: number, state?: ViewState): void {
-    const next = this.editor?.session.view(view) ?? at(this.report.views, view);
-    this.state = state ?? {
-      ...this.state,
-      view,
-      viewport: {
-        ...this.state.viewport,
-        ...this.navigation.rangeForVariant(next),
-        operation: null,
-        key: undefined,
-      },
-    };
-    this.renderedView = undefined;
-    this.editor?.onVariantChange();
-    this.players.restore();
-    this.redrawUnlessPressed();
-  }
-
-  /** Writes the current state to the URL fragment, and to `data-place` for the site's share buttons. */
-  private updateUrl(): void {
-    if (this.editor?.isDragging === true) return;
-    const hash = formatFragment(this.report, { ...this.state, edits: this.editor?.session.edits ?? {} });
-    this.root.dataset.place = hash;
-    if (this.ownsUrl) replaceUrl(`#${hash}`);
+    return this.current.view;
   }
 
   /**
@@ -262,8 +230,7 @@ export class ReportPage {
   private describeRun(view: View): string {
     // An example has its own seed, which would seem to contradict that of its cell.
     if (this.report.isExample === true) return this.report.title;
-    const edited = this.editor?.session.edits.seed;
-    const seed = typeof edited === "string" || typeof edited === "number" ? edited : view.seed;
+    const { seed } = view;
     const variant = seed !== null || this.report.views.length > 1 ? view.title : "";
     const parts = new Set([this.report.title, variant, seed === null ? "" : `seed ${seed}`]);
     return [...parts].filter(Boolean).join(" · ");
@@ -274,33 +241,43 @@ export class ReportPage {
     if (this.standalone) document.title = `${plainText(view.headline)} · Anachron`;
     const focused =
       this.header.contains(document.activeElement) && document.activeElement?.getAttribute("role") === "tab";
+    const { current, editor } = this;
+    const edits = editor?.shownEdits ?? {};
     const verdictLine = { class: "verdict-line", "data-run": view.seed === null ? "" : view.name };
     const header = present(
       ...renderBanner(this.derived?.run, this.state.warning),
-      ...renderTabs(this.report, this.state.view, (index) => this.editor?.session.view(index)),
+      ...renderTabs(this.report, this.state.view, (index) => current.known(index, edits) ?? null),
       ...renderPendingVariants(
         this.report.pending ?? [],
-        this.running,
-        (variant) => void this.runPending(variant),
+        current.starting,
+        (variant) => void this.openPending(variant),
       ),
-      // The line stays if it is empty, so that an edit which changes the verdict does not move the timeline.
-      this.standalone && htmlEl("p", verdictLine, view.status ?? ""),
+      this.standalone &&
+        htmlEl(
+          "div",
+          { class: "verdict-row" },
+          htmlEl("p", verdictLine, view.status ?? ""),
+          editor?.renderSaveButton(),
+        ),
       htmlEl(
         this.root.id === "page" ? "h1" : "h3",
-        { class: "headline", "data-verdict": view.verdict },
+        { class: "headline", "data-verdict": view.verdict, "data-fingerprint": view.fingerprint ?? "" },
         ...renderHeadline(view.headline),
       ),
       view.deck !== "" && htmlEl("p", { class: "deck" }, view.deck),
       view.omitted !== "" && htmlEl("p", { class: "omitted small", role: "note" }, view.omitted),
       ...renderRemarks(view),
       ...renderPlayerButtons(view, this.players.isPlayable),
+      !this.standalone && editor?.renderSaveButton(),
     );
     this.header.replaceChildren(...header);
     this.stabilizeHeaderHeight(view);
-    if (focused) this.header.querySelector<HTMLElement>('[aria-selected="true"]')?.focus();
+    if (focused)
+      this.header.querySelector<HTMLElement>('[aria-selected="true"]')?.focus({ preventScroll: true });
     const subtitle = document.getElementById("story");
     if (subtitle !== null) subtitle.textContent = this.describeRun(view);
-    this.toolbar.replaceChildren(...(this.editor?.renderToolbar() ?? []));
+    editor?.updateTools();
+    this.searchStatus.replaceChildren(...(editor?.search.renderStatus() ?? []));
     // A standalone report shows its counterexample immediately. The user is asked for a prediction only on a page
     // with several runs, such as a chapter.
     const question = this.standalone ? [] : (this.editor?.renderQuiz() ?? []);
@@ -317,41 +294,30 @@ export class ReportPage {
     this.editor?.updateParameterPanel();
   }
 
-  /**
-   * Schedules a redraw. Unless a drag is in progress, defers it while the pointer is down, because replacing
-   * the pressed element would lose the click.
-   */
-  private redrawUnlessPressed(): void {
-    if (this.pointerDown && this.editor?.isDragging !== true) this.redrawDeferred = true;
-    else this.scheduleRedraw();
-  }
+  private render(): void {
+    const { view, state, current } = this;
+    const isBusy = current.isBusy || this.editor?.search.isRunning === true;
+    this.root.ariaBusy = String(isBusy);
+    this.root.classList.toggle("loading", current.isLoading);
+    this.root.classList.toggle("changed", view !== current.original || this.derived !== undefined);
+    if (current.isLoading) return;
 
-  /** Schedules a redraw for the next frame. Several calls in one frame cause a single redraw. */
-  private scheduleRedraw(): void {
-    if (this.abortController.signal.aborted) return;
-    this.cancelRedraw();
-    this.pendingFrame = requestAnimationFrame(() => {
-      this.pendingFrame = 0;
-      this.render();
-    });
-  }
-
-  private cancelRedraw(): void {
-    cancelAnimationFrame(this.pendingFrame);
-    this.pendingFrame = 0;
-  }
-
-  render(): void {
-    const { view, state } = this;
     const width = Math.floor(this.figure.clientWidth) || 976;
     // Rendering replaces the focused element. On the timeline, only focus from the keyboard is restored.
     const isKeyboardFocus = document.activeElement?.matches(":focus-visible") === true;
     const focusSelector = focusedSelector([this.figure], ["op", "fault", "end", "point", "server", "back"]);
-    const panels = [this.overview, this.keyList.element, this.order, this.controls];
+    const panels = [
+      this.header,
+      this.searchStatus,
+      this.overview,
+      this.keyList.element,
+      this.order,
+      this.controls,
+    ];
     const focusedButton = focusedSelector(panels, ["do", "jump", "key", "select"]);
     const options = this.editor?.timelineOptions() ?? READ_ONLY;
     this.timeline = renderTimeline(view, state.viewport, width, options);
-    this.faultList = renderFaultList(view, this.timeline, options.requiredFaults, options.editable);
+    this.faultList = renderFaultList(view, this.timeline, options);
     const missing = describeMissingFaults(this.timeline);
     if (missing !== "") this.faultList.push(htmlEl("p", { class: "missing-faults" }, missing));
     this.editor?.drawOverlays(this.timeline);
@@ -379,7 +345,6 @@ export class ReportPage {
       renderFinalState(view),
       cursor !== null && !this.isForDebugging && renderStateTable(view, cursor),
       command !== "" && smallPrint("Command line: ", htmlEl("code", {}, command)),
-      this.report.isExample === true && actionButton("Save scenario", "save"),
     );
     if (this.isForDebugging)
       this.sideState.replaceChildren(
@@ -390,7 +355,11 @@ export class ReportPage {
     this.below.replaceChildren(...parts);
     if (focusedTime !== undefined) this.below.querySelector<HTMLElement>(focusedTime)?.focus();
     this.eventLog.update(view, cursor);
-    this.updateUrl();
+    current.save();
+
+    if (this.mustReveal && this.standalone)
+      revealStage(this.figure, this.header.querySelector(".verdict-row") ?? this.header);
+    this.mustReveal &&= current.isBusy;
   }
 
   private updateOverview(width: number): void {
@@ -398,7 +367,7 @@ export class ReportPage {
     const { viewport } = this.state;
     const jump = (time: number): void => {
       [viewport.from, viewport.to] = rangeNear(view, viewport, time);
-      this.scheduleRedraw();
+      this.redraw();
     };
     this.overview.replaceChildren(...(isSmallRun(view) ? [] : renderOverview(view, viewport, width, jump)));
   }
@@ -449,15 +418,15 @@ export class ReportPage {
         [this.timeline.svg],
         this.figureNotes(),
       );
-    else if (action === "open-walkthrough") this.players.openWalkthrough(0);
+    else if (action === "open-walkthrough") void this.current.change({ step: 1 });
     else if (action === "open-playground") this.players.openPlayground(viewport.cursor ?? 0);
-    else if (action === "close-derived") this.derived?.goBack();
+    else if (action === "close-derived") this.derived?.leave(true);
     else {
       if (action === "messages") viewport.showAllMessages = !viewport.showAllMessages;
       if (action === "faults") viewport.showAllFaults = viewport.showAllFaults !== true;
       if (action === "zoom-all") [viewport.from, viewport.to] = [0, this.view.end];
       if (action === "zoom-reset") [viewport.from, viewport.to] = this.view.window;
-      this.scheduleRedraw();
+      this.redraw();
     }
   }
 
@@ -482,15 +451,15 @@ export class ReportPage {
       N: "previous-anomaly",
     };
     if (arrow !== 0 && isTab) {
-      this.openTab((this.state.view + arrow + this.report.views.length) % this.report.views.length);
+      this.openTab((this.current.latest.view + arrow + this.report.views.length) % this.report.views.length);
     } else if (arrow !== 0) {
       this.navigation.stepCursor(arrow, event.shiftKey);
     } else if (event.key === "[" || event.key === "]") {
-      const next = this.state.view + (event.key === "]" ? 1 : -1);
+      const next = this.current.latest.view + (event.key === "]" ? 1 : -1);
       if (next >= 0 && next < this.report.views.length) this.openTab(next);
     } else if (event.key === "Escape") {
       [this.state.viewport.operation, this.state.viewport.cursor] = [null, null];
-      this.scheduleRedraw();
+      this.redraw();
     } else if (/^[1-9]$/.test(event.key)) {
       const operation = this.view.numbered[Number(event.key) - 1];
       if (operation !== undefined) this.navigation.toggleOperation(operation);
@@ -505,8 +474,8 @@ export class ReportPage {
   }
 
   private openTab(view: number): void {
-    this.openView(view);
-    this.header.querySelector<HTMLElement>('[aria-selected="true"]')?.focus();
+    void this.current.change({ view });
+    this.header.querySelector<HTMLElement>('[aria-selected="true"]')?.focus({ preventScroll: true });
   }
 
   /** Handles a click or Enter on an element. Returns whether it was handled. */
@@ -525,78 +494,42 @@ export class ReportPage {
     else if (time !== undefined) {
       this.state.viewport.cursor = Number(time);
       this.navigation.reveal(Number(time));
-      this.scheduleRedraw();
+      this.redraw();
     }
     return true;
   }
 
-  /**
-   * Records a press of the primary button. Defers a redraw that is already scheduled, because it would replace the
-   * pressed element and lose the click.
-   */
-  private onPress(event: PointerEvent): void {
-    if (event.button !== 0) return;
-    this.pointerDown = true;
-    if (this.pendingFrame === 0) return;
-    this.cancelRedraw();
-    this.redrawDeferred = true;
-    // The click may copy the URL, which the redraw would have updated.
-    this.updateUrl();
-  }
-
-  private onRelease(): void {
-    this.pointerDown = false;
-    // Let the click event fire first.
-    if (this.redrawDeferred) setTimeout(() => this.redrawUnlessPressed());
-    this.redrawDeferred = false;
-  }
-
   private addListeners(): void {
     const { signal } = this.abortController;
-    for (const area of [this.root, this.toolbar])
-      area.addEventListener("pointerdown", (event) => this.onPress(event), { signal, capture: true });
-    // A context menu can swallow the release of the pointer.
-    for (const type of ["pointerup", "pointercancel", "contextmenu"] as const)
-      window.addEventListener(type, () => this.onRelease(), { signal });
     (this.standalone ? document : this.root).addEventListener(
       "keydown",
       (event) => event instanceof KeyboardEvent && this.handleKey(event),
       { signal },
     );
     const onClick = (event: MouseEvent): void => {
-      if (event.target instanceof Element) this.activate(event.target, event);
+      if (!(event.target instanceof Element)) return;
+      // A reader of the event log keeps their place in it.
+      if (event.target.closest("button") !== null && !this.eventLog.element.contains(event.target)) {
+        this.mustReveal = true;
+        this.redraw();
+      }
+      this.activate(event.target, event);
     };
     this.root.addEventListener("click", onClick, { signal });
     if (this.root.id === "page") this.toolbar.addEventListener("click", onClick);
-    const gestures = {
-      figure: this.figure,
-      navigation: this.navigation,
-      editor: this.editor,
-      timeline: () => this.timeline,
-      viewport: () => this.state.viewport,
-      redraw: () => this.scheduleRedraw(),
-    };
-    enableScrubbing(gestures);
-    enableWheel(gestures);
-    const onHashChange = (): void => {
-      if (!this.ownsUrl) return;
-      const state = parseFragment(this.report, location.hash);
-      this.openView(state.view, state);
-      void this.editor?.session.setEdits(state.view, state.edits);
-      this.runLinkedVariant();
-    };
-    window.addEventListener("hashchange", onHashChange, { signal });
+    // Unlike `hashchange`, this event comes before any redraw, which would overwrite the new fragment.
+    if (this.address.isUrl) window.addEventListener("popstate", () => this.followAddress(), { signal });
     let width = this.figure.clientWidth;
     const observer = new ResizeObserver(() => {
       if (this.figure.clientWidth === width) return;
       width = this.figure.clientWidth;
-      this.redrawUnlessPressed();
+      this.redraw();
     });
     observer.observe(this.figure);
     signal.addEventListener("abort", () => observer.disconnect());
     void document.fonts.ready.then(() => {
       clearWidthCache();
-      this.redrawUnlessPressed();
+      this.redraw();
     });
   }
 }

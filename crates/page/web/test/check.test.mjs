@@ -126,19 +126,20 @@ const FILES = [
   ["custom.jsonl", CUSTOM, "violation", { mapping: "f = zq" }],
   ["model.jsonl", lines(register(2)), "error", { model: "queue" }],
   ["unknown.jsonl", lines(timed([{ f: "write", arg: 1, outcome: "unknown" }])), "empty"],
+  ["one.jsonl", lines(timed([{ f: "write", arg: 1, strategy: "raft" }])), "pass"],
   ["broken.jsonl", `{"client":0,"f":}\n${lines(register(2))}`, "error"],
   ["binary.png", Buffer.from([0x89, 0x50, 0x4e, 0x47, 0, 0, 0xff]), "error"],
   ["nothing.jsonl", "", "error"],
 ];
 
-function checkInTerminal(name, contents, fields) {
+function checkInTerminal(name, contents, fields, width = 80) {
   const cwd = mkdtempSync(join(tmpdir(), "anachron-check-"));
   writeFileSync(join(cwd, name), contents);
   const options = Object.entries(fields).flatMap(([field, value]) => [
     `--${field.replace("mapping", "names")}`,
     value,
   ]);
-  const result = spawnSync(process.env.ANACHRON, ["check", name, "--width", "80", ...options], {
+  const result = spawnSync(process.env.ANACHRON, ["check", name, "--width", String(width), ...options], {
     cwd,
     encoding: "utf8",
   });
@@ -153,6 +154,17 @@ const choose = (page, name, contents) =>
     buffer: Buffer.from(contents),
   });
 const finalState = (page) => page.getAttribute('.result[data-state]:not([data-state="busy"])', "data-state");
+
+/** Asserts that the heading is the whole first line of a wide terminal, and that each of its notes is shown once. */
+async function assertHeadingAndNotes(page, { stdout, stderr }) {
+  assert.equal(await page.textContent(".result > h2"), stdout.split("\n")[0]);
+  await page.locator(".result .run:not(:has(.timeline svg))").waitFor({ state: "detached" });
+  const shown = await page.locator(".result :is(p.note, .remarks li, .omitted)").allTextContents();
+  for (const [, note] of stderr.matchAll(/^note: (.*)/gm)) {
+    const plain = (text) => text.replaceAll("`", "");
+    assert.equal(shown.filter((text) => plain(text).includes(plain(note))).length, 1, note);
+  }
+}
 
 test("a file gets the command line's result, and stays in the browser", async (context) => {
   const { page, close } = await visit("check.html");
@@ -186,6 +198,8 @@ test("a file gets the command line's result, and stays in the browser", async (c
           assert.ok(stderr.includes(part), `${text}\n${stderr}`);
       } else assert.equal(text.trim(), stdout.replace(/( · |\n)checking took .*/, "").trim());
       if (status < 2) await page.locator(".result .timeline svg").first().waitFor();
+      if (expected !== "error")
+        await assertHeadingAndNotes(page, checkInTerminal(name, contents, fields, 1000));
       assert.equal(await page.locator(".result :is(img, script)").count(), 0);
     });
   assert.deepEqual(

@@ -50,8 +50,8 @@ test("a prediction is not graded if the run is undecided or has nothing to check
     ["nothing-observed", /^No operation would succeed/],
     ["not-linearizable", /^Correct:/],
   ]) {
-    const session = { view: () => ({}), summarize: async () => ({ verdict, said: "" }) };
-    const quiz = new PredictionQuiz(session, 0, () => {});
+    const session = { view: {}, summarize: async () => ({ verdict, said: "" }) };
+    const quiz = new PredictionQuiz(session, () => {});
     quiz.question = { text: "", edits: {} };
     await quiz.submit(false);
     assert.match(quiz.feedback, feedback);

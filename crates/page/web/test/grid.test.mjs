@@ -73,11 +73,13 @@ test("a sweep has the terminal's results, and its cells open their runs", async 
       [],
     );
     await openCell(page, 'a[data-status="failed"]', VIOLATION);
+    await openCell(page, ".grid-bar [data-run]", ".timeline svg");
     assert.ok(
       printed.includes(
         `Replay: ${await page.locator("code", { hasText: "--expect-run" }).first().textContent()}\n`,
       ),
     );
+    await page.goBack();
     await page.goBack();
     await page.locator(".grid-report").waitFor();
     for (const key of ["ArrowDown", "ArrowDown", "ArrowRight", "Enter"]) await page.keyboard.press(key);
@@ -122,14 +124,16 @@ test("30 cells of a chaos sweep open small examples and full runs, without overl
     assert.equal(ids.length, 30);
 
     const problems = [];
-    let examples = 0;
+    let [examples, scripts] = [0, 0];
     for (const id of ids) {
       await openCell(page, `.grid-seeds [data-run="${id}"]`, ".headline");
-      problems.push(...(await layoutProblems(page, id)));
+      const isScript = await page.locator(".grid-script").isVisible();
+      if (isScript) scripts++;
+      else problems.push(...(await layoutProblems(page, id)));
 
       if (await page.getByRole("link", { name: "Full run" }).isVisible()) {
         examples++;
-        await Promise.all([page.waitForEvent("download"), page.click('.below [data-do="save"]')]);
+        await Promise.all([page.waitForEvent("download"), page.click('[data-do="save"]')]);
         const verdict = await page.locator(".verdict-line").textContent();
         assert.ok((await page.locator(".timeline .op").count()) <= 16, id);
         await openCell(page, ".grid-bar [data-run]", VIOLATION);
@@ -140,6 +144,7 @@ test("30 cells of a chaos sweep open small examples and full runs, without overl
     }
     assert.deepEqual(problems, []);
     assert.ok(examples >= 10, `only ${examples} cells have a small example`);
+    assert.ok(scripts >= 10, `only ${scripts} cells open as a script`);
   });
 });
 

@@ -362,11 +362,11 @@ test("a failing run can be shrunk, saved and restored", async () => {
   await page.waitForFunction((limit) => document.querySelectorAll(".op").length < limit, before);
   assert.match(
     await page.textContent(".below code"),
-    /^anachron run lost-acked-write-on-failover-smallest\.json /,
+    /^anachron run lost-acked-write-on-failover-smallest-\w{8}\.json /,
   );
   const download = page.waitForEvent("download");
-  await page.locator(".banner").getByText("Save scenario").click();
-  assert.equal((await download).suggestedFilename(), "lost-acked-write-on-failover-smallest.json");
+  await page.getByText("Save scenario", { exact: true }).click();
+  assert.ok((await page.textContent(".below code")).includes(` ${(await download).suggestedFilename()} `));
   await page.click("text=Back to the original run");
   await waitForViolation(page);
   await page.waitForFunction((expected) => document.querySelectorAll(".op").length === expected, before);

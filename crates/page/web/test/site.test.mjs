@@ -339,17 +339,34 @@ test("an exercise explains a wrong answer and saves a correct one in a gradable 
   const link = await page.evaluate(() => location.href);
   assert.match(link, /answers\.html#1\.1=3@33-37$/);
   const list = page.getByRole("textbox", { name: "Student links, one per line" });
-  await list.fill(`Ann ${link}\nBob x#1.1=3@42-46&1.2=2-3-4-1-5`);
+  await list.fill(`Ann ${link}\nBob x#1.1=3@42-46&1.2=2-3-4-1-5\nC #4 ${link}`);
   await page.getByRole("button", { name: "Grade all" }).click();
   await page.getByRole("link", { name: "Download CSV" }).waitFor();
   assert.deepEqual(
     await page
       .locator("section table tbody tr")
       .evaluateAll((rows) => rows.map((row) => row.textContent.slice(0, 5))),
-    ["Ann1 ", "Bob1 "],
+    ["Ann1 ", "Bob1 ", "C #41"],
   );
   assert.deepEqual(errors, []);
   await page.close();
+});
+
+test("an exercise shows its number, and no linearization point before it is solved", async () => {
+  for (const [chapter, id] of [
+    ["1-linearizability", "1.2"],
+    ["1-linearizability", "1.3"],
+    ["5-why-clocks-are-not-enough", "5.3"],
+  ]) {
+    const { page, errors } = await openPage(`course/${chapter}.html`);
+    const exercise = page.locator(`[id="exercise-${id}"]`);
+    await exercise.scrollIntoViewIfNeeded();
+    await exercise.locator(".op").first().waitFor();
+    assert.equal(await exercise.locator(".number").textContent(), `Exercise ${id}`);
+    assert.equal(await exercise.locator(".order-point, .ordered, .anomalous").count(), 0, id);
+    assert.deepEqual(errors, []);
+    await page.close();
+  }
 });
 
 test("a correct answer is saved only if the slider rests on it", async () => {

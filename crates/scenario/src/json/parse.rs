@@ -365,6 +365,7 @@ mod tests {
             ("{\"a\": 1e999}", "1:7 a number `1e999` is out of range"),
             ("{\"a\": 01}", "1:7 a invalid number `01`"),
             ("{\"é\": 'x'}", "1:7 é expected a value, found `'`\nhint: enclose strings in double quotes"),
+            ("# hello\n{\n \"id\": 1}", "1:1 . expected a value, found `#`\nhint: comments start with `//`"),
             ("# hello\n{}", "1:1 . expected a value, found `#`\nhint: comments start with `//`"),
             ("/* é */ {/* hello\n}", "1:10 . unterminated comment"),
             (

@@ -74,6 +74,7 @@ const MAX_REREAD: usize = 200_000;
 const MAX_TITLE_LENGTH: usize = 80;
 
 /// Returns whether a file is a script rather than JSON: it starts with a word or with `#`, and no line opens an object.
+/// A stray brace opens none, because no field follows it.
 pub(crate) fn is_script(text: &str) -> bool {
     let lines = || text.trim_start_matches('\u{feff}').split(['\n', '\r']).map(str::trim);
     let first = lines().find(|line| !line.is_empty() && !line.starts_with("//")).unwrap_or_default();
@@ -81,7 +82,9 @@ pub(crate) fn is_script(text: &str) -> bool {
     let has_words = (first.starts_with(|c: char| c.is_ascii_alphanumeric() || "#-*•(".contains(c))
         || first.starts_with(char::is_alphabetic) && first.contains(' '))
         && serde_json::from_str::<Json>(first).is_err();
-    has_words && !lines().any(|line| line.starts_with('{'))
+    let from_brace = lines().skip_while(|line| !line.starts_with('{')).filter(|line| !line.starts_with("//"));
+    let mut contents = from_brace.flat_map(str::chars).skip(1).filter(|c| !c.is_whitespace());
+    has_words && !matches!(contents.next(), Some('"' | '}'))
 }
 
 /// Returns the scenario that a script stands for.

@@ -295,3 +295,11 @@ fn deleting_text_never_panics() {
         }
     }
 }
+
+#[test]
+fn stray_brace_in_a_script_is_reported_on_its_line() {
+    for ending in ["{", "{\nB reads X\n"] {
+        let errors = Scenario::parse(&format!("A writes X=1\nB reads X\n{ending}")).unwrap_err();
+        assert_eq!(errors.iter().map(|error| error.line).collect::<Vec<_>>(), [3], "{errors}");
+    }
+}

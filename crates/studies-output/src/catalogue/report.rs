@@ -108,7 +108,10 @@ impl VariantRecord<'_> {
         };
         let status = cell_status(self.status());
         let mut first_problem = None;
-        for (Remark { notice, field, run: shown_by, replay }, _) in self.failures() {
+        // The other expectations follow from the verdict.
+        let (verdict, others): (Vec<_>, Vec<_>) =
+            self.failures().partition(|(remark, _)| remark.field == Some("verdict"));
+        for (Remark { notice, field, run: shown_by, replay }, _) in verdict.into_iter().chain(others) {
             let text = in_one_line(notice);
             let mut run = Run { result: text.clone(), ..own.clone() };
             if let Some((seed, fingerprint)) = *shown_by {

@@ -18,7 +18,7 @@ impl OwnRuns {
 }
 
 fn fingerprint(VariantResult { source, variant, .. }: &VariantResult<'_>) -> Option<Fingerprint> {
-    if browser_obstacle(source, variant).is_some() {
+    if browser_obstacle(variant).is_some() {
         return None;
     }
     let experiment = source.experiment(variant).ok()?;

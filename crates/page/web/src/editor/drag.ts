@@ -4,7 +4,7 @@ import type { EditSession } from "./session";
 import type { EditorHost } from "./editor";
 import type { OperationPart, Edits, DragHandle } from "./source";
 
-export interface DragHost extends Pick<EditorHost, "figure" | "variant" | "timeline"> {
+export interface DragHost extends Pick<EditorHost, "figure" | "timeline"> {
   session: EditSession;
   /** Freezes or unfreezes the time axis, which must not rescale during a drag. */
   freezeAxis: (frozen: boolean) => void;
@@ -38,8 +38,8 @@ export class DragController {
   findHandle(target: Element, event?: PointerEvent): DragHandle | undefined {
     const element = target.closest<SVGElement | HTMLElement>("[data-op],[data-fault],[data-end]");
     const { op, fault, end } = element?.dataset ?? {};
-    const { session, variant, timeline } = this.host;
-    const view = session.view(variant());
+    const { session, timeline } = this.host;
+    const { view } = session;
     if (op !== undefined) {
       const part = grabbedPart(element, event, timeline()?.vertical === true);
       return session.source.operationHandle(view, Number(op), session.edits, part);
@@ -84,7 +84,7 @@ export class DragController {
       this.host.figure.setPointerCapture(event.pointerId);
       this.host.figure.classList.add("dragging");
       host.freezeAxis(true);
-      void host.session.sampleVerdicts(host.variant(), handle, timeline.axis.from, timeline.axis.to);
+      void host.session.sampleVerdicts(handle, timeline.axis.from, timeline.axis.to);
     }
     const time = this.snapTime(
       handle,
@@ -92,7 +92,7 @@ export class DragController {
     );
     if (time === this.time) return;
     this.time = time;
-    void host.session.preview(host.variant(), handle.moveTo(time));
+    void host.session.current.preview(handle.moveTo(time));
   }
 
   private onPointerUp(): void {
@@ -100,8 +100,8 @@ export class DragController {
     this.reset();
     if (handle === undefined || !dragging) return;
     this.suppressNextClick();
-    if (time === handle.time) void this.host.session.cancelPreview(this.host.variant());
-    else void this.host.session.commit(this.host.variant(), handle.moveTo(time));
+    if (time === handle.time) this.host.session.current.cancelPreview();
+    else this.host.session.commit(handle.moveTo(time));
   }
 
   /** Cancels the drag and restores the original position. */
@@ -110,7 +110,7 @@ export class DragController {
     this.reset();
     if (!dragging) return;
     this.suppressNextClick();
-    void this.host.session.cancelPreview(this.host.variant());
+    this.host.session.current.cancelPreview();
   }
 
   /** Ignores a click that fires before the next task, as it does when the pointer is released. */

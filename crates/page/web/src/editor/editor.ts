@@ -3,24 +3,20 @@
 import { currentUrl } from "../url";
 import { at, hasCounterexample, type DerivedRun, type Report, type View } from "../data";
 import { opLabel } from "../describe";
-import type { WasmClient } from "../wasm-client";
-import { renderParameterForm, sweepSeeds } from "./form";
+import type { CurrentView } from "../report/current-view";
+import { copyToClipboard } from "../site/share";
+import { renderParameterForm } from "./form";
+import type { Reruns } from "./reruns";
+import { savedCommand, savedScenario, scenarioName } from "./saved-run";
+import { SEED_COUNT, SeedStrip } from "./seeds";
 import { DragController } from "./drag";
 import { PredictionQuiz, LinearizationPuzzle } from "./quiz";
 import { EditSession, type VerdictStrip } from "./session";
 import { drawGhosts, changedValues, renderInlineStrip, drawVerdictStrip } from "./overlay";
 import { withDeclaredOutcomes } from "./save";
 import { SearchPanel } from "./search";
-import type { TimelineOptions, Timeline, Viewport } from "../timeline/types";
-import {
-  createEditableSource,
-  formatValue,
-  isObject,
-  ScenarioSource,
-  toDurationLiteral,
-  type Edits,
-  type Json,
-} from "./source";
+import type { TimelineOptions, Timeline } from "../timeline/types";
+import { ScenarioSource, toDurationLiteral, type Edits, type Json } from "./source";
 import type { Origin } from "../playground/attempt";
 import { downloadJson, htmlEl, present, type Content } from "../dom";
 import { timeAt } from "../report/gestures";
@@ -30,8 +26,6 @@ import { formatTime, type Axis } from "../time";
 /** The interface through which the editor accesses its page. */
 export interface EditorHost {
   figure: HTMLElement;
-  variant: () => number;
-  viewport: () => Viewport;
   timeline: () => Timeline | undefined;
   redraw: () => void;
   /** Temporarily replaces this run with a derived one. Absent if this run is itself derived. */
@@ -40,45 +34,60 @@ export interface EditorHost {
 
 /** The text before the tip's verdict strip, in which orange marks the times that cause a violation. */
 const DRAG_HINT = " out of the orange interval: ";
+const SAVE_LABEL = "Save scenario";
+const OTHER_SIMULATOR =
+  "The simulator in this report differs from the one that produced the run, so results may change for reasons other than your edits.";
 
 export class Editor {
   readonly session: EditSession;
   private readonly drag: DragController;
   private frozenAxis: Axis | undefined;
   private puzzle: LinearizationPuzzle | undefined;
+  /** The view that the puzzle and the menu belong to. */
+  private followed: View | undefined;
   private prediction: { view: View; quiz: PredictionQuiz } | undefined;
   private hint: { view: View; strips: VerdictStrip[] } | undefined;
   private menu: HTMLElement | undefined;
   private draggedPoint: number | undefined;
-  private copyStatus = "";
-  private readonly search: SearchPanel;
+  readonly search: SearchPanel;
+  readonly seeds: SeedStrip;
+  private readonly undoButton = buttonEl({ "data-do": "undo" }, "Undo");
+  private readonly resetButton = buttonEl({ "data-do": "reset" }, "Reset");
+  private readonly copyButton = buttonEl({ "data-do": "copy" }, "Copy link");
+  readonly tools = [this.undoButton, this.resetButton, this.copyButton];
   readonly parameterPanel = htmlEl("details", { class: "parameters" });
 
   constructor(
     private readonly host: EditorHost,
     private readonly report: Report,
-    wasm: WasmClient,
-    source: NonNullable<Report["source"]>,
+    private readonly current: CurrentView,
+    reruns: Reruns,
   ) {
-    this.session = new EditSession(report, wasm.channel(), createEditableSource(source), () => host.redraw());
+    this.session = new EditSession(report, current, reruns, host.redraw);
     this.search = new SearchPanel(this.session, host);
+    this.seeds = new SeedStrip(this.session);
     const freezeAxis = (frozen: boolean): void => {
       this.frozenAxis = frozen ? host.timeline()?.axis : undefined;
       if (!frozen) this.session.strip = undefined;
     };
     this.drag = new DragController({ ...host, session: this.session, freezeAxis });
-    this.parameterPanel.addEventListener("toggle", () => this.updateParameterPanel());
+    this.parameterPanel.addEventListener("toggle", host.redraw);
     host.figure.addEventListener("pointermove", (event) => this.movePoint(event));
     for (const type of ["pointerup", "pointercancel"] as const)
       host.figure.addEventListener(type, () => (this.draggedPoint = undefined));
   }
 
   private get view(): View {
-    return this.session.view(this.host.variant());
+    return this.current.view;
   }
 
   private get original(): View {
-    return at(this.report.views, this.host.variant());
+    return this.current.original;
+  }
+
+  /** The edits whose result is `view`. */
+  get shownEdits(): Edits {
+    return this.current.draft?.edits ?? this.session.edits;
   }
 
   get isDragging(): boolean {
@@ -98,6 +107,7 @@ export class Editor {
   timelineOptions(): TimelineOptions {
     const { session, view, original } = this;
     const isEdited = view !== original;
+    const edits = this.shownEdits;
     const disabledFaults = !isEdited
       ? []
       : original.faults.flatMap((fault, index) => {
@@ -107,11 +117,12 @@ export class Editor {
     return {
       disabledFaults,
       oldValues: isEdited ? changedValues(view, original) : new Map<number, string>(),
-      requiredFaults: session.previewEdits
-        ? new Map<number, boolean>()
-        : session.requiredFaults(this.host.variant()),
+      requiredFaults: session.requiredFaults,
       axis: this.frozenAxis,
       editable: true,
+      canMove: (operation) => session.source.canMove(view, operation, edits),
+      canMoveFault: (fault, edge) =>
+        fault < view.faults.length && session.source.faultHandle(view, fault, edits, edge) !== undefined,
       suggestedOperation: this.suggestedOperation(),
     };
   }
@@ -134,24 +145,21 @@ export class Editor {
     this.puzzle?.draw(timeline);
   }
 
-  /** Renders the Undo and Reset buttons and, unless the run is derived, the Copy link button. */
-  renderToolbar(): HTMLElement[] {
-    const { canUndo, hasEdits } = this.session;
-    return present(
-      buttonEl({ "data-do": "undo", disabled: !canUndo }, "Undo"),
-      buttonEl({ "data-do": "reset", disabled: !hasEdits }, "Reset"),
-      // A derived run cannot be linked to, because the URL describes the original.
-      this.host.openDerivedRun && buttonEl({ "data-do": "copy" }, this.copyStatus || "Copy link"),
-    );
+  updateTools(): void {
+    this.undoButton.disabled = !this.session.canUndo;
+    this.resetButton.disabled = !this.session.hasEdits;
+  }
+
+  /** Renders the button that saves the run, unless it is a recorded history. */
+  renderSaveButton(): HTMLElement | false {
+    return this.session.source instanceof ScenarioSource && actionButton(SAVE_LABEL, "save");
   }
 
   /** Renders the last error and the list of edits, each with a button that reverts it. */
   renderEdits(): HTMLElement[] {
-    const { session } = this;
-    const elements: HTMLElement[] = [];
-    if (session.error !== "")
-      elements.push(htmlEl("p", { class: "error got", role: "alert" }, session.error));
-    const edits = session.previewEdits ?? session.edits;
+    const { session, shownEdits: edits } = this;
+    const error = this.current.error || (session.hasOtherSimulator ? OTHER_SIMULATOR : "");
+    const elements = present(error !== "" && htmlEl("p", { class: "error got", role: "alert" }, error));
     if (Object.keys(edits).length > 0) {
       const descriptions = session.source.describeEdits(edits, this.original);
       const chips = descriptions.map(([path, text]) =>
@@ -164,10 +172,7 @@ export class Editor {
 
   /** Returns the operation that the tip suggests dragging. */
   private suggestedOperation(): number | undefined {
-    const best =
-      this.hint?.view === this.view && this.session.previewEdits === undefined
-        ? this.hint.strips[0]
-        : undefined;
+    const best = this.hint?.view === this.view ? this.hint.strips[0] : undefined;
     return best && this.view.numbered.find((operation) => this.operationPath(operation) === best.handle.path);
   }
 
@@ -179,13 +184,11 @@ export class Editor {
   renderTip(): HTMLElement {
     const { view, session } = this;
     const paragraph = (...content: Content[]): HTMLElement => htmlEl("p", { class: "tip" }, ...content);
-    if (session.previewEdits !== undefined)
+    if (this.current.draft !== undefined)
       return paragraph("Release to keep this edit, or press Esc to cancel.");
     if (this.hint?.view !== view) void this.findHint(view);
     const best = this.hint?.strips[0];
-    const requiredFault = [...session.requiredFaults(this.host.variant())].find(
-      ([, isRequired]) => isRequired,
-    )?.[0];
+    const requiredFault = [...session.requiredFaults].find(([, isRequired]) => isRequired)?.[0];
     const fault = requiredFault === undefined ? undefined : view.faults[requiredFault];
     const clickHint =
       requiredFault === undefined || fault === undefined
@@ -216,8 +219,13 @@ export class Editor {
       const name = htmlEl("b", {}, `● ${best.handle.name}`);
       return paragraph("Try it: drag ", name, DRAG_HINT, renderInlineStrip(best));
     }
+    const options = [
+      view.operations.call.some((_, index) => session.source.canMove(view, index, session.edits)) &&
+        "drag an operation",
+      view.nodes.length > 0 && "click a node’s name to inject a fault",
+    ].filter(Boolean);
     return paragraph(
-      `Try it: drag an operation${view.nodes.length > 0 ? ", or click a node’s name to inject a fault" : ""}. Does the verdict change?`,
+      options.length === 0 ? "" : `Try it: ${options.join(", or ")}. Does the verdict change?`,
     );
   }
 
@@ -227,7 +235,6 @@ export class Editor {
     this.hint = hint;
     if (!hasCounterexample(view)) return;
     const { session, host } = this;
-    const variant = host.variant();
     const operations = view.numbered
       .slice(0, 6)
       .map((index) => session.source.operationHandle(view, index, session.edits, "whole"));
@@ -235,8 +242,8 @@ export class Editor {
       .slice(0, 4)
       .map((_, index) => session.source.faultHandle(view, index, session.edits, "begin"));
     for (const handle of [...operations, ...faults]) {
-      if (handle === undefined || this.hint !== hint || session.previewEdits !== undefined) continue;
-      const strip = await session.sampleVerdicts(variant, handle, view.window[0], view.window[1], "hint", 24);
+      if (handle === undefined || this.hint !== hint || this.view !== view) continue;
+      const strip = await session.sampleVerdicts(handle, view.window[0], view.window[1], "hint", 24);
       const passing = strip.samples.filter(({ summary }) => summary.verdict === "linearizable").length;
       if (passing < 2 || passing === strip.samples.length) continue;
       hint.strips.push(strip);
@@ -245,12 +252,11 @@ export class Editor {
     }
   }
 
-  /** Returns the run with `edits` as a starting point for the playground, unless it is a recorded history. */
-  playgroundOrigin(edits: Edits): Origin | undefined {
-    const { source } = this.session;
+  /** Returns the run as a starting point for the playground, unless it is a recorded history. */
+  playgroundOrigin(): Origin | undefined {
+    const { source, edits } = this.session;
     if (!(source instanceof ScenarioSource)) return undefined;
-    const { name, seed } = this.original;
-    return { scenario: source.toFile(edits), variant: name, seed: formatValue(edits.seed ?? seed ?? "1") };
+    return { scenario: source.toFile(edits), variant: this.view.name, seed: this.view.seed ?? "1" };
   }
 
   private get canQuiz(): boolean {
@@ -263,7 +269,7 @@ export class Editor {
     if (!this.canQuiz || (this.prediction !== undefined && this.prediction.view !== view)) return [];
     const axis = host.timeline()?.axis;
     if (this.prediction === undefined && axis !== undefined)
-      this.prediction = { view, quiz: new PredictionQuiz(this.session, host.variant(), host.redraw, axis) };
+      this.prediction = { view, quiz: new PredictionQuiz(this.session, host.redraw, axis) };
     return present(this.prediction?.quiz.renderPanel());
   }
 
@@ -274,17 +280,17 @@ export class Editor {
 
   /**
    * Renders the panel below the explanation: the linearization puzzle if it is active, and otherwise the
-   * button that starts it (if there is a counterexample) and the search panel.
+   * button that starts it (if there is a counterexample) and the one that starts a search.
    */
   renderPanel(): HTMLElement[] {
     if (this.puzzle !== undefined) return [this.puzzle.renderPanel()];
-    const search = this.search.render(this.view);
+    const search = this.search.renderButton();
     return present(this.canQuiz && actionButton("Try to linearize it", "order"), ...search);
   }
 
   /** Renders the parameter form and its buttons. */
   updateParameterPanel(): void {
-    const { session, host } = this;
+    const { session } = this;
     if (!(session.source instanceof ScenarioSource)) return;
     const summary = htmlEl("summary", {}, "Edit parameters");
     if (!this.parameterPanel.open) {
@@ -299,40 +305,26 @@ export class Editor {
       return;
     const focusedMenu = this.parameterPanel.querySelector("select:focus")?.getAttribute("name");
     const choices = this.report.source?.kind === "story" ? this.report.source.choices : undefined;
-    const strip = htmlEl("div", { class: "seed-strip" });
-    const buttons = [actionButton("Try 200 seeds", "seeds"), actionButton("Save scenario", "save")];
     this.parameterPanel.replaceChildren(
       summary,
-      renderParameterForm(session, session.source, host.variant(), choices ?? {}),
-      htmlEl("p", { class: "buttons" }, ...buttons),
-      this.parameterPanel.querySelector(".seed-strip") ?? strip,
+      renderParameterForm(session, session.source, choices ?? {}),
+      htmlEl("p", { class: "buttons" }, actionButton(`Try ${SEED_COUNT} seeds`, "seeds")),
     );
     [...this.parameterPanel.querySelectorAll("select")].find(({ name }) => name === focusedMenu)?.focus();
   }
 
-  /** Returns the command line that reproduces the edited run. */
+  /** Returns the command that replays the run, or an empty string for an edited history, which no file has. */
   commandLine(): string {
-    const { session, original } = this;
-    if (!session.hasEdits || !(session.source instanceof ScenarioSource)) return original.command;
-    const seed = session.edits.seed ?? original.seed;
-    const options = session.source.toCliOptions(session.edits);
-    const name =
-      options !== undefined && this.report.source?.kind === "story"
-        ? this.report.source.name
-        : `${this.fileStem}.json`;
-    return `anachron run ${name} --variant ${original.name} --seed ${formatValue(seed)}${options ?? "  # download the file with “Save scenario”"}`;
-  }
-
-  private get fileStem(): string {
+    const { view } = this;
     const { source } = this.session;
-    const id = source instanceof ScenarioSource ? source.valueAt("id", {}) : undefined;
-    return typeof id === "string" && id !== "" ? id : "scenario";
+    // Only a run that the command has written into the report has a command of its own.
+    if (view.command !== "" || !(source instanceof ScenarioSource)) return view.command;
+    return savedCommand(scenarioName(source, view), view, SAVE_LABEL);
   }
 
   /** Handles a click or Enter on an element. Returns whether it was handled. */
   activate(target: Element, event?: MouseEvent): boolean {
-    const { session, host } = this;
-    const variant = host.variant();
+    const { session } = this;
     if (this.drag.suppressClick) {
       this.drag.suppressClick = false;
       return true;
@@ -345,26 +337,24 @@ export class Editor {
     this.closeMenu();
     if (fault !== undefined) {
       const handle = session.source.faultHandle(this.view, Number(fault), session.edits, "begin");
-      if (handle !== undefined) void session.commit(variant, session.source.removalEdits(handle));
-    } else if (revertPath !== undefined) void session.revert(variant, revertPath);
+      if (handle !== undefined) session.commit(session.source.removalEdits(handle));
+    } else if (revertPath !== undefined) session.revert(revertPath);
     else if (server !== undefined) this.openFaultMenu(Number(server), event);
-    else if (inject !== undefined) void session.commit(variant, JSON.parse(inject) as Edits);
-    else if (seed !== undefined) void session.commit(variant, { seed });
+    else if (inject !== undefined) session.commit(JSON.parse(inject) as Edits);
+    else if (seed !== undefined) session.commit({ seed });
     else return action !== undefined && this.runAction(action);
     return true;
   }
 
   private runAction(action: string): boolean {
-    const { session, host, parameterPanel: panel } = this;
-    const variant = host.variant();
+    const { session, host, current } = this;
     const quiz = this.prediction?.quiz;
     const actions: Record<string, () => void> = {
-      undo: () => void session.undo(variant),
-      reset: () => void session.reset(variant),
+      undo: () => session.undo(),
+      reset: () => session.reset(),
       copy: () => void this.copyLink(),
       order: () => {
-        this.puzzle =
-          this.puzzle === undefined ? new LinearizationPuzzle(session, variant, host.redraw) : undefined;
+        this.puzzle = this.puzzle === undefined ? new LinearizationPuzzle(session, host.redraw) : undefined;
         host.redraw();
         // The points are on the timeline, which may be scrolled out of view.
         host.figure.scrollIntoView({ block: "nearest" });
@@ -374,46 +364,46 @@ export class Editor {
       skip: () => quiz?.skip(),
       show: () => quiz?.showRun(),
       save: () => void this.saveScenario(),
-      shrink: () => void this.search.shrink(this.original),
-      explore: () => void this.search.explore(this.view, this.original),
-      cancel: () => session.wasm.cancel("search"),
-      seeds: () => void sweepSeeds(session, variant, panel.querySelector(".seed-strip") ?? panel),
+      shrink: () => void current.change({ search: { kind: "shrink", fragment: "" } }),
+      explore: () => void current.change({ search: { kind: "explore", fragment: "" } }),
+      cancel: () => void current.change({ search: undefined }),
+      seeds: () => void this.runSeeds(),
     };
     actions[action]?.();
     return action in actions;
   }
 
-  /**
-   * Resets the previous variant's state, and starts finding the faults that the new one's violation needs.
-   */
-  onVariantChange(): void {
-    this.puzzle = undefined;
-    this.closeMenu();
-    void this.session.findRequiredFaults(this.host.variant());
+  /** Drops whatever belongs to an earlier view, and starts the work that the current one needs. */
+  follow(): void {
+    if (this.followed !== this.view) {
+      [this.followed, this.puzzle] = [this.view, undefined];
+      this.closeMenu();
+    }
+    this.seeds.clearIfStale();
+    this.search.follow();
+    void this.session.analyse();
+  }
+
+  // Leaving a field for a button changes the view just before the click, so these three wait for that change.
+
+  private async runSeeds(): Promise<void> {
+    await this.current.settled();
+    await this.seeds.run();
   }
 
   private async copyLink(): Promise<void> {
-    try {
-      await navigator.clipboard.writeText(currentUrl());
-      this.copyStatus = "Copied";
-    } catch {
-      this.copyStatus = "Copy the URL from the address bar";
-    }
-    this.host.redraw();
-    setTimeout(() => {
-      this.copyStatus = "";
-      this.host.redraw();
-    }, 2000);
+    await this.current.settled();
+    this.current.save();
+    await copyToClipboard(this.copyButton, currentUrl());
   }
 
   private async saveScenario(): Promise<void> {
-    const { source, edits, hasEdits, wasm } = this.session;
+    await this.current.settled();
+    const { source, edits, wasm, view } = this.session;
     if (!(source instanceof ScenarioSource)) return;
-    const name = `${this.fileStem}.json`;
-    const file = source.toFile(edits);
-    // The claims are about the scenario as it was written.
-    if (hasEdits && isObject(file)) delete file.claims;
-    downloadJson(name, await withDeclaredOutcomes(file, (request) => wasm.request("save", request, true)));
+    const file = savedScenario(this.report, source, edits, view);
+    const declared = await withDeclaredOutcomes(file, (request) => wasm.request("save", request, true));
+    downloadJson(scenarioName(source, view), declared);
   }
 
   /**
@@ -425,7 +415,7 @@ export class Editor {
     const { axis } = host.timeline() ?? {};
     if (!(session.source instanceof ScenarioSource) || axis === undefined) return;
     const name = at(view.nodes, node).name;
-    const viewport = host.viewport();
+    const viewport = this.current.state.viewport;
     const time =
       Math.round((viewport.cursor ?? viewport.from + (viewport.to - viewport.from) / 3) / 1e5) * 1e5;
     const until = Math.min(
@@ -472,8 +462,7 @@ export class Editor {
 
   /** Handles a key press on the focused element. Returns whether it was handled. */
   handleKey(event: KeyboardEvent): boolean {
-    const { session, host } = this;
-    const variant = host.variant();
+    const { session } = this;
     const target = event.target instanceof Element ? event.target : undefined;
     if (event.key === "Escape" && (this.drag.isDragging || this.menu !== undefined)) {
       this.drag.cancel();
@@ -481,7 +470,7 @@ export class Editor {
       return true;
     }
     if (event.key === "u" || (event.key === "z" && (event.ctrlKey || event.metaKey))) {
-      void session.undo(variant);
+      session.undo();
       return true;
     }
     if (event.ctrlKey || event.metaKey || event.altKey || target === undefined) return false;
@@ -489,16 +478,16 @@ export class Editor {
     const point = target.closest("[data-point]")?.getAttribute("data-point") ?? null;
     const handle = this.drag.findHandle(target);
     if (arrow !== 0 && point !== null) {
-      const { from, to } = host.viewport();
+      const { from, to } = this.current.state.viewport;
       this.puzzle?.move(
         Number(point),
         (this.puzzle.points.get(Number(point)) ?? 0) + (arrow * (to - from)) / 500,
       );
     } else if (arrow !== 0 && handle !== undefined) {
       const edits = this.drag.nudge(target, arrow * (event.shiftKey ? 10 : 1));
-      if (edits !== undefined && Object.keys(edits).length > 0) void session.commit(variant, edits);
+      if (edits !== undefined && Object.keys(edits).length > 0) session.commit(edits);
     } else if ((event.key === "Delete" || event.key === "Backspace") && handle !== undefined) {
-      void session.commit(variant, session.source.removalEdits(handle));
+      session.commit(session.source.removalEdits(handle));
     } else if (
       event.key === "Enter" &&
       target instanceof SVGElement &&

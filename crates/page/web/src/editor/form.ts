@@ -1,10 +1,9 @@
-// The form for editing a scenario's times, options and seed, and the sweep over many seeds.
+// The form for editing a scenario's times, options and seed.
 
 import type { OptionChoices, View } from "../data";
 import type { EditSession } from "./session";
 import { asList, formatValue, getPath, operatorLabel, ScenarioSource, type Json } from "./source";
 import { htmlEl } from "../dom";
-import { buttonEl } from "../elements";
 
 interface Field {
   path: string;
@@ -73,13 +72,11 @@ function parseFieldValue(text: string): Json {
 export function renderParameterForm(
   session: EditSession,
   scenario: ScenarioSource,
-  variant: number,
   choices: OptionChoices,
 ): HTMLElement {
-  const view = session.view(variant);
+  const { view } = session;
   const strategy = `variants/${scenario.variantIndex(view)}/strategy`;
   const optionChoices = Object.entries(choices[formatValue(scenario.valueAt(`${strategy}/name`, {}))] ?? {});
-  const seed = typeof session.edits.seed === "string" ? session.edits.seed : (view.seed ?? "");
   const renderField = (path: string, name: string, value: string): HTMLElement => {
     const values = optionChoices
       .find(([option]) => path === `${strategy}/options/${option}`)?.[1]
@@ -99,48 +96,12 @@ export function renderParameterForm(
     input.value = value;
     input.addEventListener("change", () => {
       const text = input.value.trim();
-      void session.commit(variant, { [path]: path === "seed" ? text : parseFieldValue(text) });
+      session.commit({ [path]: path === "seed" ? text : parseFieldValue(text) });
     });
     return htmlEl("label", {}, htmlEl("span", {}, name), input);
   };
   const inputs = editableFields(scenario, session, view).map(({ path, name }) =>
     renderField(path, name, formatValue(scenario.valueAt(path, session.edits))),
   );
-  return htmlEl("div", { class: "fields" }, renderField("seed", "seed", seed), ...inputs);
-}
-
-const SEED_COUNT = 200;
-
-/** Runs `SEED_COUNT` seeds and renders one cell per seed. Clicking a cell opens its run. */
-export async function sweepSeeds(
-  session: EditSession,
-  variant: number,
-  container: HTMLElement,
-): Promise<void> {
-  const view = session.view(variant);
-  const row = htmlEl("div", { class: "seeds", role: "group", "aria-label": "Seeds" });
-  const status = htmlEl("p", { class: "dim small", role: "status" }, "Running…");
-  container.replaceChildren(row, status);
-  session.wasm.dropQueued("seeds");
-  const fingerprints = new Set<string>();
-  let [done, failed] = [0, 0];
-  await Promise.all(
-    Array.from({ length: SEED_COUNT }, async (_, seed) => {
-      const cell = buttonEl({ "data-seed": seed, title: `seed ${seed}` });
-      row.append(cell);
-      const summary = await session.summarize(variant, { ...session.edits, seed: String(seed) }, "seeds");
-      if (summary === undefined) return;
-      const fails = summary.verdict === "not-linearizable";
-      cell.className = fails ? "fails" : summary.verdict === "linearizable" ? "works" : "";
-      cell.title = `seed ${seed}: ${fails ? summary.said : summary.verdict}`;
-      cell.setAttribute("aria-label", cell.title);
-      fingerprints.add(summary.fingerprint ?? "");
-      done++;
-      if (fails) failed++;
-      status.textContent =
-        fingerprints.size === 1 && done > 20
-          ? `All ${done} seeds produce the same run: ${view.name} does not depend on the seed.`
-          : `${failed} of ${done} seeds violate linearizability. Click a seed to open its run.`;
-    }),
-  );
+  return htmlEl("div", { class: "fields" }, renderField("seed", "seed", view.seed ?? ""), ...inputs);
 }

@@ -29,10 +29,9 @@ export class LinearizationPuzzle {
 
   constructor(
     private readonly session: EditSession,
-    private readonly variant: number,
     private readonly redraw: () => void,
   ) {
-    const view = session.view(variant);
+    const { view } = session;
     for (const operation of view.numbered) {
       const [call, end] = this.bounds(view, operation);
       this.points.set(operation, (call + end) / 2);
@@ -50,10 +49,10 @@ export class LinearizationPuzzle {
   }
 
   private async checkOrder(): Promise<void> {
-    const view = this.session.view(this.variant);
+    const { view } = this.session;
     const { order } = this;
     this.session.wasm.dropQueued("order");
-    const request = { ...this.session.source.buildRequest(this.session.edits, view), do: "order", order };
+    const request = { ...this.session.describeRun(), do: "order", order };
     const result = await this.session.wasm.request<OrderResult>("order", request, true);
     if (result === undefined) return;
     this.invalidOperation = order[result.placed];
@@ -69,14 +68,14 @@ export class LinearizationPuzzle {
   }
 
   move(operation: number, time: number): void {
-    const [call, end] = this.bounds(this.session.view(this.variant), operation);
+    const [call, end] = this.bounds(this.session.view, operation);
     this.points.set(operation, Math.min(Math.max(time, call), end));
     void this.checkOrder();
   }
 
   /** Draws the linearization points, numbered by their position in the order. */
   draw({ axis, vertical, lanes, svg }: Timeline): void {
-    const view = this.session.view(this.variant);
+    const { view } = this.session;
     const layer = svgEl("g", { class: "order" });
     this.order.forEach((operation, position) => {
       const lane = lanes.clients.get(at(view.operations.client, operation));
@@ -150,7 +149,6 @@ export class PredictionQuiz {
 
   constructor(
     private readonly session: EditSession,
-    private readonly variant: number,
     private readonly redraw: () => void,
     axis: Axis,
   ) {
@@ -162,7 +160,7 @@ export class PredictionQuiz {
    * expected value, but is not part of the counterexample.
    */
   private chooseQuestion(axis: Axis): Question | undefined {
-    const view = this.session.view(this.variant);
+    const { view } = this.session;
     if (view.verdict !== "not-linearizable") return undefined;
     const { operations, numbered, tones } = view;
     const expected = numbered[tones.indexOf("want")];
@@ -213,11 +211,7 @@ export class PredictionQuiz {
 
   async submit(guess: boolean): Promise<void> {
     if (this.question === undefined) return;
-    const summary = await this.session.summarize(
-      this.variant,
-      { ...this.session.edits, ...this.question.edits },
-      "guess",
-    );
+    const summary = await this.session.summarize(this.question.edits, "guess");
     if (summary === undefined) this.feedback = "That run could not be simulated.";
     else if (summary.verdict === "undecided")
       this.feedback = "The checker could not decide whether that history is linearizable.";
@@ -235,7 +229,7 @@ export class PredictionQuiz {
 
   /** Shows the run that the question is about. */
   showRun(): void {
-    if (this.question !== undefined) void this.session.commit(this.variant, this.question.edits);
+    if (this.question !== undefined) this.session.commit(this.question.edits);
   }
 
   renderPanel(): HTMLElement | undefined {

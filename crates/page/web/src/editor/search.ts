@@ -1,12 +1,12 @@
 // Long-running searches: shrinking a failing run, and model-checking a passing one.
 
-import type { ExploreResult, ShrinkResult, View } from "../data";
-import { WasmError } from "../wasm-client";
-import type { EditSession } from "./session";
-import type { EditorHost } from "./editor";
-import { ScenarioSource } from "./source";
+import type { DerivedRun, ExploreResult, ShrinkResult, View } from "../data";
 import { htmlEl, type Content } from "../dom";
 import { actionButton } from "../elements";
+import type { Search } from "../link";
+import type { EditorHost } from "./editor";
+import type { EditSession } from "./session";
+import { ScenarioSource } from "./source";
 
 const SEARCH_TIMEOUT_MS = 60_000;
 
@@ -18,84 +18,111 @@ const [INITIAL_STATES, MAX_STATES] = [20_000, 1_300_000];
 const SHRINK_HELP = "Reduce the run to the operations and faults that the violation needs";
 const EXPLORE_HELP = "Model-check these operations: search every interleaving for a violation";
 
+/** The search of one run. */
+interface Job {
+  view: View;
+  kind: Search["kind"];
+  /** The progress or, once the search has ended without another run, its result. */
+  message: string;
+  isRunning: boolean;
+}
+
 export class SearchPanel {
-  /** The progress message of the running search, or an empty string. */
-  private status = "";
-  /** The result of the last model check that found no violation. */
-  private lastResult: { view: View; summary: string } | undefined;
+  private job: Job | undefined;
 
   constructor(
     private readonly session: EditSession,
     private readonly host: EditorHost,
   ) {}
 
-  /** Renders the available search, its progress or its result. */
-  render(view: View): HTMLElement[] {
-    if (this.host.openDerivedRun === undefined || !(this.session.source instanceof ScenarioSource)) return [];
-    const status = (...content: Content[]): HTMLElement[] => [
-      htmlEl("p", { class: "shrinking", role: "status" }, ...content),
-    ];
-    if (this.status !== "") return status(`${this.status}… `, actionButton("Cancel", "cancel"));
-    if (view.verdict === "not-linearizable") return [actionButton("Shrink this run", "shrink", SHRINK_HELP)];
-    if (view.verdict !== "linearizable") return [];
-    if (this.lastResult?.view === view) return status(this.lastResult.summary);
-    return [actionButton("Explore all interleavings", "explore", EXPLORE_HELP)];
+  get isRunning(): boolean {
+    return this.job?.isRunning === true;
+  }
+
+  private get isAvailable(): boolean {
+    return this.host.openDerivedRun !== undefined && this.session.source instanceof ScenarioSource;
+  }
+
+  /** Renders the button that starts the search which suits the verdict. */
+  renderButton(): HTMLElement[] {
+    const { verdict } = this.session.view;
+    if (!this.isAvailable || this.job !== undefined) return [];
+    if (verdict === "not-linearizable") return [actionButton("Shrink this run", "shrink", SHRINK_HELP)];
+    return verdict === "linearizable"
+      ? [actionButton("Explore all interleavings", "explore", EXPLORE_HELP)]
+      : [];
+  }
+
+  /** Renders the progress or the result. */
+  renderStatus(): HTMLElement[] {
+    const { job } = this;
+    if (job?.view !== this.session.view) return [];
+    const content: Content[] = job.isRunning
+      ? [`${job.message}… `, actionButton("Cancel", "cancel")]
+      : [job.message];
+    return [htmlEl("p", { class: "shrinking", role: "status" }, ...content)];
+  }
+
+  /** Starts the search that the current view names, and cancels any other. */
+  follow(): void {
+    const { view, current, wasm } = this.session;
+    const kind = this.isAvailable ? current.state.search?.kind : undefined;
+    if (this.job?.view === view && this.job.kind === kind) return;
+    wasm.cancel("search");
+    const message = kind === "shrink" ? "Shrinking the run" : "Exploring interleavings";
+    this.job = kind && { view, kind, message, isRunning: true };
+    if (this.job !== undefined) void this.run(this.job);
+  }
+
+  close(): void {
+    this.job = undefined;
+    this.session.wasm.cancel("search");
+  }
+
+  private async run(job: Job): Promise<void> {
+    const { current } = this.session;
+    try {
+      const found = await (job.kind === "shrink" ? this.shrink() : this.explore(job));
+      job.isRunning = false;
+      if (found !== undefined && this.job === job) this.host.openDerivedRun?.(found);
+      this.host.redraw();
+    } catch (error) {
+      if (this.job !== job) return;
+      await current.change({ search: undefined });
+      current.fail(error);
+    }
   }
 
   /** Searches for a smaller run with the same anomaly. */
-  async shrink(original: View): Promise<void> {
-    await this.runSearch("Shrinking the run", async () => {
-      const result = await this.request<ShrinkResult>(original, { do: "shrink" });
-      if (result === undefined) return;
-      const { report, before, after, runs, cut_short: cutShort } = result;
-      const caveat = cutShort
-        ? ` A smaller run may exist: the search stopped after ${runs.toLocaleString("en")} runs.`
-        : "";
-      this.host.openDerivedRun?.({
-        report,
-        description: `Shrunk to ${after} (originally ${before}), with the same anomaly.${caveat}`,
-        backLabel: "Back to the original run",
-      });
-    });
+  private async shrink(): Promise<DerivedRun | undefined> {
+    const result = await this.request<ShrinkResult>({ do: "shrink" });
+    if (result === undefined) return undefined;
+    const { report, before, after, runs, cut_short: cutShort } = result;
+    const caveat = cutShort
+      ? ` A smaller run may exist: the search stopped after ${runs.toLocaleString("en")} runs.`
+      : "";
+    return {
+      report,
+      description: `Shrunk to ${after} (originally ${before}), with the same anomaly.${caveat}`,
+    };
   }
 
   /** Model-checks the run's operations, increasing the state budget in rounds to report progress. */
-  async explore(view: View, original: View): Promise<void> {
-    await this.runSearch("Exploring interleavings", async () => {
-      for (let states = INITIAL_STATES; ; states *= 4) {
-        const result = await this.request<ExploreResult>(original, { do: "explore", states });
-        if (result === undefined) return;
-        const { report, said: summary } = result;
-        if (report !== null) {
-          this.host.openDerivedRun?.({ report, description: summary, backLabel: "Back to the original run" });
-          return;
-        }
-        if (result.over || states * 4 > MAX_STATES) {
-          this.lastResult = { view, summary };
-          return;
-        }
-        this.status = `Exploring interleavings: ${result.states.toLocaleString("en")} states so far, no violation within ${result.depth} steps`;
-        this.host.redraw();
-      }
-    });
-  }
-
-  private request<T>(original: View, command: object): Promise<T | undefined> {
-    const { wasm, source, edits } = this.session;
-    const request = { ...source.buildRequest(edits, original), ...command };
-    return wasm.request<T>("search", request, true, SEARCH_TIMEOUT_MS);
-  }
-
-  private async runSearch(status: string, search: () => Promise<void>): Promise<void> {
-    this.status = status;
-    this.host.redraw();
-    try {
-      await search();
-    } catch (error) {
-      if (!(error instanceof WasmError)) throw error;
-      this.session.error = error.message;
+  private async explore(job: Job): Promise<DerivedRun | undefined> {
+    for (let states = INITIAL_STATES; this.job === job; states *= 4) {
+      const result = await this.request<ExploreResult>({ do: "explore", states });
+      if (result === undefined) break;
+      job.message = result.said;
+      if (result.report !== null) return { report: result.report, description: result.said };
+      if (result.over || states * 4 > MAX_STATES) break;
+      job.message = `Exploring interleavings: ${result.states.toLocaleString("en")} states so far, no violation within ${result.depth} steps`;
+      this.host.redraw();
     }
-    this.status = "";
-    this.host.redraw();
+    return undefined;
+  }
+
+  private request<T>(command: object): Promise<T | undefined> {
+    const request = { ...this.session.describeRun(), ...command };
+    return this.session.wasm.request<T>("search", request, true, SEARCH_TIMEOUT_MS);
   }
 }

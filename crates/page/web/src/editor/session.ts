@@ -1,7 +1,9 @@
-// The user's edits to a report, the runs that result from them, and the undo history.
+// Edits a report's current view, with an undo history, and tries out further edits in the background.
 
-import { at, hasCounterexample, type Report, type Verdict, type View } from "../data";
+import { hasCounterexample, type Report, type Verdict, type View } from "../data";
+import type { CurrentView } from "../report/current-view";
 import { WasmError, type WasmChannel } from "../wasm-client";
+import type { Reruns } from "./reruns";
 import type { Edits, DragHandle, EditableSource } from "./source";
 
 export interface RunSummary {
@@ -19,26 +21,41 @@ export interface VerdictStrip {
 
 const STRIP_SAMPLES = 48;
 
+/** A run with more faults than this is not rerun without each of them. */
+const MAX_TESTED_FAULTS = 12;
+
 export class EditSession {
-  edits: Edits = {};
-  /** The error or warning to display, such as why the last edit could not be run, or an empty string. */
-  error = "";
-  /** During a drag, the edits including the uncommitted one. */
-  previewEdits: Edits | undefined;
+  readonly wasm: WasmChannel;
+  readonly source: EditableSource;
   strip: VerdictStrip | undefined;
+  /** Whether the embedded simulator has failed to reproduce one of the report's runs. */
+  hasOtherSimulator = false;
   private readonly undoStack: Edits[] = [];
-  private editedViews = new Map<number, View>();
-  private readonly requiredFaultsCache = new Map<string, Map<number, boolean>>();
-  private readonly fingerprintChecked = new Set<number>();
-  private pendingAnalysis: Map<number, boolean> | undefined;
-  private generation = 0;
+  private readonly requiredByView = new WeakMap<View, Map<number, boolean>>();
+  private readonly fingerprintChecked = new Set<View>();
+  /** The view that the work in the background is about. */
+  private analysed: View | undefined;
 
   constructor(
     private readonly report: Report,
-    readonly wasm: WasmChannel,
-    readonly source: EditableSource,
+    readonly current: CurrentView,
+    private readonly reruns: Reruns,
     private readonly redraw: () => void,
-  ) {}
+  ) {
+    ({ wasm: this.wasm, source: this.source } = reruns);
+  }
+
+  get view(): View {
+    return this.current.view;
+  }
+
+  get variant(): number {
+    return this.current.state.view;
+  }
+
+  get edits(): Edits {
+    return this.current.state.edits;
+  }
 
   get hasEdits(): boolean {
     return Object.keys(this.edits).length > 0;
@@ -48,32 +65,24 @@ export class EditSession {
     return this.undoStack.length > 0;
   }
 
-  /** Returns the view of a variant with the edits applied. */
-  view(variant: number): View {
-    return this.editedViews.get(variant) ?? at(this.report.views, variant);
+  /** Maps the index of each fault to whether the violation requires it. Empty until the reruns have finished. */
+  get requiredFaults(): Map<number, boolean> {
+    return this.requiredByView.get(this.view) ?? new Map<number, boolean>();
   }
 
-  /**
-   * Maps the index of each fault to whether the violation requires it. Empty until `findRequiredFaults` finishes.
-   */
-  requiredFaults(variant: number): Map<number, boolean> {
-    return this.requiredFaultsCache.get(this.cacheKey(variant)) ?? new Map<number, boolean>();
+  /** Returns the request fields that describe the current run, with `more` edits. */
+  describeRun(more: Edits = {}): object {
+    return this.source.buildRequest({ ...this.edits, ...more }, this.current.original);
   }
 
-  private cacheKey(variant: number): string {
-    return `${variant} ${JSON.stringify(this.edits)}`;
+  /** Summarizes the current run with `more` edits. Returns `undefined` if the request is cancelled or fails. */
+  summarize(more: Edits, tag: string): Promise<RunSummary | undefined> {
+    return this.requestSummary(this.describeRun(more), tag);
   }
 
-  /**
-   * Runs a variant with `edits` and returns a summary, or `undefined` if the request is cancelled or fails.
-   */
-  async summarize(variant: number, edits: Edits, tag: string): Promise<RunSummary | undefined> {
-    const request = {
-      do: this.source.summaryCommand,
-      ...this.source.buildRequest(edits, at(this.report.views, variant)),
-    };
+  private async requestSummary(run: object, tag: string): Promise<RunSummary | undefined> {
     try {
-      return await this.wasm.request<RunSummary>(tag, request);
+      return await this.wasm.request<RunSummary>(tag, { do: this.source.summaryCommand, ...run });
     } catch (error) {
       // Callers skip edits that cannot be run.
       if (error instanceof WasmError) return undefined;
@@ -81,157 +90,75 @@ export class EditSession {
     }
   }
 
-  private async run(variant: number, edits: Edits, tag: string): Promise<View | undefined> {
-    const original = at(this.report.views, variant);
-    const request = {
-      do: this.source.viewCommand,
-      origin: original.origin,
-      ...this.source.buildRequest(edits, original),
-    };
-    const response = await this.wasm.request<{ view: View }>(tag, request, true);
-    if (response === undefined) return undefined;
-    const descriptions = (): string[] => this.source.describeEdits(edits, original).map(([, text]) => text);
-    const deck = response.view.deck.trim() || `${descriptions().join(". ")}.`;
-    return {
-      ...response.view,
-      name: original.name,
-      title: original.title,
-      deck,
-      seed: original.seed,
-      threads: original.threads ?? null,
-    };
+  /** Adds edits, unless the run is invalid with them. */
+  commit(more: Edits): void {
+    void this.setEdits({ ...this.current.latest.edits, ...more });
   }
 
-  /** Shows the result of an edit without committing it. */
-  async preview(variant: number, edits: Edits): Promise<void> {
-    this.previewEdits = { ...this.edits, ...edits };
-    this.wasm.cancel("search");
-    const generation = ++this.generation;
-    this.wasm.dropQueued("preview");
-    await this.updateView(variant, this.previewEdits, "preview", generation);
+  undo(): void {
+    void this.current.change({ edits: this.undoStack.pop() ?? {} });
   }
 
-  /** Runs a variant and stores its view. An error is displayed only if the variant is visible. */
-  private async updateView(
-    variant: number,
-    edits: Edits,
-    tag: string,
-    generation: number,
-    isVisible = true,
-  ): Promise<void> {
-    let message = "";
-    try {
-      const view = await this.run(variant, edits, tag);
-      if (view === undefined || generation !== this.generation) return;
-      this.editedViews.set(variant, view);
-    } catch (error) {
-      if (!(error instanceof WasmError)) throw error;
-      if (generation !== this.generation) return;
-      message = error.message;
-    }
-    if (isVisible) this.error = message;
-    this.redraw();
+  reset(): void {
+    if (this.hasEdits) void this.setEdits({});
   }
 
-  /** Commits an edit and reruns every variant. Rolls the edit back if `variant` cannot be run with it. */
-  async commit(variant: number, edits: Edits): Promise<void> {
-    this.undoStack.push(this.edits);
-    await this.setEdits(variant, { ...this.edits, ...edits });
-    const { error: message } = this;
-    if (message === "") return;
-    // Roll back the invalid edit, but keep its error message.
-    await this.undo(variant);
-    this.error = message;
-    this.redraw();
-  }
-
-  /** Discards the previewed edit. */
-  async cancelPreview(variant: number): Promise<void> {
-    await this.setEdits(variant, this.edits);
-  }
-
-  async undo(variant: number): Promise<void> {
-    await this.setEdits(variant, this.undoStack.pop() ?? {});
-  }
-
-  async reset(variant: number): Promise<void> {
-    if (!this.hasEdits) return;
-    this.undoStack.push(this.edits);
-    await this.setEdits(variant, {});
-  }
-
-  /** Reverts the edit at `path`. */
-  async revert(variant: number, path: string): Promise<void> {
-    // A moved operation of a history has one edit for each of its times.
-    const isReverted = (name: string): boolean =>
-      path in this.edits ? name === path : name.startsWith(`${path}/`);
-    this.undoStack.push(this.edits);
-    await this.setEdits(
-      variant,
-      Object.fromEntries(Object.entries(this.edits).filter(([name]) => !isReverted(name))),
+  /** Reverts the edit at `path`, and those of its parts, such as the times of an added fault. */
+  revert(path: string): void {
+    const kept = Object.entries(this.current.latest.edits).filter(
+      ([name]) => name !== path && !name.startsWith(`${path}/`),
     );
+    void this.setEdits(Object.fromEntries(kept));
   }
 
-  /** Replaces all edits and reruns the given variant. The others are rerun in the background. */
-  async setEdits(variant: number, edits: Edits): Promise<void> {
-    [this.edits, this.previewEdits, this.error, this.pendingAnalysis] = [edits, undefined, "", undefined];
-    for (const tag of ["preview", "committed", "strip", "required-faults"]) this.wasm.dropQueued(tag);
-    this.wasm.cancel("search");
-    const generation = ++this.generation;
-    if (Object.keys(edits).length === 0) {
-      this.editedViews = new Map();
+  private async setEdits(edits: Edits): Promise<void> {
+    this.undoStack.push(this.current.latest.edits);
+    if (!(await this.current.change({ edits }))) this.undoStack.pop();
+  }
+
+  /** Replaces the work in the background if the run has changed: it reruns the other tabs, and tests each fault. */
+  async analyse(): Promise<void> {
+    const { view, edits, current, reruns } = this;
+    if (this.analysed === view) return;
+    this.analysed = view;
+    for (const tag of ["tab", "strip", "hint", "required-faults"]) this.wasm.dropQueued(tag);
+    reruns.keepOnly(edits);
+    void this.checkFingerprint(current.original);
+
+    for (const variant of this.report.views.keys()) {
+      if (current.known(variant, edits) !== undefined) continue;
+      // The error is shown if the user opens that tab.
+      await reruns.run(variant, edits, "tab").catch((error: unknown) => {
+        if (!(error instanceof WasmError)) throw error;
+      });
       this.redraw();
-    } else {
-      await this.updateView(variant, edits, "committed", generation);
-      if (this.error !== "") return;
+      if (this.analysed !== view) return;
     }
-    void this.updateInBackground(variant, edits, generation);
+    await this.findRequiredFaults(view);
   }
 
-  private async updateInBackground(variant: number, edits: Edits, generation: number): Promise<void> {
-    if (Object.keys(edits).length > 0) {
-      const others = this.report.views.map((_, index) => index).filter((index) => index !== variant);
-      for (const other of others) await this.updateView(other, edits, "committed", generation, false);
-    }
-    if (generation === this.generation) await this.findRequiredFaults(variant);
-  }
-
-  /** Warns if the embedded simulator does not reproduce the report's run. */
-  private async checkFingerprint(variant: number): Promise<void> {
-    const { fingerprint } = at(this.report.views, variant);
-    if (fingerprint === null || this.fingerprintChecked.has(variant)) return;
-    this.fingerprintChecked.add(variant);
-    const summary = await this.summarize(variant, {}, "compare");
-    if (summary === undefined || summary.fingerprint === fingerprint) return;
-    this.error =
-      "The simulator in this report differs from the one that produced the run, so results may change for reasons other than your edits.";
+  private async checkFingerprint(original: View): Promise<void> {
+    if (original.fingerprint === null || this.fingerprintChecked.has(original)) return;
+    this.fingerprintChecked.add(original);
+    const summary = await this.requestSummary(this.source.buildRequest({}, original), "compare");
+    if (summary === undefined || summary.fingerprint === original.fingerprint) return;
+    this.hasOtherSimulator = true;
     this.redraw();
   }
 
-  /**
-   * Reruns a variant without each fault in turn to find the faults that the violation requires, unless there
-   * are more than 12. Also checks that the embedded simulator reproduces the original run.
-   */
-  async findRequiredFaults(variant: number): Promise<void> {
-    void this.checkFingerprint(variant);
-    const key = this.cacheKey(variant);
-    const view = this.view(variant);
-    if (this.requiredFaultsCache.has(key) || !hasCounterexample(view) || view.faults.length > 12) return;
+  /** Reruns the current view without each fault in turn, to find the faults that its violation requires. */
+  private async findRequiredFaults(view: View): Promise<void> {
+    if (this.requiredByView.has(view) || !hasCounterexample(view) || view.faults.length > MAX_TESTED_FAULTS)
+      return;
     const required = new Map<number, boolean>();
-    this.pendingAnalysis = required;
     for (const index of view.faults.keys()) {
       const handle = this.source.faultHandle(view, index, this.edits, "begin");
       if (handle === undefined) continue;
-      const summary = await this.summarize(
-        variant,
-        { ...this.edits, ...this.source.removalEdits(handle) },
-        "required-faults",
-      );
-      // A newer edit or analysis has superseded this one.
-      if (this.pendingAnalysis !== required) return;
+      const summary = await this.summarize(this.source.removalEdits(handle), "required-faults");
+      if (this.analysed !== view) return;
       if (summary !== undefined) required.set(index, summary.verdict !== "not-linearizable");
     }
-    this.requiredFaultsCache.set(key, required);
+    this.requiredByView.set(view, required);
     this.redraw();
   }
 
@@ -240,7 +167,6 @@ export class EditSession {
    * The times are tried in a scattered order so that a coarse result is available early.
    */
   async sampleVerdicts(
-    variant: number,
     handle: DragHandle,
     from: number,
     to: number,
@@ -260,7 +186,7 @@ export class EditSession {
     await Promise.all(
       order.map(async (index) => {
         const time = low + ((high - low) * index) / (count - 1);
-        const summary = await this.summarize(variant, { ...this.edits, ...handle.moveTo(time) }, tag);
+        const summary = await this.summarize(handle.moveTo(time), tag);
         if (summary === undefined) return;
         strip.samples.push({ time, summary });
         if (tag === "strip" && strip.samples.length % 12 === 0) this.redraw();

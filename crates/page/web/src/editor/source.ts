@@ -1,6 +1,6 @@
 // Editable scenarios and histories. Converts the user's edits into requests for the WebAssembly module.
 
-import { at, labelOf, type Source, type View } from "../data";
+import { at, labelOf, type Fault, type Source, type View } from "../data";
 import { formatDuration } from "../time";
 
 export type Json = null | boolean | number | string | Json[] | { [name: string]: Json };
@@ -27,6 +27,8 @@ export type OperationPart = "whole" | "call" | "end";
 
 /** A scenario or a recorded history that can be edited. */
 export interface EditableSource {
+  /** Returns whether an operation has a handle. A generated one does not. */
+  canMove(view: View, index: number, edits: Edits): boolean;
   operationHandle(view: View, index: number, edits: Edits, part: OperationPart): DragHandle | undefined;
   faultHandle(view: View, index: number, edits: Edits, edge: "begin" | "end"): DragHandle | undefined;
   /** Returns the edits that remove an item. */
@@ -35,8 +37,8 @@ export interface EditableSource {
   buildRequest(edits: Edits, view: View): object;
   /** The request that returns only the verdict: `glance` for a scenario, `weigh` for a history. */
   summaryCommand: "glance" | "weigh";
-  /** The request that returns a complete view: `run` for a scenario, `judge` for a history. */
-  viewCommand: "run" | "judge";
+  /** The request that returns a complete view: `report` for a scenario, `judge` for a history. */
+  viewCommand: "report" | "judge";
   /** Returns a description of each change, with the path that reverts it. */
   describeEdits(edits: Edits, view: View): [path: string, text: string][];
 }
@@ -65,17 +67,6 @@ export function operatorLabel(item: Json): string | undefined {
   const command = OPERATOR_COMMANDS.find((name) => (item[name] ?? null) !== null);
   if (command === undefined) return undefined;
   return `${command.replace("_", " ")} ${[item[command]].flat().map(formatValue).join(", ")}`;
-}
-
-/** Formats a value for `--set`. A string is quoted only if it would otherwise parse as JSON. */
-function formatOptionValue(value: Json | undefined): string {
-  if (typeof value !== "string") return JSON.stringify(value ?? null);
-  try {
-    JSON.parse(value);
-    return JSON.stringify(value);
-  } catch {
-    return value;
-  }
 }
 
 /** Formats an edited value for display, with durations in the timeline's format. */
@@ -119,13 +110,33 @@ export function parseJsonLossless(text: string): Json {
   return JSON.parse(text, preserveNumbers as (key: string, value: unknown) => unknown) as Json;
 }
 
+const copyJson = <T extends Json>(json: T): T => parseJsonLossless(JSON.stringify(json)) as T;
+
 const removesOperations = (edits: Edits): boolean =>
   Object.entries(edits).some(([path, value]) => value === null && path.startsWith("clients"));
 
+/** A fault or an operator command of a scenario. `start` is absent if the time is random. */
+interface Entry {
+  index: number;
+  item: Record<string, Json>;
+  start: number | undefined;
+}
+
+/** Returns the entry of a run's fault. A fault plan adds faults that have none. */
+function findFault(view: View, fault: Fault, entries: Entry[]): Entry | undefined {
+  const written = entries.filter(({ start }) => start === fault.from);
+  const simultaneous = view.faults.filter((other) => other.fault !== undefined && other.from === fault.from);
+  const indices = [...new Set(simultaneous.map((other) => other.fault))];
+  return indices.length === written.length
+    ? written[indices.indexOf(fault.fault)]
+    : written.find(({ item }) => item.label === fault.label);
+}
+
 export class ScenarioSource implements EditableSource {
   readonly summaryCommand = "glance";
-  readonly viewCommand = "run";
+  readonly viewCommand = "report";
   private readonly json: Json;
+  private readonly edited = new WeakMap<Edits, Json>();
 
   constructor(text: string) {
     this.json = parseJsonLossless(text);
@@ -136,8 +147,12 @@ export class ScenarioSource implements EditableSource {
    * stable.
    */
   private applyEdits(edits: Edits): Json {
-    const json = parseJsonLossless(JSON.stringify(this.json));
-    for (const [path, value] of Object.entries(edits)) {
+    const known = this.edited.get(edits);
+    if (known !== undefined) return known;
+    const json = copyJson(this.json);
+    this.edited.set(edits, json);
+    // A later edit may change a part of an earlier one's value, so the values are copied too.
+    for (const [path, value] of Object.entries(copyJson(edits))) {
       if (path === "seed") continue;
       const names = path.split("/");
       const last = names.pop() ?? "";
@@ -177,32 +192,6 @@ export class ScenarioSource implements EditableSource {
     return file;
   }
 
-  /**
-   * Returns the `--set` options of `anachron run` that apply all edits except the seed, or `undefined` if an
-   * operation was removed. A list with added or removed items is passed in full.
-   */
-  toCliOptions(edits: Edits): string | undefined {
-    if (removesOperations(edits)) return undefined;
-    const file = this.toFile(edits);
-    const assignments = new Map<string, Json | undefined>();
-    for (const [path, value] of Object.entries(edits)) {
-      if (path === "seed") continue;
-      const list = /^(.*?(?:faults|operator|operations|clients))\/\d+$/.exec(path)?.[1];
-      if (list === undefined) assignments.set(path, value);
-      else assignments.set(list, getPath(file, list));
-    }
-    const replacedLists = [...assignments.keys()].filter((path) => Array.isArray(assignments.get(path)));
-    const remaining = [...assignments].filter(
-      ([path]) => !replacedLists.some((list) => path.startsWith(`${list}/`)),
-    );
-    return remaining
-      .map(
-        ([path, value]) =>
-          ` --set '${`${path.replaceAll("/", ".")}=${formatOptionValue(value)}`.replaceAll("'", "'\\''")}'`,
-      )
-      .join("");
-  }
-
   valueAt(path: string, edits: Edits): Json | undefined {
     return getPath(this.applyEdits(edits), path);
   }
@@ -224,7 +213,6 @@ export class ScenarioSource implements EditableSource {
   private operationPath(view: View, index: number, edits: Edits): string | undefined {
     const { operations } = view;
     const client = at(operations.client, index);
-    const earlierCount = operations.client.slice(0, index).filter((other) => other === client).length;
     const clients = asList(this.valueAt("clients", edits));
     let firstClient = 0;
     for (const [entry, group] of clients.entries()) {
@@ -233,6 +221,8 @@ export class ScenarioSource implements EditableSource {
       const streams = getCount("streams");
       const count = getCount("count") * streams;
       if (client < firstClient + count) {
+        if (group.operations === undefined) return undefined;
+        const earlierCount = operations.client.slice(0, index).filter((other) => other === client).length;
         const remaining = asList(group.operations)
           .map((item, position) => ({ item, index: position }))
           .filter(({ item }) => item !== null);
@@ -245,6 +235,10 @@ export class ScenarioSource implements EditableSource {
       firstClient += count;
     }
     return undefined;
+  }
+
+  canMove(view: View, index: number, edits: Edits): boolean {
+    return this.operationPath(view, index, edits) !== undefined;
   }
 
   operationHandle(view: View, index: number, edits: Edits): DragHandle | undefined {
@@ -283,11 +277,9 @@ export class ScenarioSource implements EditableSource {
     const entries = asList(getPath(json, list)).flatMap((item, position) =>
       isObject(item) ? [{ index: position, item, start: parseDuration(item.at) }] : [],
     );
-    // Match the simulator's order: by start time, with random start times first.
-    entries.sort((a, b) => (a.start ?? 0) - (b.start ?? 0));
     const entry =
       fault.fault !== undefined
-        ? entries[fault.fault]
+        ? findFault(view, fault, entries)
         : entries.find(
             ({ start, item }) =>
               start === fault.from &&
@@ -318,6 +310,8 @@ export class ScenarioSource implements EditableSource {
 
   describeEdits(edits: Edits, view: View): [string, string][] {
     const json = this.applyEdits(edits);
+    const faultAt = (path: string): Fault | undefined =>
+      view.faults.find((_, index) => this.faultHandle(view, index, {}, "begin")?.path === path);
     const describe = (path: string, value: Edits[string]): string => {
       if (path === "seed") return `Seed ${formatValue(value)}`;
       const itemPath = path.replace(/\/(at|until|crash\/restart)$/, "");
@@ -328,7 +322,8 @@ export class ScenarioSource implements EditableSource {
       const oldValue = getPath(this.json, path);
       let name = itemPath.replace(`variants/${this.variantIndex(view)}/strategy/options/`, "");
       if (isObject(item)) {
-        const label = typeof item.label === "string" ? item.label : operatorLabel(item);
+        const label =
+          typeof item.label === "string" ? item.label : (operatorLabel(item) ?? faultAt(itemPath)?.label);
         const operation =
           typeof item.f === "string"
             ? `${formatValue(client)}: ${item.f} ${formatValue(item.arg)}`.trimEnd()
@@ -379,6 +374,11 @@ export class HistorySource implements EditableSource {
       initial: this.source.initial,
       any_initial: this.source.any_initial,
     };
+  }
+
+  canMove(view: View, _index: number, edits: Edits): boolean {
+    const removed = Object.values(edits).filter((value) => value === null).length;
+    return view.operations.call.length === this.lines.length - removed;
   }
 
   operationHandle(view: View, index: number, edits: Edits, part: OperationPart): DragHandle | undefined {

@@ -1,7 +1,17 @@
 // The grid itself: a row of seeds for each configuration, or a row of expectations for each scenario.
 
 import { htmlEl, type Content } from "../dom";
-import { runId, runUrl, STATUSES, type Cell, type Grid, type Row, type Run, type Status } from "./data";
+import {
+  runId,
+  runUrl,
+  SCRIPT_SUFFIX,
+  STATUSES,
+  type Cell,
+  type Grid,
+  type Row,
+  type Run,
+  type Status,
+} from "./data";
 
 const SEED_LEGEND: Record<Status, string> = {
   failed: "failed",
@@ -23,11 +33,13 @@ const MIN_BAR = 20;
 export const swatch = (status: Status): HTMLElement =>
   htmlEl("i", { class: "swatch", "data-status": status });
 
-export const runLink = (run: Run, ...content: Content[]): HTMLElement =>
-  htmlEl("a", { href: runUrl(runId(run)), "data-run": runId(run) }, ...content);
+export function runLink(run: Run, suffix: string, ...content: Content[]): HTMLElement {
+  const id = runId(run) + suffix;
+  return htmlEl("a", { href: runUrl(id), "data-run": id }, ...content);
+}
 
 function renderSeed({ label, text, status, percent, run }: Cell, row: Row, index: number): HTMLElement {
-  const cell = run === null ? htmlEl("span") : runLink(run);
+  const cell = run === null ? htmlEl("span") : runLink(run, status === "passed" ? "" : SCRIPT_SUFFIX);
   cell.className = "swatch";
   cell.dataset.status = status;
   cell.title = `${row.label}, ${label}: ${text}`;
@@ -47,7 +59,7 @@ function renderExpectation({ label, text, status, run }: Cell): HTMLElement {
     htmlEl("span", {}, label, " ", htmlEl("span", { class: "dim" }, text)),
     htmlEl("span", { class: "unseen" }, EXPECTATION_LEGEND[status]),
   ];
-  return run === null ? htmlEl("span", {}, ...content) : runLink(run, ...content);
+  return run === null ? htmlEl("span", {}, ...content) : runLink(run, "", ...content);
 }
 
 /** Moves the focus to the neighbouring cell, which may be in another row. */

@@ -10,7 +10,6 @@ export interface Subject {
   label: string;
   variant: string;
   scenario: number | null;
-  arguments: string;
   chaos: string[] | null;
   generator: string | null;
   replay: { start: string; options: string; end: string; checks_run: boolean } | null;
@@ -78,6 +77,9 @@ export const RUN_PARAMETER = "run";
 /** The end of an ID that asks for the run itself, instead of its small example. */
 export const FULL_SUFFIX = "-full";
 
+/** The end of an ID that asks for the example as a script. Without a suffix, it is a timed scenario. */
+export const SCRIPT_SUFFIX = "-script";
+
 export const runId = ({ subject, seed }: Pick<Run, "subject" | "seed">): string => `${subject}-${seed}`;
 
 /** Returns the URL of a run, or of the grid. Other parameters are kept, because a CI server may need them. */
@@ -94,7 +96,7 @@ export function runUrl(id?: string): string {
 
 /** Returns the run with an ID. A seed that the report does not list has no fingerprint and no result. */
 export function findRun({ findings, rows, subjects }: Grid, id: string): Run | undefined {
-  const [, subject, seed] = /^(\d+)-0*(\d{1,20})$/.exec(id.replace(FULL_SUFFIX, "")) ?? [];
+  const [, subject, seed] = /^(\d+)-0*(\d{1,20})(?:-full|-script)?$/.exec(id) ?? [];
   if (seed === undefined || Number(subject) >= subjects.length) return undefined;
   const unlisted: Run = { subject: Number(subject), seed, fingerprint: null, result: "" };
   const listed = [

@@ -13,17 +13,19 @@ import {
   RUN_PARAMETER,
   runId,
   runUrl,
+  SCRIPT_SUFFIX,
   type GridReport,
   type Run,
 } from "./data";
 import { renderCommand, renderFindings, renderPlot, renderSection, renderSeedForm } from "./sections";
-import { needsExample, simulate, smallExample, TAG } from "./simulate";
+import { ScriptCellPage } from "./script-page";
+import { mayBecomeScript, needsExample, scriptExample, simulate, smallExample, TAG } from "./simulate";
 
 export class GridPage {
   private readonly element = htmlEl("div", { class: "grid-report" });
   /** The bar above an open run. It is outside `root`, which the run's page fills. */
   private readonly bar = htmlEl("nav", { class: "banner grid-bar", "aria-label": "Open run" });
-  private page: ReportPage | undefined;
+  private page: ReportPage | ScriptCellPage | undefined;
   /** The ID of the open run, or `null` while the grid is shown. */
   private openId: string | null | undefined;
   /** The place in the grid from which the user opened a run. */
@@ -90,8 +92,8 @@ export class GridPage {
     document.title = `${grid.title} · Anachron`;
     document.getElementById("story")?.replaceChildren(grid.title);
     const run = id === null ? undefined : findRun(grid, id);
-    if (run !== undefined) {
-      void this.open(run, id?.endsWith(FULL_SUFFIX) === true);
+    if (id !== null && run !== undefined) {
+      void this.open(run, id);
       return;
     }
     this.bar.remove();
@@ -105,12 +107,12 @@ export class GridPage {
     scrollTo(0, this.origin.scroll);
   }
 
-  private async open(run: Run, isFull: boolean): Promise<void> {
+  private async open(run: Run, id: string): Promise<void> {
     const { grid } = this.report;
     const name = `${at(grid.subjects, run.subject).label}, seed ${run.seed}`;
     const back = htmlEl("a", { href: runUrl(), class: "box grid-back" }, "← All runs");
-    const status = htmlEl("span", { class: "small", role: "status" }, "Simulating…");
-    const result = htmlEl("span", {}, run.result === "" ? "" : `: ${run.result}`);
+    const status = htmlEl("span", { class: "small cell-result", role: "status" }, "Simulating…");
+    const result = htmlEl("span", { class: "cell-result" }, run.result === "" ? "" : `: ${run.result}`);
     this.bar.replaceChildren(back, htmlEl("p", {}, htmlEl("b", {}, name), result), status);
     this.root.before(this.bar);
     this.root.replaceChildren();
@@ -120,23 +122,33 @@ export class GridPage {
       const full = await simulate(this.report, run, this.wasm);
       if (full === undefined) return;
 
-      const otherId = runId(run) + (isFull ? "" : FULL_SUFFIX);
+      const isFull = id.endsWith(FULL_SUFFIX);
+      const hasExample = needsExample(full) || (grid.has_seeds && mayBecomeScript(full));
+      const otherId = runId(run) + (!isFull ? FULL_SUFFIX : grid.has_seeds ? SCRIPT_SUFFIX : "");
       const other = htmlEl(
         "a",
         { href: runUrl(otherId), "data-run": otherId, class: "box" },
         isFull ? "Small example" : `Full run (${at(full.views, 0).operations.call.length} operations)`,
       );
-      if (needsExample(full)) this.bar.append(other);
+      if (hasExample) this.bar.append(other);
 
       status.textContent = "Shrinking…";
-      const report = needsExample(full) && !isFull ? await smallExample(full, this.wasm) : full;
+      const wantsScript = id.endsWith(SCRIPT_SUFFIX) && mayBecomeScript(full);
+      const script = wantsScript ? await scriptExample(full, this.wasm) : null;
+      if (script === undefined) return;
+      const report =
+        script?.report ?? (needsExample(full) && !isFull ? await smallExample(full, this.wasm) : full);
       if (report === undefined) return;
-      if (report !== full) result.textContent = ", shrunk to a small example";
+      if (report !== full)
+        result.textContent = `, shrunk to a ${script === null ? "small example" : "script"}`;
       else if (!isFull) other.remove();
 
       status.textContent =
         run.fingerprint === null ? "No fingerprint was recorded for this seed" : "✓ Fingerprint matches";
-      this.page = new ReportPage(report, this.root, this.wasm, true);
+      this.page =
+        at(report.views, 0).script === undefined
+          ? new ReportPage(report, this.root, this.wasm, true)
+          : new ScriptCellPage(report, this.root, script?.text);
     } catch (error) {
       if (!(error instanceof WasmError)) throw error;
       status.remove();

@@ -2,8 +2,9 @@
 
 import { htmlEl } from "../dom";
 import { buttonEl, smallPrint } from "../elements";
+import { copyToClipboard } from "../site/share";
 import { runLink, swatch } from "./cells";
-import { runId, STATUSES, type Finding, type Grid, type Section } from "./data";
+import { runId, SCRIPT_SUFFIX, STATUSES, type Finding, type Grid, type Section } from "./data";
 
 /** The number of table rows or findings above which a list starts collapsed. */
 const MAX_OPEN_ITEMS = 24;
@@ -14,21 +15,12 @@ const foldIfLong = (list: HTMLElement, length: number, summary: string): HTMLEle
 export function renderCommand(command: string): HTMLElement {
   const code = htmlEl("code", {}, command);
   const button = buttonEl({ class: "box" }, "Copy");
-  const copy = async (): Promise<void> => {
-    try {
-      await navigator.clipboard.writeText(command);
-      button.textContent = "Copied";
-    } catch {
-      // A page that is served without TLS has no clipboard.
-      getSelection()?.selectAllChildren(code);
-    }
-  };
-  button.addEventListener("click", () => void copy());
+  button.addEventListener("click", () => void copyToClipboard(button, command));
   return htmlEl("div", { class: "grid-command small" }, code, button);
 }
 
-function renderFinding({ label, text, runs, command }: Finding): HTMLElement {
-  const links = runs.map((run) => runLink(run, run.seed));
+function renderFinding({ label, text, runs, command }: Finding, suffix: string): HTMLElement {
+  const links = runs.map((run) => runLink(run, suffix, run.seed));
   const caption = htmlEl("span", { class: "dim" }, links.length === 1 ? "Seed" : "First seeds");
   const summary = htmlEl("summary", { class: "dim" }, "Replay command");
   const replay = command !== null && htmlEl("details", {}, summary, renderCommand(command));
@@ -40,11 +32,13 @@ function renderFinding({ label, text, runs, command }: Finding): HTMLElement {
   );
 }
 
-export function renderFindings({ findings, subjects }: Grid): HTMLElement[] {
+export function renderFindings({ findings, subjects, has_seeds: hasSeeds }: Grid): HTMLElement[] {
   const groups = STATUSES.flatMap((status) => {
     const own = findings.filter((finding) => finding.status === status);
     return [...new Set(own.map(({ cause }) => cause))].map((cause) => {
-      const items = own.filter((finding) => finding.cause === cause).map(renderFinding);
+      const items = own
+        .filter((finding) => finding.cause === cause)
+        .map((finding) => renderFinding(finding, hasSeeds ? SCRIPT_SUFFIX : ""));
       const list = htmlEl("ul", {}, ...items);
       return htmlEl(
         "div",
@@ -107,7 +101,7 @@ export function renderSeedForm({ subjects }: Grid, open: (id: string) => void): 
   const form = htmlEl("form", { class: "grid-form small" }, subject, seed, submit);
   form.addEventListener("submit", (event) => {
     event.preventDefault();
-    open(runId({ subject: subject.selectedIndex, seed: seed.value }));
+    open(runId({ subject: subject.selectedIndex, seed: seed.value }) + SCRIPT_SUFFIX);
   });
   return form;
 }

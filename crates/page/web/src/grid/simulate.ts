@@ -28,16 +28,13 @@ export async function simulate(
   const subject = at(grid.subjects, run.subject);
   if (subject.scenario === null) throw new WasmError(`This run needs the command line. ${subject.hint}`);
   const request = { story: at(grid.scenarios, subject.scenario), variant: subject.variant, seed: run.seed };
-  let name = subject.arguments;
   if (subject.chaos !== null) {
     const command = { do: "draw", ...request, named: subject.chaos, generator: subject.generator };
-    const drawn = await send<{ id: string; scenario: string }>(wasm, command);
+    const drawn = await send<{ scenario: string }>(wasm, command);
     if (drawn === undefined) return undefined;
     request.story = drawn.scenario;
-    // Edits apply to the drawn scenario, which “Save scenario” downloads under this name.
-    name = `${drawn.id}.json`;
   }
-  const response = await send<{ view: View }>(wasm, { do: "run", ...request, assess: true });
+  const response = await send<{ view: View }>(wasm, { do: "report", ...request });
   if (response === undefined) return undefined;
   const { view } = response;
   if (run.fingerprint !== null && view.fingerprint !== run.fingerprint)
@@ -49,17 +46,43 @@ export async function simulate(
     title: grid.title,
     engine,
     // The editor cannot identify the operations of a view that omits some.
-    source: view.overview === undefined ? { kind: "story", text: request.story, name, choices } : null,
+    source: view.overview === undefined ? { kind: "story", text: request.story, choices } : null,
     open: 0,
     views: [{ ...view, command: replayCommand(grid, run) ?? "" }],
   };
 }
 
+/** Returns whether a timed run has an anomaly or violates an invariant. A script cannot state any other failure. */
+export function mayBecomeScript({ source, views }: Report): boolean {
+  const { verdict, failure, script } = at(views, 0);
+  return source !== null && script === undefined && verdict === "not-linearizable" && !failure?.final;
+}
+
+/**
+ * Returns a script that fails as a run does, with its report. Returns `null` if none is found, and `undefined` if
+ * cancelled.
+ */
+export async function scriptExample(
+  full: Report,
+  wasm: WasmChannel,
+): Promise<{ text: string; report: Report } | null | undefined> {
+  try {
+    const written = await send<{ script: string }>(wasm, { do: "example", ...firstRun(full) });
+    if (written === undefined) return undefined;
+    const run = await send<{ view: View }>(wasm, { do: "report", story: written.script });
+    return run && { text: written.script, report: { ...full, source: null, views: [run.view] } };
+  } catch (error) {
+    if (error instanceof WasmError) return null;
+    throw error;
+  }
+}
+
 /** Returns whether a run is long, and shows a violation of linearizability, which is what the module's shrinker keeps. */
 export function needsExample({ source, views }: Report): boolean {
-  const { verdict, judged, operations } = at(views, 0);
+  const { verdict, judged, operations, script } = at(views, 0);
   return (
     source !== null &&
+    script === undefined &&
     verdict === "not-linearizable" &&
     !judged &&
     operations.call.length > SHORT_RUN_OPERATIONS
@@ -70,15 +93,7 @@ export function needsExample({ source, views }: Report): boolean {
 export async function smallExample(full: Report, wasm: WasmChannel): Promise<Report | undefined> {
   try {
     const shrunk = await send<ShrinkResult>(wasm, { do: "shrink", ...firstRun(full) });
-    if (shrunk === undefined) return undefined;
-
-    // Only this request tests the cause by replay.
-    const rerun = await send<{ view: View }>(wasm, { do: "run", ...firstRun(shrunk.report) });
-    if (rerun === undefined) return undefined;
-
-    const { views } = shrunk.report;
-    const view = { ...rerun.view, command: at(views, 0).command };
-    return { ...shrunk.report, title: full.title, isExample: true, views: [view, ...views.slice(1)] };
+    return shrunk && { ...shrunk.report, title: full.title, isExample: true };
   } catch (error) {
     if (error instanceof WasmError) return full;
     throw error;

@@ -1,10 +1,11 @@
 // Pointer and wheel gestures on the timeline.
 
 import type { Editor, EditorHost } from "../editor/editor";
-import type { Timeline } from "../timeline/types";
+import type { Timeline, Viewport } from "../timeline/types";
 import type { Navigation } from "./navigation";
 
-export interface GestureHost extends Pick<EditorHost, "figure" | "timeline" | "viewport" | "redraw"> {
+export interface GestureHost extends Pick<EditorHost, "figure" | "timeline" | "redraw"> {
+  viewport: () => Viewport;
   navigation: Navigation;
   editor: Editor | undefined;
 }
@@ -15,8 +16,8 @@ export function timeAt({ svg, axis, vertical }: Timeline, event: MouseEvent): nu
   return axis.time(vertical ? event.clientY - box.top : event.clientX - box.left);
 }
 
-/** Lets the user set the cursor by pressing or dragging on the timeline's background. */
-export function enableScrubbing(host: GestureHost): void {
+/** Lets the user set the cursor by pressing or dragging on the timeline's background. Returns a function that says whether they are. */
+export function enableScrubbing(host: GestureHost): () => boolean {
   let scrubbing = false;
   const move = (event: PointerEvent): void => {
     const timeline = host.timeline();
@@ -46,6 +47,7 @@ export function enableScrubbing(host: GestureHost): void {
   });
   for (const type of ["pointerup", "pointercancel"] as const)
     host.figure.addEventListener(type, () => (scrubbing = false));
+  return () => scrubbing;
 }
 
 /** Pans on horizontal scrolling, and zooms on scrolling with Ctrl. */

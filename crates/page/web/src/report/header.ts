@@ -11,27 +11,26 @@ export function renderBanner(derived: DerivedRun | undefined, warning: string): 
     return warning === ""
       ? []
       : [htmlEl("div", { class: "banner", role: "alert" }, htmlEl("p", {}, warning))];
-  const { description, backLabel } = derived;
-  const buttons = [actionButton("Save scenario", "save"), actionButton(backLabel, "close-derived")];
-  return [htmlEl("div", { class: "banner", role: "status" }, htmlEl("p", {}, description), ...buttons)];
+  const back = actionButton("Back to the original run", "close-derived");
+  return [htmlEl("div", { class: "banner", role: "status" }, htmlEl("p", {}, derived.description), back)];
 }
 
-/** Renders a tab for each variant. `edited` returns the view of a variant with the edits applied. */
+/** Renders a tab for each variant. `edited` returns the view of a variant with the edits applied, or `null` until that is known. */
 export function renderTabs(
   { views }: Report,
   current: number,
-  edited: (index: number) => View | undefined,
+  edited: (index: number) => View | null | undefined,
 ): HTMLElement[] {
   if (views.length < 2) return [];
   const tabs = views.map((original, index) => {
-    const view = edited(index) ?? original;
+    const view = edited(index);
     const selected = index === current;
     const state = { "aria-selected": String(selected), tabindex: selected ? 0 : -1 };
     return buttonEl(
-      { role: "tab", ...state, "data-view": index, title: view.title },
-      verdictIcon(view),
-      view.name,
-      view !== original && htmlEl("span", { class: "dim small" }, "edited"),
+      { role: "tab", ...state, "data-view": index, title: original.title },
+      view === null ? htmlEl("span", { class: "dim" }, "…") : verdictIcon(view ?? original),
+      original.name,
+      view !== undefined && view !== original && htmlEl("span", { class: "dim small" }, "edited"),
     );
   });
   return [htmlEl("div", { class: "tabs", role: "tablist", "aria-label": "Variants" }, ...tabs)];

@@ -14,6 +14,19 @@ export interface NavigationHost {
   redraw: () => void;
 }
 
+/**
+ * Returns the viewport for switching to another variant. It keeps the current range for comparison and,
+ * unless the user has zoomed in, extends it to cover that variant's initial range.
+ */
+export function viewportForVariant(viewport: Viewport, previous: View, next: View): Viewport {
+  const kept = { ...viewport, operation: null, key: undefined };
+  const [first, last] = previous.window;
+  const [from, to] = next.window;
+  if (viewport.from >= next.end) return { ...kept, from, to };
+  const zoomedIn = viewport.from > first || viewport.to < last;
+  return zoomedIn ? kept : { ...kept, from: Math.min(viewport.from, from), to: Math.max(viewport.to, to) };
+}
+
 export class Navigation {
   /** Tells screen readers what happens at the cursor. */
   readonly liveRegion = htmlEl("p", { class: "unseen", "aria-live": "polite" });
@@ -32,19 +45,6 @@ export class Navigation {
   reveal(time: number): void {
     const { from, to } = this.viewport;
     if (time < from || time > to) this.panTo(time - (to - from) / 2);
-  }
-
-  /**
-   * Returns the time range for switching to another variant. It keeps the current range for comparison and,
-   * unless the user has zoomed in, extends it to cover that variant's initial range.
-   */
-  rangeForVariant(next: View): { from: number; to: number } {
-    const { viewport } = this;
-    const [first, last] = this.view.window;
-    const [from, to] = next.window;
-    if (viewport.from >= next.end) return { from, to };
-    const zoomedIn = viewport.from > first || viewport.to < last;
-    return zoomedIn ? viewport : { from: Math.min(viewport.from, from), to: Math.max(viewport.to, to) };
   }
 
   toggleOperation(operation: number): void {

@@ -1,28 +1,27 @@
-// Opens a report's walkthrough and playground, and keeps their positions in the report's state.
+// Opens and closes a report's walkthrough and playground as its current view says, and records their positions there.
 
 import { openWalkthroughDialog } from "../animation/container";
 import type { Report, View } from "../data";
 import type { Editor } from "../editor/editor";
-import type { ViewState } from "../link";
 import { closePlayground, openPlayground } from "../playground/open";
 import type { WasmClient } from "../wasm-client";
+import type { CurrentView } from "./current-view";
 
 export interface PlayersHost {
   report: Report;
+  root: HTMLElement;
   wasm: WasmClient | undefined;
   editor: Editor | undefined;
-  state: () => ViewState;
-  view: () => View;
-  openView: (index: number) => void;
-  /** Writes the state to the URL fragment. */
-  updateUrl: () => void;
-  /** Returns a URL that opens the current state. Absent if the run has no address. */
+  current: CurrentView;
+  /** Returns the URL of the saved view. Absent if the run has no address. */
   url: (() => string) | undefined;
 }
 
 export class Players {
   private walkthrough: ReturnType<typeof openWalkthroughDialog> | undefined;
   private isPlaygroundOpen = false;
+  /** What the players show. */
+  private shown: { view?: View; step?: number | undefined; attempt?: string | undefined } = {};
 
   constructor(private readonly host: PlayersHost) {}
 
@@ -30,12 +29,20 @@ export class Players {
     return this.host.editor !== undefined && this.host.report.source?.kind === "story";
   }
 
-  /** Opens the players that the state refers to, and closes the others. */
-  restore(): void {
-    const { step, attempt } = this.host.state();
+  /** Opens the players that the current view refers to, and closes the others. */
+  follow(): void {
+    const { view, state } = this.host.current;
+    const { step, attempt } = state;
+    if (this.shown.view === view && this.shown.step === step && this.shown.attempt === attempt) return;
+
+    const closesWalkthrough = this.walkthrough !== undefined && step === undefined;
     this.close();
-    if (step !== undefined) this.openWalkthrough(step - 1);
+    this.shown = { view, step, attempt };
+    if (step !== undefined) this.openWalkthrough(view, step - 1);
     if (attempt !== undefined) this.openPlayground(0, attempt);
+    // A redraw has replaced the button that opened it.
+    if (closesWalkthrough)
+      this.host.root.querySelector<HTMLElement>(".open-walkthrough")?.focus({ preventScroll: true });
   }
 
   close(): void {
@@ -44,36 +51,28 @@ export class Players {
     [this.walkthrough, this.isPlaygroundOpen] = [undefined, false];
   }
 
-  /** Passes a key press to the walkthrough. Returns whether it is open. */
+  /** Passes a key press to the walkthrough. Returns whether it was open. */
   handleKey(event: KeyboardEvent): boolean {
-    this.walkthrough?.player.handleKey(event);
-    return this.walkthrough !== undefined;
+    const { walkthrough } = this;
+    walkthrough?.player.handleKey(event);
+    return walkthrough !== undefined;
+  }
+
+  private record(position: { step: number } | { attempt: string | undefined }): void {
+    Object.assign(this.shown, position);
+    this.host.current.record(position);
   }
 
   /** Opens the walkthrough at a zero-based step. */
-  openWalkthrough(step: number): void {
-    const { host } = this;
-    const view = host.view();
+  private openWalkthrough(view: View, step: number): void {
+    const { current, report } = this.host;
     if (view.stage === null) return;
-    const close = (): void => {
-      this.close();
-      delete host.state().step;
-      host.updateUrl();
-    };
-    const onStep = (index: number): void => {
-      host.state().step = index + 1;
-      // Updating the URL is slow, so do not delay the animation for it.
-      setTimeout(host.updateUrl);
-    };
-    const nextIndex = host.state().view + 1;
-    const next = host.report.views[nextIndex];
-    const open = (): void => {
-      host.state().step = 1;
-      host.openView(nextIndex);
-    };
+    const nextIndex = current.state.view + 1;
+    const next = report.views[nextIndex];
+    const open = (): void => void current.change({ view: nextIndex, step: 1 });
     this.walkthrough = openWalkthroughDialog(view, step, {
-      onStep,
-      close,
+      onStep: (index) => this.record({ step: index + 1 }),
+      close: () => void current.change({ step: undefined }),
       ...(next === undefined ? {} : { nextVariant: { name: next.name, open } }),
       whatIf: this.isPlayable ? (time) => this.openPlayground(time) : undefined,
     });
@@ -81,25 +80,20 @@ export class Players {
 
   /** Opens the playground at `time`, or with the attempt that is encoded in `linked`. */
   openPlayground(time: number, linked?: string): void {
-    const { host } = this;
-    const { wasm, editor, url } = host;
-    // The edits in a link have not been applied to the editor yet.
-    const origin = editor?.playgroundOrigin(linked === undefined ? editor.session.edits : host.state().edits);
+    const { wasm, editor, url } = this.host;
+    const origin = editor?.playgroundOrigin();
     if (wasm === undefined || origin === undefined) return;
-    const save = (attempt: string | undefined): void => {
-      host.state().attempt = attempt;
-      host.updateUrl();
-    };
+    const onChange = (attempt: string | undefined): void => this.record({ attempt });
     const link = (attempt: string): string => {
-      save(attempt);
+      onChange(attempt);
       return url?.() ?? "";
     };
     const onClose = (): void => {
       this.isPlaygroundOpen = false;
-      save(undefined);
+      onChange(undefined);
     };
     const start = { actions: [], reached: Math.round(time) };
-    openPlayground(wasm, { origin, start, linked, link: url && link, onChange: save, onClose });
+    openPlayground(wasm, { origin, start, linked, link: url && link, onChange, onClose });
     this.isPlaygroundOpen = true;
   }
 }

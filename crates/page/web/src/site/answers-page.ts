@@ -90,8 +90,12 @@ function parseStudents(text: string): Student[] {
     .map((line) => line.trim())
     .filter((line) => line !== "");
   return lines.map((line, index) => {
-    const link = /\S*#\S*/.exec(line);
-    const name = (link === null ? line : line.slice(0, link.index)).replace(/[\s,;:]+$/, "");
+    // A name or a remark may have a `#` too.
+    const candidates = [...line.matchAll(/[^\s,;]*#\S*/g)];
+    const link =
+      candidates.find(([text]) => parseAnswers(text).size > 0) ??
+      candidates.find(([text]) => text.includes("://"));
+    const name = line.slice(0, link?.index).replace(/[\s,;:]+$/, "");
     return { name: name === "" ? `line ${index + 1}` : name, answers: parseAnswers(link?.[0] ?? "") };
   });
 }

@@ -27,6 +27,8 @@ const TAG = "check";
 /** The response to a `check` request. See `wasm/src/check.rs`. */
 interface Checked {
   verdict: "pass" | "violation" | "empty" | "undecided";
+  /** The verdict's line, which `text` may wrap. */
+  heading: string;
   /** What the command line prints. */
   text: string;
   notes: string[];
@@ -38,6 +40,7 @@ interface Checked {
 const isEditable = (file: File, text: string): boolean =>
   file.size <= MAX_EDITABLE_BYTES && !text.includes("\ufffd") && !text.includes("\0");
 
+/** Returns the fields of a text that may be a scenario. A history of one line can look the same. */
 function parseScenario(text: string): Record<string, Json> | undefined {
   try {
     const json = parseJsonLossless(text);
@@ -159,10 +162,19 @@ export class CheckPage {
       const scenario = parseScenario(text);
       if (!isCurrent()) return;
       if (file === this.file && isEditable(file, text)) this.field("text").value = text;
-      // A file's contents enter a link, and with it the browser's history, only on request.
-      const link = this.file === undefined && scenario === undefined ? linkToForm(this.form) : undefined;
-      replaceUrl(link ?? location.pathname + location.search);
-      await (scenario === undefined ? this.check(file.name, contents) : this.play(file.name, scenario));
+      const check = (): Promise<void> => {
+        // A file's contents enter a link, and with it the browser's history, only on request.
+        const link = this.file === undefined ? linkToForm(this.form) : undefined;
+        if (link !== undefined) replaceUrl(link);
+        return this.check(file.name, contents);
+      };
+      replaceUrl(location.pathname + location.search);
+      if (scenario === undefined) await check();
+      else
+        await this.play(file.name, scenario).catch(async (error: unknown) => {
+          // If it is no history either, the error in the scenario is the useful one.
+          if (isCurrent()) await check().catch(() => Promise.reject(error as Error));
+        });
     } catch (error) {
       const message = errorMessage(error);
       if (isCurrent())
@@ -189,10 +201,12 @@ export class CheckPage {
     const root = htmlEl("div", { class: "run" });
     this.show(
       checked.verdict,
-      htmlEl("h2", {}, checked.text.split("\n", 1).join("")),
+      htmlEl("h2", {}, checked.heading),
       htmlEl("p", { class: "actions" }, ...actions),
-      ...checked.notes.map((note) => htmlEl("p", { class: "note" }, `Note: ${note}`)),
-      ...(data === null ? [] : [root]),
+      // The report has the notes too.
+      ...(data === null
+        ? checked.notes.map((note) => htmlEl("p", { class: "note" }, `Note: ${note}`))
+        : [root]),
       // The module has no real clock.
       htmlEl("pre", { class: "output", tabindex: 0 }, checked.text.replace(/( · |\n)checking took .*/, "")),
     );

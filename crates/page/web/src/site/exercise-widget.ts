@@ -48,6 +48,8 @@ function withoutVerdict(view: View): View {
     numbered: [],
     tones: [],
     points: [],
+    objects: [],
+    anomalies: { operations: [], total: 0, complete: false },
     later: [],
     cycle: [],
     headline: [{ text: "Call and return times of the operations", tone: "" }],
@@ -144,7 +146,7 @@ export class ExerciseWidget {
     const viewport = { from, to, cursor: null, showAllMessages: false, operation: null };
     const columns = exercise.kind !== "settings" && { maxClientColumns: 8 };
     this.timeline = renderTimeline(view, viewport, width, { ...READ_ONLY, suggestedOperation, ...columns });
-    this.figure.replaceChildren(this.timeline.svg, ...renderFaultList(view, this.timeline, new Map(), false));
+    this.figure.replaceChildren(this.timeline.svg, ...renderFaultList(view, this.timeline, READ_ONLY));
   }
 
   private renderFeedback(): void {

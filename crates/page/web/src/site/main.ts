@@ -6,6 +6,7 @@ import { CheckPage } from "./check-page";
 import { ExerciseWidget } from "./exercise-widget";
 import { sharedWasmClient } from "./wasm-loader";
 import { collapseFigure, showVariantTitles } from "./figure";
+import { requestedGuide, showGuide } from "./guide-page";
 import { initExample, updateProgress } from "./home";
 import { initScriptPage } from "./script-page";
 import { initScenarioSearch } from "./search";
@@ -80,7 +81,11 @@ if (wasm !== undefined) initFreePlay(queryAll("[data-preset]"), wasm);
 const checkForm = document.querySelector<HTMLFormElement>("form.check");
 if (checkForm !== null && wasm !== undefined) new CheckPage(checkForm, wasm);
 const [scriptRoot] = queryAll("[data-script]");
-if (scriptRoot !== undefined && wasm !== undefined) initScriptPage(scriptRoot, wasm);
+if (scriptRoot !== undefined && wasm !== undefined) {
+  const [guide, main] = [requestedGuide(), scriptRoot.closest("main")];
+  if (guide === null || main === null) initScriptPage(scriptRoot, wasm);
+  else void showGuide(main, guide, wasm).then(updateScrollFocus);
+}
 const refreshProgress = (): void => {
   updateProgress();
   updateSubmissionLinks();

@@ -4,16 +4,19 @@ import { htmlEl } from "../dom";
 import { buttonEl } from "../elements";
 
 export async function copyToClipboard(button: HTMLElement, text: string): Promise<void> {
-  const label = button.textContent;
+  // After a double click, the button already says that it has copied.
+  const label = (button.dataset.label ??= button.textContent);
   try {
     await navigator.clipboard.writeText(text);
     button.textContent = "Copied";
     setTimeout(() => (button.textContent = label), 2000);
   } catch {
-    // Clipboard access was denied, so let the user copy the text manually.
+    // Clipboard access was denied, so let the user copy the text manually. It may be outdated once they do anything else.
     const field = htmlEl("input", { readonly: "readonly", "aria-label": label });
     field.value = text;
+    field.addEventListener("blur", () => field.replaceWith(button), { once: true });
     button.replaceWith(field);
+    field.focus();
     field.select();
   }
 }

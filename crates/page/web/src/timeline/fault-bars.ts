@@ -88,7 +88,7 @@ function drawBarrier(canvas: TimelineCanvas, index: number, box: Box, across: nu
     d: canvas.vertical ? `M${cx - 7} ${cy}h14` : `M${cx} ${cy - 7}v14`,
     class: "fault-end",
   });
-  if (!canvas.options.editable) canvas.foreground.append(stroke);
+  if (!canvas.options.canMoveFault(index, "end")) canvas.foreground.append(stroke);
   else
     canvas.foreground.append(
       svgEl(
@@ -112,7 +112,7 @@ function drawBarrier(canvas: TimelineCanvas, index: number, box: Box, across: nu
 function toggleAttributes(canvas: TimelineCanvas, index: number): Record<string, string | number> {
   const disabled = canvas.options.disabledFaults?.[index - canvas.view.faults.length];
   if (disabled !== undefined) return { "data-back": disabled.path, class: "switch dim" };
-  return canvas.options.editable ? { "data-fault": index, class: "switch" } : {};
+  return canvas.options.canMoveFault(index, "begin") ? { "data-fault": index, class: "switch" } : {};
 }
 
 function barrierBox(canvas: TimelineCanvas, { index, from, across }: FaultMarker): Box {

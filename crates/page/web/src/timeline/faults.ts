@@ -3,7 +3,7 @@
 import { at, type View } from "../data";
 import type { TimelineCanvas } from "./canvas";
 import type { Lane } from "./lanes";
-import type { Timeline } from "./types";
+import type { Timeline, TimelineOptions } from "./types";
 import { svgEl, htmlEl } from "../dom";
 import { buttonEl } from "../elements";
 import { formatTime } from "../time";
@@ -56,7 +56,7 @@ export function layOutFaultMarkers(canvas: TimelineCanvas): FaultMarker[] {
  */
 export function drawFaultMarker(canvas: TimelineCanvas, index: number, cx: number, cy: number): SVGElement {
   const { view, axis, vertical } = canvas;
-  const { requiredFaults, disabledFaults = [], editable } = canvas.options;
+  const { requiredFaults, disabledFaults = [], canMoveFault } = canvas.options;
   const hitArea = svgEl("circle", { cx, cy, r: 13, class: "grip" });
   const disabled = disabledFaults[index - view.faults.length];
   if (disabled !== undefined) {
@@ -77,7 +77,7 @@ export function drawFaultMarker(canvas: TimelineCanvas, index: number, cx: numbe
     from < axis.from
       ? svgEl("path", { d: triangle, ...attributes })
       : svgEl("circle", { cx, cy, r: 5, ...attributes });
-  if (!editable) return svgEl("g", {}, shape, svgEl("title", {}, label));
+  if (!canMoveFault(index, "begin")) return svgEl("g", {}, shape, svgEl("title", {}, label));
   const name = `${label}${required === undefined ? "" : required ? ": required for the violation" : ": not required for the violation"}`;
   return svgEl(
     "g",
@@ -118,8 +118,7 @@ export function describeMissingFaults({ lanes, hiddenFaults }: Timeline): string
 export function renderFaultList(
   view: View,
   { axis, lanes, vertical, hiddenFaults }: Timeline,
-  required: Map<number, boolean>,
-  editable: boolean,
+  { requiredFaults: required, canMoveFault }: TimelineOptions,
 ): HTMLElement[] {
   const isDrawn = (from: number, index: number): boolean =>
     axis.overlaps(from, from) ||
@@ -137,7 +136,12 @@ export function renderFaultList(
     const symbol = from < axis.from ? "▴" : required.get(index) === false ? "○" : "●";
     const startTime = htmlEl("span", {}, `${symbol} ${formatTime(view, from)}`);
     const label = faultLabel(view, index, required);
-    return htmlEl("li", {}, startTime, editable ? buttonEl({ "data-fault": index }, label) : label);
+    return htmlEl(
+      "li",
+      {},
+      startTime,
+      canMoveFault(index, "begin") ? buttonEl({ "data-fault": index }, label) : label,
+    );
   };
   return [htmlEl("ul", { class: "faults", "aria-label": "Faults" }, ...visible.map(renderItem))];
 }

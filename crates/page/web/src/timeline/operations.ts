@@ -99,6 +99,7 @@ function drawOperation(canvas: TimelineCanvas, index: number, box: Box, isAnomal
     outcome === "u" ? "unknown" : outcome === "f" ? "failed" : "",
     isAnomalous && rank === undefined ? "anomalous" : "",
     hasRoom ? "long" : "",
+    canvas.options.canMove(index) ? "movable" : "",
     point === undefined ? "" : "ordered",
   ];
   const group = svgEl("g", {

@@ -28,8 +28,12 @@ export interface TimelineOptions {
   requiredFaults: Map<number, boolean>;
   /** A fixed axis to use instead of computing one. */
   axis?: Axis | undefined;
-  /** Whether operations and faults can be dragged. */
+  /** Whether a click on a node's name adds a fault. */
   editable: boolean;
+  /** Returns whether an operation can be dragged. */
+  canMove: (operation: number) => boolean;
+  /** Returns whether an end of a fault can be dragged. If its beginning can, a click disables it. */
+  canMoveFault: (fault: number, edge: "begin" | "end") => boolean;
   /** The operation to mark as draggable. */
   suggestedOperation?: number | undefined;
   /** The maximum number of clients with their own column in a vertical timeline. */
@@ -43,6 +47,8 @@ export const READ_ONLY: TimelineOptions = {
   oldValues: new Map(),
   requiredFaults: new Map(),
   editable: false,
+  canMove: () => false,
+  canMoveFault: () => false,
 };
 
 export interface Timeline {
