@@ -231,7 +231,7 @@ test("a catalogue's cell names a changed verdict first, and opens a script", asy
   const { page, close } = await open(
     await writeReport("catalogue flipped.json lecture-7-failover --max-seeds 1"),
   );
-  const cells = page.locator(".expectations a");
+  const cells = page.locator('[aria-label*="flipped"] a');
   assert.match(await cells.first().textContent(), /verdict: expected not-linearizable, found linearizable/);
 
   const scripts = page.locator('[aria-label*="lecture-7-failover"] a');
@@ -273,7 +273,7 @@ const BUTTONS = [
   tab("raft"),
   '[data-do="explore"]',
   tab("asynchronous"),
-  ...["next", "back", "in", "out", "zoom-all", "zoom-reset", "messages"].map(
+  ...["next", "back", "in", "zoom-all", "in", "out", "in", "zoom-reset", "messages"].map(
     (name) => `.controls [data-do="${name}"]`,
   ),
   ".explanation button",
@@ -295,7 +295,6 @@ for (const [width, height] of [
 ])
   test(`at ${width} by ${height}, the stage is in view after every button`, async () => {
     const { page, close } = await openFailover({ ready, width, height });
-    page.setDefaultTimeout(90_000);
     await click(page, ".parameters summary");
     for (const [index, selector] of BUTTONS.entries()) {
       await page.locator(selector).first().click();
