@@ -200,7 +200,7 @@ export class ReportPage {
     this.players.close();
     this.abortController.abort();
     this.toolbar.remove();
-    this.root.classList.remove("loading", "changed");
+    this.root.classList.remove("loading", "shows-other-run");
     this.root.ariaBusy = null;
   }
 
@@ -299,7 +299,7 @@ export class ReportPage {
     const isBusy = current.isBusy || this.editor?.search.isRunning === true;
     this.root.ariaBusy = String(isBusy);
     this.root.classList.toggle("loading", current.isLoading);
-    this.root.classList.toggle("changed", view !== current.original || this.derived !== undefined);
+    this.root.classList.toggle("shows-other-run", view !== current.original || this.derived !== undefined);
     if (current.isLoading) return;
 
     const width = Math.floor(this.figure.clientWidth) || 976;
