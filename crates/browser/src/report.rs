@@ -87,7 +87,10 @@ mod tests {
 
     #[test]
     fn view_has_a_liveness_failure() {
-        let status = status(include_str!("../../../scenarios/bridge-node-deadlock.json"));
+        let text = include_str!("../../../scenarios/bridge-node-deadlock.json");
+        let mut scenario: Json = serde_json::from_str(text).expect("strict JSON");
+        scenario["duration"] = "301ms".into();
+        let status = status(&scenario.to_string());
         assert!(status.contains("liveness failure"), "{status}");
     }
 

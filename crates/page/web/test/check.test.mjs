@@ -160,7 +160,7 @@ async function assertHeadingAndNotes(page, { stdout, stderr }) {
   assert.equal(await page.textContent(".result > h2"), stdout.split("\n")[0]);
   await page.locator(".result .run:not(:has(.timeline svg))").waitFor({ state: "detached" });
   const shown = await page.locator(".result :is(p.note, .remarks li, .omitted)").allTextContents();
-  for (const [, note] of stderr.matchAll(/^note: (.*)/gm)) {
+  for (const [, note] of stderr.matchAll(/^note: [\w.]+: (.*)/gm)) {
     const plain = (text) => text.replaceAll("`", "");
     assert.equal(shown.filter((text) => plain(text).includes(plain(note))).length, 1, note);
   }

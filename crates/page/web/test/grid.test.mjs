@@ -91,7 +91,10 @@ test("a sweep has the terminal's results, and its cells open their runs", async 
     await page.getByRole("textbox", { name: "Seed" }).fill("9007199254740993");
     await page.keyboard.press("Enter");
     await page.locator(VIOLATION).waitFor();
-    assert.match(await page.locator(".grid-bar").textContent(), /seed 9007199254740993No fingerprint/);
+    assert.match(
+      await page.locator(".grid-bar").textContent(),
+      /seed 9007199254740993, shrunk to a scriptNo fingerprint/,
+    );
   });
 });
 
