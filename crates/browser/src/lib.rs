@@ -10,6 +10,7 @@
 //! | Topic | Location |
 //! |---|---|
 //! | The list of requests, and the limits of a browser | `requests.rs` |
+//! | Running a report's edited scenario as the command does | `report.rs` |
 //! | Simulating the playground's edited scenario again from the start | `playground.rs` |
 //! | Running, saving and exploring a script | `script.rs` |
 //! | Opening a cell of the report of many runs | `grid.rs` |
@@ -20,6 +21,7 @@ mod explore;
 mod grid;
 mod manifest;
 mod playground;
+mod report;
 mod requests;
 mod script;
 mod shrink;
