@@ -177,7 +177,7 @@ mod tests {
             ("sweep --chaos", 9, "the generator `--chaos=1`"),
             ("sweep --chaos", 11, "the generator `--chaos=2`"),
             ("sweep --chaos=2", 14, "the generator `--chaos=2`"),
-            ("sweep --chaos", 12, "sweep --chaos"),
+            ("sweep --chaos", 12, "the earlier generator of `--chaos=3`"),
             ("sweep --chaos=3", 16, "sweep --chaos=3"),
             ("campaign abd", 15, "campaign abd --generator full"),
             ("compare", 6, REWRITE_SCENARIO),

@@ -275,7 +275,9 @@ impl Experiment {
 
     /// Returns whether a variant's mode lets its replicas differ for ever, and the variant does not expect otherwise.
     pub fn may_diverge(&self, scenario: &Scenario, variant: &Variant) -> bool {
-        let mode = self.entry.map(|entry| entry.mode_of(self.strategy.declared(), scenario, variant));
+        let declared = self.strategy.declared();
+        let mode = self.entry.map(|entry| entry.mode_of(declared, scenario, variant));
+        let mode = mode.map(|mode| declared.narrow(mode, scenario, variant));
         variant.expect.converges.is_none() && mode.is_some_and(|mode| mode.at_rest == Convergence::MayDiffer)
     }
 

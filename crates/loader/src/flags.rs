@@ -202,7 +202,8 @@ impl Flags {
         let mut changes = vec![change("variants", choices.iter().map(variant).collect::<Json>())];
         // The campaigns of the built-in strategies have checked their promises, which would slow a sweep down.
         let is_custom = |choice: &Choice| {
-            !anachron_strategies::is_built_in(choice.entry.name) && !choice.entry.declared().is_program
+            let declared = choice.entry.declared();
+            declared.built_in_name().is_none() && !declared.is_program
         };
         if choices.iter().any(is_custom) {
             changes.push(change("checks", json!({"against": "expect", "require": ["promises"]})));

@@ -37,7 +37,7 @@ impl StrategyEntry {
         {
             *ppm = serde_json::from_value(bound).unwrap_or(0);
         }
-        declared.narrow(mode, scenario, variant)
+        Mode { retries: declared.narrow(mode, scenario, variant).retries, ..mode }
     }
 
     /// Returns the options for which a variant chooses another alternative than a mode.

@@ -44,7 +44,9 @@ impl Row<'_> {
             notes.push(in_result("fallback-scenarios", text));
         }
         if self.summary().nothing_observed > 0 && self.empty_runs_warning().is_none() {
-            notes.push(in_result("empty-runs", self.describe_empty_runs()));
+            // Some of the runs that a search draws are expected to have too many faults.
+            let shown = if self.header().checks_guarantees() { Shown::IfVerbose } else { Shown::InResult };
+            notes.push(Notice::note("empty-runs", self.describe_empty_runs()).shown(shown));
         }
         notes.extend(self.unfinished_note());
 

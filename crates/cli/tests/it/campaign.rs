@@ -23,8 +23,10 @@ fn replay_commands_reproduce_the_failures_of_both_generators() {
 #[test]
 fn a_time_budget_groups_failures_and_shrinks_one_of_each() {
     let dir = TestDir::new();
-    let output =
-        dir.anachron(&format!("{BUGGY} --time 10min --seeds 0..4 --output jsonl")).run().assert_code(1);
+    let output = dir
+        .anachron(&format!("{BUGGY} --generator full --time 10min --seeds 0..4 --output jsonl"))
+        .run()
+        .assert_code(1);
     let objects = output.json_objects();
     let causes = objects.iter().find_map(|object| object["causes"].as_array()).unwrap();
     let failed = objects.iter().filter(|object| object["clean"] == false).count();
@@ -174,9 +176,9 @@ fn runs_outside_the_fault_model_are_no_pass() {
 #[test]
 fn a_broken_promise_is_shrunk_with_the_check_that_reports_it() {
     let dir = TestDir::new();
-    dir.anachron("campaign multi-paxos --chaos --inject-bug paxos-promise-not-persisted --seed 3 --cases c")
+    dir.anachron("campaign multi-paxos --chaos --inject-bug paxos-promise-not-persisted --seed 4 --cases c")
         .run()
         .assert_code(1);
-    let case = "c/chaos-multi-paxos-3-paxos-promise-not-persisted.json";
+    let case = "c/chaos-multi-paxos-4-paxos-promise-not-persisted.json";
     dir.anachron(&format!("run {case}")).run().assert_stdout_has("INVARIANT VIOLATED: Promise Keeping");
 }

@@ -99,17 +99,8 @@ fn every_case_keeps_its_guarantee_and_can_be_saved() {
             for runner in [&campaign, &sweep] {
                 let case = runner.generated_case(seed).unwrap();
                 let required = runner.requirements(&case).mode;
-                // A sweep under manual failover starts from the semi-synchronous mode, on which its released runs depend.
-                if mode.name != "single-leader-manual-failover"
-                    || required.name != "single-leader-semi-synchronous"
-                {
-                    assert_eq!(required.name, mode.name);
-                    assert!(
-                        required.promise == mode.promise || required.is_linearizable(),
-                        "{}",
-                        case.name()
-                    );
-                }
+                assert_eq!(required.name, mode.name);
+                assert!(required.promise == mode.promise || required.is_linearizable(), "{}", case.name());
                 assert_eq!(case.scenario.to_json().err(), None, "{}", case.name());
             }
         }
@@ -308,7 +299,8 @@ fn campaign_holds_flags_and_files_fixed_and_permits_weak_histories() {
         .run()
         .assert_code(0)
         .assert_stdout_has("in 8 runs");
-    anachron("campaign lamport --nodes 3").run().assert_code(2).assert_stderr_has("add `--chaos`");
+    let refused = anachron("campaign lamport --nodes 3 --generator full").run();
+    refused.assert_code(2).assert_stderr_has("remove `--generator`");
     let dir = TestDir::new();
     dir.write(
         "s.json",
@@ -541,6 +533,6 @@ fn an_unclaimed_check_reports_without_failing() {
 fn a_configuration_that_acknowledges_before_syncing_may_lose_commits() {
     let options = ["min_in_sync=2", "sessions=false", "shrink_rule=kafka"]
         .map(|option| format!("--set strategy.options.{option}"));
-    let output = anachron(&format!("campaign in-sync {} --chaos --seed 176", options.join(" "))).run();
+    let output = anachron(&format!("campaign in-sync {} --chaos --seed 289", options.join(" "))).run();
     output.assert_code(0).assert_stdout_has("not linearizable, as expected");
 }

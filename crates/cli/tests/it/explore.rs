@@ -11,7 +11,7 @@ fn output_matches_golden() {
         dir.anachron(&format!("explore {SCENARIO}")).run().assert_code(1),
         dir.anachron(&format!("run {SCENARIO}-found.json")).run().assert_code(1),
         dir.anachron(&format!("explore {SCENARIO} --variant abd")).run().assert_code(0),
-        dir.anachron("explore leader-death-under-raft").run().assert_code(0),
+        dir.anachron("explore leader-death-under-raft --variant raft").run().assert_code(0),
         dir.anachron("explore two-votes-one-term --crashes 1 --out votes.json").run().assert_code(6),
         dir.anachron("run votes.json").run().assert_code(6),
         dir.anachron("explore deposit-lost").run().assert_code(2),
@@ -21,11 +21,13 @@ fn output_matches_golden() {
 
 #[test]
 fn exhausted_budget_reports_incomplete_search() {
-    let output = anachron("explore two-votes-one-term --timeouts 3 --budget 50ms").run().assert_code(3);
+    let output =
+        anachron("explore two-votes-one-term --variant raft --timeouts 3 --budget 50ms").run().assert_code(3);
     assert!(output.stdout.contains("The search is incomplete"), "{}", output.stdout);
-    let [object] = &anachron("explore two-votes-one-term --timeouts 3 --budget 50ms --output jsonl")
-        .run()
-        .json_objects()[..]
+    let [object] =
+        &anachron("explore two-votes-one-term --variant raft --timeouts 3 --budget 50ms --output jsonl")
+            .run()
+            .json_objects()[..]
     else {
         panic!("expected exactly one JSON object")
     };

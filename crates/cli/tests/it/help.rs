@@ -105,7 +105,11 @@ fn common_mistakes_get_a_hint() {
         ),
         ("explain livenes", "unknown topic `livenes`", "did you mean `liveness`?"),
         ("list stratgies", "no scenario matches `stratgies`", "did you mean `strategies`?"),
-        ("campaign raft", "unknown mode `raft`", "`raft` is a strategy; choose from its modes: raft-log,"),
+        (
+            "campaign raft --generator full",
+            "unknown mode `raft`",
+            "`raft` is a strategy; choose from its modes: raft-log,",
+        ),
     ] {
         anachron(args)
             .run()

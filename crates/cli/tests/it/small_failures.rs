@@ -15,7 +15,7 @@ fn shrunk_files_pass_the_strict_catalogue_and_still_fail() {
         "multi-leader-wall-clock --clock-skew 50ms --faults none --seed 17100",
         "raft --inject-bug raft-apply-on-append --seed 24103 case.json",
         "chain --inject-bug chain-ack-at-head --seed 1",
-        "raft --inject-bug raft-vote-not-persisted --chaos --seed 0",
+        "raft --inject-bug raft-vote-not-persisted --chaos --seed 4",
         "single-leader --chaos --seed 2",
         "transactions-local-snapshots --seed 14400",
         "redlock --model mutex --seed 3",

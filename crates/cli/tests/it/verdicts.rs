@@ -59,8 +59,9 @@ fn a_weaker_mode_is_held_to_its_own_guarantee_by_every_command() {
     let dir = TestDir::new();
     // This history is not linearizable with or without the bug, which violates an invariant.
     let (mode, seed, bug) = ("leaderless-siblings", 56, "vv-actor-reuse");
-    let campaign =
-        |flags: &str| dir.anachron(&format!("campaign {mode} --seed {seed} --output jsonl {flags}")).run();
+    let campaign = |flags: &str| {
+        dir.anachron(&format!("campaign {mode} --generator full --seed {seed} --output jsonl {flags}")).run()
+    };
     assert_eq!(record(&campaign("").assert_code(0), "campaign")["violations"], 1);
     let failed = record(&campaign(&format!("--inject-bug {bug} --cases .")).assert_code(1), "campaign");
     let file = failed["causes"][0]["shrunk"]["file"].as_str().unwrap();

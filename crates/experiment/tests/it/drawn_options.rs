@@ -15,7 +15,8 @@ use anachron_strategies::{Configure, Mode, StrategyEntry, built_in_strategies, m
 use serde_json::json;
 
 /// The drawn options on which some promise depends.
-const AFFECT_PROMISES: [&str; 14] = [
+const AFFECT_PROMISES: [&str; 15] = [
+    "versions",
     "pre_vote",
     "check_quorum",
     "durability",
@@ -154,7 +155,7 @@ fn fixed_options_stay_and_tuning_changes_no_promise() {
 /// Returns Raft with a further option, which comes first and which this version starts to draw.
 fn raft_with_option<const SINCE: u32>() -> StrategyEntry {
     const ROWS: &[OptionRow] = &[OptionRow::new("added", ValueType::Flag, "an option that changes nothing")];
-    static DESCRIPTIONS: [OnceLock<Description>; 5] = [const { OnceLock::new() }; 5];
+    static DESCRIPTIONS: [OnceLock<Description>; 6] = [const { OnceLock::new() }; 6];
 
     let (raft, _) = anachron_experiment::campaign::find("raft-log").unwrap();
     let added = ROWS[0].drawn_since(SINCE, Range::OneOf(&["true", "false"]));
@@ -184,8 +185,8 @@ fn scenarios(entry: &StrategyEntry) -> Vec<Scenario> {
 fn a_new_option_changes_only_the_versions_that_draw_it() {
     let (raft, _) = anachron_experiment::campaign::find("raft-log").unwrap();
     let current = scenarios(raft);
-    assert!(scenarios(&raft_with_option::<4>()) == current);
-    assert!(scenarios(&raft_with_option::<3>()) != current);
+    assert!(scenarios(&raft_with_option::<5>()) == current);
+    assert!(scenarios(&raft_with_option::<4>()) != current);
 }
 
 #[test]

@@ -197,7 +197,7 @@ impl<const T: bool> AuditedLog for Store<T> {
 fn store_runner<const T: bool>(behavior: Behavior, nodes: u16) -> Runner<'static> {
     let mode = Mode { name: "store", ..Mode::BASE };
     let scenarios = campaign::scenarios(&mode, Model::Register, Some(nodes)).unwrap();
-    Runner::with_scenarios(&mode, Generator::default(), scenarios, move |scenario, variant| {
+    Runner::with_scenarios(&mode, Generator::Full, scenarios, move |scenario, variant| {
         Experiment::with_strategy(Box::new(Configured::<Store<T>>(behavior)), scenario, variant)
     })
     .unwrap()
@@ -205,7 +205,7 @@ fn store_runner<const T: bool>(behavior: Behavior, nodes: u16) -> Runner<'static
 
 fn runner(mode: &str) -> Runner<'static> {
     let (entry, mode) = campaign::find(mode).unwrap();
-    Runner::new(entry, mode, None, Generator::default()).unwrap()
+    Runner::new(entry, mode, None, Generator::Full).unwrap()
 }
 
 /// Returns the coverage of a campaign of the default length, or the cause of its first failure.
@@ -356,7 +356,7 @@ fn a_disk_is_lost_only_if_the_strategy_claims_to_tolerate_that() {
 fn missing_conflict_detection_is_found() {
     let (entry, mode) = campaign::find("transactions").unwrap();
     for options in [r#"{"validate": "nothing"}"#, r#"{"validate": "writes"}"#] {
-        let runner = Runner::new(entry, &Mode { options, ..*mode }, None, Generator::default()).unwrap();
+        let runner = Runner::new(entry, &Mode { options, ..*mode }, None, Generator::Full).unwrap();
         assert!(matches!(search(&runner), Err(Cause::Anomaly(_))), "{options}");
     }
     assert_eq!(successful_operations(&search(&runner("transactions")).unwrap()), ["read", "txn", "write"]);

@@ -46,7 +46,7 @@ fn recorded_seeds_still_expose_their_bugs() {
 fn exposes(row: &str, mutant: &Mutant) -> bool {
     let [id, mode, seed] = row.split(' ').collect::<Vec<_>>()[..] else { return false };
     id == mutant.id()
-        && mutant.runners(Generator::default()).any(|(other, runner)| {
+        && mutant.runners(Generator::Full).any(|(other, runner)| {
             other.name == mode
                 && exposing_run(
                     &runner,

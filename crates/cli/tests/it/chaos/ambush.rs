@@ -62,13 +62,13 @@ fn each_fault_of_an_ambush_follows_its_cue_in_the_trace() {
 }
 
 #[test]
-fn about_half_of_the_seeds_are_ambushes() {
+fn about_two_fifths_of_the_seeds_are_ambushes() {
     let (entry, mode) = find("multi-paxos").unwrap();
     let runner = Runner::new(entry, mode, None, Generator::Chaos).unwrap();
     let is_ambush =
         |&seed: &u64| runner.case(seed).scenario.faults.iter().any(|fault| fault.label.contains(" after "));
     let ambushes = (0..100).filter(is_ambush).count();
-    assert!((35..=65).contains(&ambushes), "{ambushes}");
+    assert!((28..=52).contains(&ambushes), "{ambushes}");
 }
 
 #[test]

@@ -333,14 +333,16 @@ fn clients_leave_a_leader_that_has_crashed() {
 }
 
 #[test]
-fn an_earlier_sweep_of_flags_replays_only_if_its_seeds_drew_the_workload() {
+fn an_earlier_sweep_of_flags_does_not_replay() {
     let dir = TestDir::new();
     dir.write("flags.jsonl", include_str!("../../data/release-2eaee26b/stored/sweeps/flags.jsonl"));
     dir.write("chaos.jsonl", include_str!("../../data/sweeps-by-release/78a96d8f-chaos.jsonl"));
     for command in ["run", "sweep --seeds 12 --resume"] {
-        let refused = dir.anachron(&format!("{command} flags.jsonl")).run();
-        refused.assert_code(2).assert_stderr_has("its flags give other runs");
-        assert!(dir.anachron(&format!("{command} chaos.jsonl")).run().code < 2, "{command}");
+        for (file, reason) in
+            [("flags.jsonl", "its flags give other runs"), ("chaos.jsonl", "earlier generator")]
+        {
+            dir.anachron(&format!("{command} {file}")).run().assert_code(2).assert_stderr_has(reason);
+        }
     }
 }
 

@@ -139,17 +139,17 @@ fn the_search_promotes_a_node_under_manual_failover() {
 fn a_drawn_run_shows_its_options() {
     let (_, output) = run("run chaos-leaderless-majorities-0 --seed 0");
     let (_, options) = output.split_once("Options: ").expect(&output);
-    assert!(options.split(' ').take(15).any(|option| option == "n=2"), "{output}");
+    assert!(options.split(' ').take(15).any(|option| option == "r=2"), "{output}");
     assert!(!run("run --strategy raft").1.contains("Options: "));
 }
 
 #[test]
 fn a_pass_names_the_checks_that_it_has_not_made() {
     let notes = |mode| run(&format!("campaign {mode} --chaos --seed-count 12 -v")).1;
-    let (chain, viewstamped) = (notes("chain"), notes("viewstamped"));
-    assert!(viewstamped.contains("whether each option has the effect"), "{viewstamped}");
-    assert!(!viewstamped.contains("an answer without a retry"), "{viewstamped}");
-    assert!(chain.contains("an answer without a retry"), "{chain}");
+    for output in [notes("chain"), notes("viewstamped")] {
+        assert!(output.contains("whether each option has the effect"), "{output}");
+        assert!(!output.contains("an answer without a retry"), "{output}");
+    }
 }
 
 #[test]

@@ -335,7 +335,7 @@ fn distributions_follow_their_exported_steps() {
 fn plot_shows_what_made_the_sweep_fail() {
     let dir = TestDir::new();
     dir.write("s.json", SCENARIO);
-    let bug = "--strategy raft --inject-bug raft-vote-not-persisted --chaos --seed-count 3";
+    let bug = "--strategy raft --inject-bug raft-vote-not-persisted --chaos --seed-count 6";
     for (sweep, measure, label) in [
         (bug, "broken-guarantees", "Runs that broke a guarantee"),
         (

@@ -187,7 +187,7 @@ fn files_of_every_release_open_merge_and_resume() {
             continue;
         }
 
-        if command.contains("--chaos=") {
+        if command.contains("--chaos") {
             // The tests of removed generators cover the rest.
             continue;
         }

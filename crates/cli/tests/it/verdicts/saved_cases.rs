@@ -91,7 +91,7 @@ fn a_shrunk_case_keeps_the_check_that_only_a_campaign_applies() {
     let runs = [
         "full-raft-log-0+raft-vote-not-persisted --seed 0",
         "swarm-raft-log-46+raft-vote-not-persisted --seed 46",
-        "--strategy raft --inject-bug raft-vote-not-persisted --chaos --seed 0",
+        "--strategy raft --inject-bug raft-vote-not-persisted --chaos --seed 4",
         "swarm-raft-read-index-4+raft-no-no-op --seed 4",
         "full-leaderless-siblings-56+vv-actor-reuse --seed 56",
     ];
