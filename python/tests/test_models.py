@@ -97,6 +97,18 @@ def test_a_field_that_the_model_never_reads_prevents_a_pass() -> None:
     )
 
 
+def test_a_client_keeps_its_order_at_equal_timestamps() -> None:
+    def rows(first: int, second: int, other: int) -> list[dict[str, object]]:
+        return [
+            {"client": 0, "f": "adjust", "arg": 1, "ret": first, "call": 0, "return": 5},
+            {"client": other, "f": "adjust", "arg": 1, "ret": second, "call": 5, "return": 9},
+        ]
+
+    assert an.check(rows(1, 2, 0), model=ACCOUNT).verdict == "linearizable"
+    assert an.check(rows(2, 1, 0), model=ACCOUNT).verdict == "not-linearizable"
+    assert an.check(rows(2, 1, 1), model=ACCOUNT).verdict == "linearizable"
+
+
 def test_a_broken_model_gives_no_verdict(tmp_path: Path) -> None:
     rows, file = history((1, 1)), tmp_path / "model.py"
     with pytest.raises(ZeroDivisionError):

@@ -6,7 +6,7 @@ use anachron_formats::Note;
 use anachron_formats::raw::{RawModel, raw_model};
 use anachron_history::{History, TimeUnit, Timestamp};
 use anachron_history_check::check::{
-    Checker, Detail, Error, Input, Limits, ReadOptions, Report, Setting, Syntax,
+    Checker, Detail, Error, Input, Limits, Naming, ReadOptions, Report, Setting, Syntax,
 };
 use anachron_history_check::cluster_support;
 use anachron_vocabulary::{Diagnostic, VirtualTime};
@@ -63,9 +63,11 @@ pub(super) fn check(
     text: &str,
     workload: Range<VirtualTime>,
     limits: Limits,
+    names: &Naming,
 ) -> Result<Report, Diagnostic> {
     let invalid = |error| match error {
         Error::Guarantee(problem) => problem,
+        Error::Ambiguous(ambiguous) => ambiguous.diagnostic(),
         error => Diagnostic::new(format!("cannot check the history that the client printed: {error}"))
             .with_hint("the client must print only its history to standard output"),
     };
@@ -75,7 +77,7 @@ pub(super) fn check(
     let mut options = ReadOptions::default();
     options.negative_balances = header.negative_balances;
     // A client reports a missing value as null, so an unwritten value is an anomaly.
-    options.names = "no-value=".parse().expect("a valid rule");
+    options.names = "no-value=".parse::<Naming>().expect("a valid rule").merge(names);
     let declared = header.model.as_deref().and_then(ClientModel::from_name);
     let mut checker = Checker::new()
         .read_options(options)

@@ -43,7 +43,7 @@ use std::{fs, io};
 pub use anachron_cluster_output::Coverage;
 use anachron_files::display_path;
 use anachron_files::sha256::sha256;
-use anachron_history_check::check::{Guarantee, Limits};
+use anachron_history_check::check::{Guarantee, Limits, Naming};
 use anachron_scenario::{Scenario, ScenarioError};
 use anachron_sweep as sweeps;
 use anachron_sweep::{Programs, Repeatability, Sweep};
@@ -128,6 +128,7 @@ pub struct Cluster {
     /// The interpreter for a Python client.
     python: Option<PathBuf>,
     limits: Limits,
+    names: Naming,
 }
 
 impl Cluster {
@@ -142,7 +143,7 @@ impl Cluster {
         let absolute = std::path::absolute(path).map_err(unreadable)?;
         let file = ClusterFile::parse(&text, absolute.parent().unwrap_or(&absolute)).map_err(Error::File)?;
         let python = file.needs_python().then(python::find_interpreter).transpose()?;
-        Ok(Self { path: path.to_owned(), file, python, limits: Limits::default() })
+        Ok(Self { path: path.to_owned(), file, python, limits: Limits::default(), names: Naming::default() })
     }
 
     /// Overrides a variable in the file's `env` table.
@@ -169,6 +170,11 @@ impl Cluster {
     /// Fails if the guarantee does not apply to the file's model, or if its client prints no history.
     pub fn set_guarantee(&mut self, guarantee: Guarantee) -> Result<(), Error> {
         self.file.set_guarantee(guarantee).map_err(Error::Invalid)
+    }
+
+    /// Adds rules to the mapping with which the client's history is read.
+    pub fn add_mapping(&mut self, rules: &Naming) {
+        self.names = std::mem::take(&mut self.names).merge(rules);
     }
 
     /// Sets the limits for checking a history, and the number of threads for shrinking.

@@ -160,7 +160,7 @@ impl ClusterRun {
             .finish
             .or(outcome.termination.as_ref().map(|exit| exit.time))
             .unwrap_or(start + until.unwrap_or(limit));
-        let check = |text| history::check(&cluster.file, text, start..end, cluster.limits);
+        let check = |text| history::check(&cluster.file, text, start..end, cluster.limits, &cluster.names);
         let mut checked = check(&outcome.history);
         if checked.is_err() && (finding.is_some() || has_failed_assertion) {
             checked = check(history::complete_lines(&outcome.history));

@@ -9,10 +9,9 @@
 
 use anachron_syntax::error::quoted;
 
-use super::guesses::Meaning;
+use super::ReadOptions;
 use super::naming::quote_path;
 use super::verb::Verb;
-use super::{Note, ReadOptions};
 
 /// If a field has a zero value in this many operations of one kind and no other value, that kind does not use it.
 pub(super) const ENOUGH_ZEROS: usize = 8;
@@ -24,13 +23,11 @@ pub struct Interpretation {
     pub premise: String,
     /// The rules of a mapping that declare the meaning.
     pub rules: String,
-    /// For a settled field, what gives the reader the same result as the rules, which would be several times slower.
-    pub(super) meanings: Vec<Meaning>,
 }
 
 impl Interpretation {
     pub(super) fn new(premise: String, rules: String) -> Self {
-        Self { premise, rules, meanings: Vec::new() }
+        Self { premise, rules }
     }
 
     /// Returns the interpretation that one kind of operation does not use the field at `path`.
@@ -46,11 +43,6 @@ impl Interpretation {
         let names = original.names.clone().merge(&self.rules.parse().unwrap_or_default());
         ReadOptions { names, strict: false, ..original.clone() }
     }
-
-    pub(super) fn with(mut self, meanings: impl IntoIterator<Item = Meaning>) -> Self {
-        self.meanings.extend(meanings);
-        self
-    }
 }
 
 /// How the other interpretation of an [`Ambiguity`] compares with the assumed one.
@@ -62,6 +54,15 @@ pub enum Effect {
     Weaker,
     /// It can change the verdict in both directions.
     Either,
+    /// It divides the history into several objects. Almost any field would break a pass that way, so only a violation is in doubt.
+    Divides,
+}
+
+impl Effect {
+    /// Returns whether the other interpretation may change a verdict that `is_violation`, or else is a pass.
+    pub fn may_change(self, is_violation: bool) -> bool {
+        self == Self::Either || is_violation != (self == Self::Stricter)
+    }
 }
 
 /// A field for which the file rules out neither of two interpretations.
@@ -80,36 +81,18 @@ pub struct Ambiguity {
 /// What an entire file says about the fields that one record leaves in doubt.
 #[derive(Clone, Default, Debug)]
 pub struct Ambiguities {
-    /// The interpretations that the file establishes, where a single record would suggest another.
+    /// The interpretations that the file establishes, where a single record would suggest another. It is read again with their rules.
     pub(super) settled: Vec<Interpretation>,
     /// The fields that remain ambiguous.
     pub open: Vec<Ambiguity>,
 }
 
 impl Ambiguities {
-    pub(super) fn append(&mut self, mut other: Self) {
-        self.settled.append(&mut other.settled);
-        self.open.append(&mut other.open);
-    }
-
-    pub(super) fn meanings(&self) -> Vec<Meaning> {
-        self.settled.iter().flat_map(|settled| settled.meanings.clone()).collect()
-    }
-
-    /// Iterates over the rules that declare what the file establishes.
-    pub(super) fn settled_rules(&self) -> impl Iterator<Item = &str> {
-        self.settled.iter().map(|settled| &*settled.rules)
-    }
-
     /// Returns both rules for each open field, as comments of a mapping.
     pub(super) fn choices(&self) -> String {
         let choices = self.open.iter().flat_map(|field| [&field.assumed, &field.other]);
         choices.fold(String::new(), |text, choice| {
             text + "# " + &choice.rules + "  # if " + &choice.premise + "\n"
         })
-    }
-
-    pub(super) fn notes(&self) -> impl Iterator<Item = Note> {
-        self.settled.iter().map(|settled| Note::Settled(settled.premise.clone()))
     }
 }

@@ -22,8 +22,7 @@ use anachron_syntax::error::{RawError, quoted};
 pub(super) use anachron_syntax::literals::{boolean, is_zero_value};
 use anachron_vocabulary::Value;
 pub(super) use role::{
-    Flag, ROLES, Role, Side, is_error_detail, is_failure_word, is_typical_of_metadata, is_unfamiliar,
-    names_index, names_origin, words,
+    Flag, ROLES, Role, Side, is_error_detail, is_failure_word, is_typical_of_metadata, is_unfamiliar, words,
 };
 pub(super) use screen::apply_status;
 use survey::Unfamiliar;
@@ -69,7 +68,8 @@ impl Detail {
             (Role::Result | Role::Size | Role::Previous | Role::Other, _)
                 if verb.sign().is_some() || verb.is_lookup() =>
             {
-                vec![advise("is the operation's result", &format!("{verb}.ret"), path)]
+                let rule = names_option(&format!("{verb}.ret={} or null", quote_path(path)));
+                vec![format!("if it is the operation's result, pass {rule}")]
             }
             (Role::Other, Verb::CompareAndSet | Verb::WriteIfVersion | Verb::PutIfAbsent)
                 if as_bool(&self.value).is_some() =>
@@ -79,12 +79,17 @@ impl Detail {
             (_, Verb::CompareAndSet) => vec![previous("cas.previous")],
             _ => Vec::new(),
         };
-        if self.role == Role::Other
-            && self.side == Side::Line
-            && (verb.is_lookup() || verb == Verb::CompareAndSet)
-        {
+        if self.role == Role::Other && self.side == Side::Line {
             let rule = names_option(&format!("ret={} or null", quote_path(path)));
             advice.push(format!("if it holds the results of all operations, pass {rule}"));
+            if self.value == Value::Integer(0) && !verb.is_lookup() {
+                let lookup = if verb == Verb::Enqueue { Verb::Dequeue } else { Verb::Read };
+                advice.push(advise(
+                    &format!("holds the results of `{lookup}`"),
+                    &format!("{lookup}.ret"),
+                    path,
+                ));
+            }
         }
         if role::names_status(path) && matches!(self.value, Value::Integer(_)) {
             let rule = names_option(&format!("unknown if {} is {}", quote_path(path), self.value));

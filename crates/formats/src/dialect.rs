@@ -37,6 +37,7 @@ use super::error_texts::ErrorTexts;
 use super::guesses::Guesses;
 use super::ignored::add_ignored;
 use super::json_fields::{Field, Fields, ReportedOutcome};
+use super::json_lines::omitted::Omissions;
 use super::json_steps::StepReader;
 use super::naming::{Inferred, Naming};
 use super::note::Note;
@@ -178,7 +179,7 @@ pub(super) enum Timing {
 #[derive(Default, Debug)]
 #[allow(clippy::struct_excessive_bools)] // the flags are independent
 pub(super) struct Dialect {
-    naming: Naming,
+    pub(super) naming: Naming,
     /// The non-standard field names seen so far. Nested names are stored as paths, such as `Input.Key`.
     names: Names,
     name_info: Vec<NameInfo>,
@@ -234,13 +235,10 @@ pub(super) struct Dialect {
     pub(super) has_answer_field: bool,
     /// Set if the current line lacks its boolean result. Holds an error unless another field implies the result.
     pub(super) omitted_answer: Option<ParseResult<()>>,
-    /// The kind of operation that was rejected because it lacks the value that it returned.
-    pub(super) omitted_value: Option<Verb>,
+    pub(super) omissions: Omissions,
     /// The advice on the first operation that has no field for its return time, once there has been one.
     #[allow(clippy::option_option)] // the advice is computed once, and there may be none
     pub(super) return_advice: Option<Option<String>>,
-    /// The kind of lookup that was rejected because it lacks the value that a flag announces.
-    pub(super) omitted_zero: Option<Verb>,
     /// Whether the survey has examined a field of the current line.
     pub(super) had_unfamiliar_fields: bool,
     /// The aliases on the current line, and the fields that they stand for.
@@ -315,6 +313,8 @@ impl Dialect {
             });
             let nested_scope = if scope == Scope::Line { Scope::for_object(name) } else { None };
             let is_ignored = self.naming.ignores(path);
+            let may_be_key =
+                ranks.and_then(|ranks| ranks[Field::Key as usize]).is_some_and(|rank| rank.is_weak);
             let has_role = self.naming.role(path).is_some();
             let version = Version::classify(scope, name).filter(|_| !is_ignored && !has_role);
             let is_relevant = details::is_relevant(path, scope.side(), &self.naming);
@@ -329,8 +329,8 @@ impl Dialect {
                     && !is_ignored
                     && self.name_info.len() < MAX_NAMES
                     && !self.naming.is_standard_field(path)
-                    && (scope == Scope::Output && ranks.is_none() || !is_operation_field(name)),
-                is_typical: !details::names_index(path) && !details::is_unfamiliar(path, scope.side()),
+                    && (scope == Scope::Output && ranks.is_none() || may_be_key || !is_operation_field(name)),
+                is_typical: !details::is_unfamiliar(path, scope.side()),
                 is_time: !is_ignored && !self.naming.is_standard_field(path) && is_call_or_return(name),
                 ..NameInfo::default()
             });

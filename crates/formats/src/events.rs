@@ -35,13 +35,13 @@ use super::details::{Role, Side};
 use super::error_texts::ErrorTexts;
 use super::json_argument::find_named_pair;
 use super::json_fields::{Field, ReportedOutcome};
+use super::json_operation::unknown_outcome_error;
 use super::keys::key_name;
 use super::naming::{
-    Convention, Form, Inferred, Naming, candidates, option, quote_path, quote_value, suggest_process,
+    Convention, Form, Inferred, Naming, candidates, quote_path, quote_value, suggest_process,
 };
 use super::order::order_ambiguity;
 use super::pairing::{Event, EventCollector, EventType, Extras, Process};
-use super::results::is_http_success;
 use super::second_results::SecondResults;
 use super::source::{Source, Syntax};
 use super::steps::{RawStep, is_transaction};
@@ -129,7 +129,7 @@ fn is_completed_operation(row: &Row<'_>, naming: &Naming) -> bool {
         has_operation |= is(EventField::F) && kind.is_none();
         has_operand |= is(EventField::Value) && !matches!(&*name, "value" | "val" | "v");
     }
-    has_operation && has_operand && !is_event
+    has_operation && (has_operand || naming.is_partial("ret")) && !is_event
 }
 
 /// Reads all the records of `source`.
@@ -380,42 +380,25 @@ impl<'n> EventParser<'n> {
                 }
                 "status" | "outcome" if kind == EventType::Ok => {
                     found_nothing |= is_not_found(node);
+                    let word = node.word();
                     kind = match (parse_event_type(node, self.naming), hint("status", node)) {
                         (Some(EventType::Info), _) if is_lookup == Some(true) && is_not_found(node) => {
                             EventType::Ok
                         }
                         (Some(stated), _) if stated != EventType::Invoke => stated,
-                        (_, OutcomeHint::Outcome(ReportedOutcome::NotOk | ReportedOutcome::Unknown)) => {
-                            EventType::Info
+                        (_, OutcomeHint::Outcome(outcome)) if outcome != ReportedOutcome::Mismatch => {
+                            outcome.into()
                         }
-                        (_, OutcomeHint::Outcome(ReportedOutcome::Fail)) => EventType::Fail,
-                        (_, OutcomeHint::Unrecognized)
-                            if !is_blank_or_success(&node.word())
-                                && let Some(other) =
-                                    self.inferred.other_outcome(self.naming, &node.word()) =>
-                        {
-                            if other != ReportedOutcome::Ok {
-                                let value = fields[EventField::Value as usize]
-                                    .and_then(|value| value.value().ok())
-                                    .unwrap_or_default();
-                                self.inferred
-                                    .discard(&node.word(), (is_lookup == Some(true)).then_some(&value));
+                        (_, OutcomeHint::Unrecognized) => {
+                            let other = self.inferred.other_outcome(self.naming, &word);
+                            let kind = other.ok_or_else(|| unknown_outcome_error(node.at, &word))?.into();
+                            if kind != EventType::Ok {
+                                let value =
+                                    fields[EventField::Value as usize].and_then(|value| value.value().ok());
+                                let result = (is_lookup == Some(true)).then(|| value.unwrap_or_default());
+                                self.inferred.discard(&word, result.as_ref());
                             }
-                            match other {
-                                ReportedOutcome::Ok => EventType::Ok,
-                                ReportedOutcome::Fail => EventType::Fail,
-                                _ => EventType::Info,
-                            }
-                        }
-                        (_, OutcomeHint::Unrecognized) if !is_blank_or_success(&node.word()) => {
-                            return Err(RawError::expected(
-                                node.at,
-                                "an outcome (`ok`, `fail` or `unknown`)",
-                            )
-                            .note(format!(
-                                "map it with `--names ok=WORD,fail=WORD`, or pass {}",
-                                option("ignore", name)
-                            )));
+                            kind
                         }
                         _ => EventType::Ok,
                     };
@@ -772,11 +755,6 @@ fn parse_event_type(node: &Node<'_>, naming: &Naming) -> Option<EventType> {
     let word = node.word();
     let name = naming.outcome(&word);
     EventType::from_name(name).or_else(|| EventType::from_alias(name.trim().trim_start_matches(':')))
-}
-
-/// Returns whether a status is an empty string or an HTTP status that reports success.
-fn is_blank_or_success(status: &str) -> bool {
-    status.is_empty() || status.parse().is_ok_and(is_http_success)
 }
 
 /// Parses any value other than `null` as a name.

@@ -6,7 +6,7 @@
 //! ```
 //!
 //! A reader first gives each field its usual meaning, and records what it sees in [`Guesses`]. At the end of the file, `decide`
-//! examines that evidence. If it rules out the usual meaning, the file is read again with another [`Meaning`].
+//! examines that evidence. If it rules out the usual meaning, it proposes the rules of a mapping, with which the file is read again.
 //!
 //! The evidence consists of booleans, zero values and words for outcomes. A template keeps those in its text, so the general
 //! reader sees each combination at least once.
@@ -15,15 +15,12 @@ mod decide;
 pub(super) mod times;
 
 use anachron_sorted::{SortedMap, SortedSet};
-use anachron_syntax::error::quoted;
 use anachron_syntax::node::Node;
 use anachron_vocabulary::Value;
 
 use super::aliases::{means_not_found, parse_outcome_word, ranks};
-use super::ambiguity::Interpretation;
 use super::details::{is_zero_value, word};
 use super::json_fields::{Field, ReportedOutcome};
-use super::naming::{FalseMeans, quote_path};
 use super::results::is_http_success;
 use super::source::Source;
 use super::verb::{ResultShape, Verb};
@@ -33,30 +30,6 @@ const MAX_WORDS: usize = 64;
 
 /// The number of records that are searched for a successful HTTP status.
 const MAX_SEARCHED_ROWS: usize = 1_000;
-
-/// A departure from the usual meaning of an inferred field. The *flag* is a boolean such as `ok` or `success`.
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub(super) enum Meaning {
-    Flag(Verb, FalseMeans),
-    /// The operation does not set its result, which is therefore 0.
-    ZeroIsUnset(Verb),
-    /// The operation returns 1 and 0 for `true` and `false`, although it also has the flag.
-    ZeroIsFalse(Verb),
-    /// A lookup without the field for its value found none.
-    OmittedIsAbsent,
-    /// A response to the operation that has this look is a timeout.
-    Unanswered(Verb, Look),
-    /// Statuses are those of HTTP, so that 0 or -1 means that no response came.
-    HttpStatus,
-    /// This word for an outcome is a stored value if a lookup returns it.
-    StoredWord(String),
-    /// A field such as `response` is not the return time.
-    ResponseIsNoTime,
-    /// An operation whose return time is the greatest integer never returned.
-    GreatestTimeIsNever,
-    /// Times have this many decimal places, because the greatest does not fit in 64 bits with more.
-    Decimals(u32),
-}
 
 /// What the inferred fields of a response say about its outcome. If they differ, the last case counts.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
@@ -70,7 +43,7 @@ pub(super) enum Look {
     Other,
 }
 
-/// Something that a response to one kind of operation has shown.
+/// Something that a response to one kind of operation has shown. The *flag* is a boolean such as `ok` or `success`.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 enum Sign {
     FlagIsTrue,
@@ -121,11 +94,14 @@ struct Words {
     has_value: bool,
 }
 
-/// The meanings with which a file is being read, and the evidence so far.
+/// The evidence so far.
 #[derive(Default, Debug)]
 #[allow(clippy::struct_excessive_bools)] // each is a separate observation
 pub(super) struct Guesses {
-    meanings: Vec<Meaning>,
+    /// Whether statuses are those of HTTP, so that 0 or -1 means that no response came.
+    pub(super) is_http: bool,
+    /// The responses that `blank-outcome = unknown` applies to. Only the entire file shows what its successes look like.
+    pub(super) blanks: Vec<(Verb, Look)>,
     /// Each sign, with the path of the field that first showed it.
     signs: SortedMap<(Verb, Sign), String>,
     words: Words,
@@ -133,8 +109,8 @@ pub(super) struct Guesses {
     pub(super) has_zero_filled_result: bool,
     /// The field such as `response` that has been taken as a return time.
     pub(super) response_time: Option<String>,
-    /// Whether any other field has held a return time.
-    pub(super) has_return_time: bool,
+    /// Any other field that has held a return time.
+    pub(super) return_time: Option<String>,
     pub(super) times: times::InferredTimes,
     /// Whether a lookup has had 0 or `""` in an inferred field, and no field such as `found`.
     pub(super) has_zero_lookup: bool,
@@ -142,39 +118,18 @@ pub(super) struct Guesses {
     pub(super) has_found_zero: bool,
     /// Whether a field such as `found` has said that a lookup found a value.
     pub(super) has_found_field: bool,
-    /// A status field that has had 0 or -1 before any success of HTTP.
+    /// Whether an operation that returns a boolean has succeeded with neither that result nor the flag.
+    pub(super) has_flagless_answer: bool,
+    /// The name of a status field that has had 0 or -1 before any success of HTTP.
     pub(super) zero_status: Option<String>,
 }
 
 impl Guesses {
-    pub(super) fn new(meanings: Vec<Meaning>) -> Self {
-        Self { meanings, ..Self::default() }
-    }
-
-    pub(super) fn assumes(&self, meaning: &Meaning) -> bool {
-        self.meanings.contains(meaning)
-    }
-
-    pub(super) fn assume(&mut self, meaning: Meaning) {
-        if !self.assumes(&meaning) {
-            self.meanings.push(meaning);
-        }
-    }
-
-    pub(super) fn false_means(&self, verb: Verb) -> Option<FalseMeans> {
-        FalseMeans::ALL.into_iter().find(|&meaning| self.assumes(&Meaning::Flag(verb, meaning)))
-    }
-
-    pub(super) fn is_stored_word(&self, text: &str) -> bool {
-        self.meanings.iter().any(|meaning| matches!(meaning, Meaning::StoredWord(word) if word == text))
-    }
-
     /// Returns whether a result of 0 in the field at `path` says nothing about an operation that has the flag too.
     pub(super) fn is_unset_beside_flag(&self, verb: Verb, path: &str) -> bool {
         verb.result_shape() == ResultShape::Bool
             && names_stored_value(path)
             && self.sign(verb, Sign::NonZero).is_none()
-            && !self.assumes(&Meaning::ZeroIsFalse(verb))
     }
 
     /// Returns the path of the field that has shown a sign.
@@ -237,20 +192,24 @@ impl Guesses {
         look != Look::Success && has(Look::Success) || look == Look::EmptyError && has(Look::Silent)
     }
 
-    /// Explains a status of 0 at the start of `source`, if later statuses are those of HTTP. This needs no valid history.
-    pub(super) fn explain_zero_status(&self, source: Source<'_>) -> Option<Interpretation> {
-        let path = self.zero_status.as_ref()?;
+    /// Returns whether a status of 0 at the start of `source` is followed by those of HTTP. This needs no valid history.
+    pub(super) fn is_http_later(&self, source: Source<'_>) -> bool {
+        let Some(name) = &self.zero_status else { return false };
+
         // In a file whose successes have the status 0, the search would otherwise read every record.
         let mut rows = 0..MAX_SEARCHED_ROWS;
         let has_success = source.find_map(|row| {
             let mut members = row.members.iter().flat_map(|member| member.children().iter().chain([member]));
-            let status = members.find(|member| path.rsplit('.').next() == Some(&member.name));
-            let is_success = status.and_then(Node::integer).is_some_and(is_http_success);
+            let is_success =
+                members.any(|member| member.name == *name && member.integer().is_some_and(is_http_success));
             (is_success || rows.next().is_none()).then_some(is_success)
-        })?;
-        let premise = format!("{} has an HTTP status unless no response came", quoted(path));
-        let rule = format!("unknown if {} is 0 or -1", quote_path(path));
-        has_success.then(|| Interpretation::new(premise, rule).with([Meaning::HttpStatus]))
+        });
+        self.is_http || has_success == Some(true)
+    }
+
+    /// Returns the path of a flag that has been true.
+    pub(super) fn true_flag(&self) -> Option<&str> {
+        self.signs.iter().find(|((_, sign), _)| *sign == Sign::FlagIsTrue).map(|(_, path)| &**path)
     }
 
     /// Records a word for an outcome in a field that may also hold the result of a lookup.

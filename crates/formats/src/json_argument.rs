@@ -9,8 +9,8 @@ use anachron_vocabulary::{Operation, Value};
 
 use super::aliases::ranks;
 use super::conditions::Condition;
+use super::dialect::Dialect;
 use super::json_fields::{Field, Fields};
-use super::json_steps::StepReader;
 use super::naming::{candidates, names_option};
 use super::operands;
 use super::verb::{ArgumentShape, Verb};
@@ -21,12 +21,12 @@ pub(super) fn parse_operation(
     row: &Row<'_>,
     verb: Verb,
     fields: &Fields<'_>,
-    step_reader: &mut StepReader,
+    dialect: &mut Dialect,
 ) -> ParseResult<Operation> {
     let arg = fields.at(Field::Arg);
     let argument = || {
         arg.ok_or_else(|| {
-            let advice = candidates::for_argument(row, fields, verb).unwrap_or_else(|| {
+            let advice = candidates::for_argument(row, fields, verb, dialect.naming()).unwrap_or_else(|| {
                 let example = names_option(&match verb {
                     Verb::CompareAndSet => "cas.expected=FIELD or null,cas.new=FIELD".to_owned(),
                     _ => format!("{verb}.arg=FIELD or 0"),
@@ -40,7 +40,10 @@ pub(super) fn parse_operation(
     Ok(match verb.argument_shape() {
         ArgumentShape::Ignored if verb != Verb::Acquire => verb.nullary_operation(),
         ArgumentShape::Value => verb.unary_operation(argument()?.value()?),
-        ArgumentShape::Steps => Operation::Transaction(step_reader.steps_of(argument()?)?),
+        ArgumentShape::Steps => {
+            let steps = argument()?;
+            Operation::Transaction(dialect.step_reader.steps_of(steps)?)
+        }
         ArgumentShape::Names => Operation::MultiRead(
             parse_registers(argument()?, false)?.into_iter().map(|(name, _)| name).collect(),
         ),

@@ -25,7 +25,7 @@
 //! error, unless the line states that the operation did not succeed. If it were accepted, a misspelled
 //! `return` would make the outcome unknown and could turn a violation into a pass.
 
-mod omitted;
+pub(super) mod omitted;
 mod plan;
 
 use std::cmp::Reverse;
@@ -33,7 +33,7 @@ use std::collections::BinaryHeap;
 
 use anachron_history::record::{ClientOrder, OrderCheck};
 use anachron_history::{History, Malformed, Names, Record, Servers, TimeUnit, Timestamp};
-use anachron_syntax::error::{ParseResult, RawError, count_newlines};
+use anachron_syntax::error::{ParseResult, RawError, count_newlines, quoted};
 use anachron_syntax::node::Row;
 use anachron_syntax::template::{Captures, Slot, Templates};
 use anachron_syntax::timestamp::TimeFormat;
@@ -41,45 +41,57 @@ use anachron_vocabulary::command::{Guard, Returns};
 use anachron_vocabulary::{ClientId, Key, Operation, OperationId, Outcome, Reply, Value};
 use plan::{Call, Part, Plan, Return};
 
-use super::ambiguity::Interpretation;
+use super::ambiguity::{Ambiguity, Effect, Interpretation};
 use super::bank::Span;
 use super::dialect::{Dialect, Timing};
-use super::guesses::times::GREATEST_TIMES;
-use super::guesses::{Guesses, Meaning};
 use super::interpreter::{Interpreter, TIMESTAMPS};
 use super::json_fields::Fields;
-use super::json_operation::{Calls, Invocation, Line, Response, parse_fields, rescale};
+use super::json_operation::{Calls, Invocation, Line, Response, parse_fields};
+use super::naming::{names_option, quote_path};
 use super::nemesis::FaultEvent;
 use super::pairer::Caller;
 use super::source::Source;
 use super::updates::empty_strings_to_null;
-use super::values::{KeyEvidence, read_zeros_as_absent, reports_misses};
+use super::values::{read_zeros_as_absent, reports_misses};
 use super::verb::Verb;
-use super::{Ambiguities, Note, Parsed, ReadOptions, Reading};
+use super::{Note, Parsed, ReadOptions, Reading};
 
 /// The approximate length in bytes of the shortest line that holds a timestamped operation. It keeps the
 /// preallocated memory proportional to the file size.
 const MIN_LINE_LENGTH: usize = 45;
 
 /// Reads all the records of `source`, which come from `texts`.
+///
+/// Adds to `settled` the rules that the file establishes. If there are any, the result is void, and the file must be read with them.
 pub(super) fn parse(
     source: Source<'_>,
     texts: &[(usize, &str)],
     options: &ReadOptions,
+    settled: &mut Vec<Interpretation>,
 ) -> ParseResult<Reading> {
     let mut reader = Reader::default();
-    let mut ambiguities = Ambiguities::default();
-    let mut result = reader.read_until_explained(source, texts, options, &mut ambiguities);
-    if result.is_ok() {
-        let decisions = reader.dialect.guesses.decide(Some(&reader.out.history), &options.names);
-        let has_new_meanings = !decisions.meanings().is_empty();
-        ambiguities.append(decisions);
-        if has_new_meanings {
-            result = reader.read_until_explained(source, texts, options, &mut ambiguities);
-        }
+    let result = reader.read_with_hindsight(source, texts, options);
+    let (guesses, history) = (&mut reader.dialect.guesses, &reader.out.history);
+
+    let declared = source.mapping.unwrap_or(&options.names);
+    let return_path = declared.source_of("return").or(guesses.times.end.as_ref().map(|end| &*end.path));
+    guesses.times.return_path = return_path.filter(|path| !declared.tests(path)).map(str::to_owned);
+    // A client that goes on after an operation with the greatest return time has given up on it.
+    if result.is_err() || reader.needs_validation && !reader.dialect.is_porcupine {
+        let never = guesses.times.infinite_return(history, |_| true);
+        settled.extend(
+            never.filter(|_| result.is_err() || history.validate().is_err()).map(|times| times.other),
+        );
     }
 
-    let notes = result.map_err(|error| omitted::add_advice(error, &reader.dialect, source, options))?;
+    let omissions = std::mem::take(&mut reader.dialect.omissions);
+    let notes = result
+        .and_then(|notes| omissions.confirm(history, guesses.has_zero_lookup).map(|()| notes))
+        // A stored word such as `ok` contradicts the other fields of its line if it is taken for an outcome.
+        .inspect_err(|_| settled.extend(guesses.explain_error(source)))?;
+    let mut decisions = guesses.decide(Some(history), &options.names);
+    settled.append(&mut decisions.settled);
+
     if let Some(advice) = reader.dialect.return_advice.take().flatten()
         && reader.out.history.records.iter().all(|record| record.end.is_none())
     {
@@ -89,9 +101,8 @@ pub(super) fn parse(
         let no_operation = || RawError::expected(texts[0].1.len(), "at least one operation");
         return Err(reader.first_annotation.unwrap_or_else(no_operation));
     }
-    let mut reading = reader.finish(options)?;
-    reading.parsed.notes.extend(notes.into_iter().chain(ambiguities.notes()));
-    reading.ambiguities.append(ambiguities);
+    let mut reading = reader.finish(decisions.open, options)?;
+    reading.parsed.notes.extend(notes);
     Ok(reading)
 }
 
@@ -117,104 +128,41 @@ struct Reader {
 }
 
 impl Reader {
-    /// Reads the file with the meanings that have been chosen, and again whenever that shows that it needs another one.
-    fn read_until_explained(
+    /// Reads the file, and again if its later lines show the precision of its times, or what its successes look like.
+    fn read_with_hindsight(
         &mut self,
         source: Source<'_>,
         texts: &[(usize, &str)],
         options: &ReadOptions,
-        ambiguities: &mut Ambiguities,
     ) -> ParseResult<Vec<Note>> {
+        let (mut format, mut is_http, mut blanks) = (TimeFormat::default(), false, Vec::new());
         loop {
-            let mut meanings = ambiguities.meanings();
-            let result = self.read_all(source, texts, options, meanings.clone());
-            if let Some(explanation) = self.explain(source, options, result.is_err(), &meanings) {
-                ambiguities.settled.push(explanation);
-            } else if self.may_omit_zeros() {
-                // Without this meaning, the first omitted value is an error with a hint.
-                meanings.retain(|meaning| *meaning != Meaning::OmittedIsAbsent);
-                return self.read_all(source, texts, options, meanings);
-            } else {
-                return result;
+            *self = Self { dialect: Dialect::new(options), calls: Calls::for_clients(), ..Self::default() };
+            self.dialect.time_format = format;
+            self.dialect.guesses.is_http = is_http;
+            self.dialect.guesses.blanks.clone_from(&blanks);
+            let result = self.read_all(source, texts);
+
+            let Dialect { guesses, time_format, has_time_overflow, .. } = &self.dialect;
+            let found = guesses.declared_blanks(&self.out.history, &options.names);
+            match *time_format {
+                TimeFormat::Decimals(places @ 3..) if result.is_err() && *has_time_overflow => {
+                    format = TimeFormat::Decimals(places - 3);
+                }
+                _ if time_format.scale() != format.scale() => format = *time_format,
+                _ if !is_http && guesses.is_http_later(source) => is_http = true,
+                _ if result.is_ok() && blanks.is_empty() && !found.is_empty() => blanks = found,
+                _ => return result,
             }
         }
     }
 
-    /// Returns a meaning, other than the `known` ones, without which the file cannot be read as it was intended.
-    fn explain(
-        &self,
-        source: Source<'_>,
-        options: &ReadOptions,
-        has_failed: bool,
-        known: &[Meaning],
-    ) -> Option<Interpretation> {
-        let Dialect { guesses, omitted_value, is_porcupine, .. } = &self.dialect;
-        let history = &self.out.history;
-
-        // A stored word such as `ok` contradicts the other fields of its line if it is taken for an outcome.
-        let words = if has_failed { guesses.explain_error(source) } else { None };
-        let omitted = omitted_value.and_then(|verb| omitted::explain(source, verb, options));
-        // A client that goes on after an operation with the greatest return time has given up on it.
-        let may_overlap = has_failed || self.needs_validation && !is_porcupine;
-        let is_greatest = |record: &Record| record.end.is_some_and(|end| GREATEST_TIMES.contains(&end.0));
-        let has_given_up = may_overlap
-            && history.records.iter().any(is_greatest)
-            && (has_failed || history.validate().is_err());
-        let never = has_given_up.then(|| {
-            let declared =
-                || Interpretation::new("the greatest return time is none".to_owned(), String::new());
-            let inferred = guesses.times.infinite_return(history, |_| true).map(|times| times.other);
-            Some(
-                inferred
-                    .or(options.names.field("return").map(|_| declared()))?
-                    .with([Meaning::GreatestTimeIsNever]),
-            )
-        });
-
-        let coarser = match self.dialect.time_format {
-            TimeFormat::Decimals(places @ 3..) if has_failed && self.dialect.has_time_overflow => {
-                let premise = format!("times have room for at most {} decimal places", places - 3);
-                Some(Interpretation::new(premise, String::new()).with([Meaning::Decimals(places - 3)]))
-            }
-            _ => None,
-        };
-
-        let mut explanations =
-            [coarser, words, guesses.explain_zero_status(source), omitted, never.flatten()]
-                .into_iter()
-                .flatten();
-        explanations.find(|explanation| explanation.meanings.iter().any(|meaning| !known.contains(meaning)))
-    }
-
-    /// Returns whether an omitted value has been read as none, although it may be a stored zero, which Go omits too.
-    fn may_omit_zeros(&self) -> bool {
-        let guesses = &self.dialect.guesses;
-        guesses.assumes(&Meaning::OmittedIsAbsent)
-            && !guesses.has_zero_lookup
-            && KeyEvidence::of(&self.out.history).explains_any_zero()
-    }
-
-    /// Reads every record from the start, with these meanings of the inferred fields. Returns notes on what was left out.
-    fn read_all(
-        &mut self,
-        mut source: Source<'_>,
-        texts: &[(usize, &str)],
-        options: &ReadOptions,
-        meanings: Vec<Meaning>,
-    ) -> ParseResult<Vec<Note>> {
-        *self = Self { dialect: Dialect::new(options), calls: Calls::for_clients(), ..Self::default() };
+    /// Reads every record from the start. Returns notes on what was left out.
+    fn read_all(&mut self, source: Source<'_>, texts: &[(usize, &str)]) -> ParseResult<Vec<Note>> {
         let lines = texts.iter().map(|(_, text)| count_newlines(text).min(text.len() / MIN_LINE_LENGTH) + 1);
         self.out.history.records.reserve_exact(lines.sum());
         self.dialect.timing = Timing::Undetermined;
         self.dialect.takes_details = true;
-        // A template does not examine its times.
-        source.has_templates &= !meanings.contains(&Meaning::GreatestTimeIsNever);
-        for meaning in &meanings {
-            if let Meaning::Decimals(places) = *meaning {
-                self.dialect.time_format = TimeFormat::Decimals(places);
-            }
-        }
-        self.dialect.guesses = Guesses::new(meanings);
 
         let mut templates = Templates::new(source.rest.map(|rest| rest.lookahead));
         source.for_each(&mut |row| {
@@ -224,13 +172,16 @@ impl Reader {
     }
 
     fn read_row(&mut self, row: &Row<'_>, templates: &mut Templates<'_, Plan>) -> ParseResult<()> {
-        let format = self.dialect.time_format;
+        let scale = self.dialect.time_format.scale();
         let conventions = self.dialect.conventions();
         let index = self.out.history.records.len();
         let mut fields = Fields::default();
         fields.locate(row, &mut self.dialect)?;
         let line = parse_fields(row, &fields, index, &mut self.dialect, &mut self.calls)?;
 
+        if self.dialect.time_format.scale() != scale {
+            return Err(RawError::expected(row.at, "the precision with which the file is read again"));
+        }
         let is_settled = self.dialect.conventions() == conventions;
         if !is_settled {
             templates.clear();
@@ -242,9 +193,6 @@ impl Reader {
             known.merge(new);
         }
 
-        if self.dialect.time_format != format && self.dialect.time_format.scale() != format.scale() {
-            self.rescale_times(row.at).inspect_err(|_| self.dialect.has_time_overflow = true)?;
-        }
         match line {
             Line::Operation {
                 invocation: Invocation { verb: Verb::Transfer, call, .. }, response, ..
@@ -333,11 +281,11 @@ impl Reader {
                 call_offset,
             };
             let caller = Caller::Client(captures.word(Slot::Client));
-            self.calls.call(caller, call_offset, (index, format.scale(), pending))?;
+            self.calls.call(caller, call_offset, (index, pending))?;
             self.dialect.details.ack = None;
         }
         let Dialect { survey, details, .. } = &mut self.dialect;
-        survey.record(key, verb, &operation, &outcome, details);
+        survey.record(verb, &operation, &outcome, details);
 
         let history = &mut self.out.history;
         let client = ClientId(if plan.has_client {
@@ -366,17 +314,15 @@ impl Reader {
         at: usize,
     ) -> bool {
         let format = self.dialect.time_format;
-        let taken =
-            self.calls.take_with(Caller::Client(captures.word(Slot::Client)), |(_, scale, pending)| {
-                let (_, response) =
-                    responses.iter().find(|(verb, _)| *verb == pending.verb && *scale == format.scale())?;
-                Some((response, response.read(captures, format, pending.call)?))
-            });
-        let Some(((mark, _, pending), (response, completion))) = taken else { return false };
+        let taken = self.calls.take_with(Caller::Client(captures.word(Slot::Client)), |(_, pending)| {
+            let (_, response) = responses.iter().find(|(verb, _)| *verb == pending.verb)?;
+            Some((response, response.read(captures, format, pending.call)?))
+        });
+        let Some(((mark, pending), (response, completion))) = taken else { return false };
 
         self.record_planned_response(mark, response, captures);
         let Dialect { survey, details, .. } = &mut self.dialect;
-        survey.record(&pending.key, pending.verb, &pending.operation, &completion.1, details);
+        survey.record(pending.verb, &pending.operation, &completion.1, details);
         self.close(mark, completion, pending.verb, at);
         true
     }
@@ -419,11 +365,12 @@ impl Reader {
     }
 
     /// Reads omitted boolean results as `false` if the file has a field for them that is never `false`, as Go's `omitempty` does.
-    fn resolve_omitted_answers(&mut self) -> ParseResult<()> {
+    ///
+    /// Otherwise, the omitted field may be a flag such as `ok`. Returns that ambiguity if another field says that they succeeded.
+    fn resolve_omitted_answers(&mut self) -> ParseResult<Option<Ambiguity>> {
         let mut omitted = std::mem::take(&mut self.omitted_answers);
-        if omitted.is_empty() {
-            return Ok(());
-        }
+        let Some(&(first, _)) = omitted.first() else { return Ok(None) };
+        let name = self.out.history.records[first].operation.name();
         let records = &mut self.out.history.records;
         let count = |answer| {
             records.iter().filter(|record| record.outcome == Outcome::Ok(Reply::Answer(answer))).count()
@@ -433,14 +380,25 @@ impl Reader {
             .filter(|(id, _)| records[*id].outcome == Outcome::Ok(Reply::Answer(false)))
             .count();
         if count(false) > omitted_false || count(true) == 0 || !self.dialect.has_answer_field {
-            return omitted.drain(..).try_for_each(|(_, result)| result);
+            let result = omitted.drain(..).try_for_each(|(_, result)| result);
+            let guesses = &self.dialect.guesses;
+            let Some(flag) = guesses.true_flag() else { return result.map(|()| None) };
+            let [assumed, other] = [true, false].map(|answer| {
+                let premise = format!("a `{name}` without {} returned `{answer}`", quoted(flag));
+                Interpretation::new(premise, format!("{name}.ret={} or {answer}", quote_path(flag)))
+            });
+            result.map_err(|error| {
+                error.note(format!("if {}, pass {}", other.premise, names_option(&other.rules)))
+            })?;
+            let ambiguity = Ambiguity { field: flag.to_owned(), assumed, other, effect: Effect::Either };
+            return Ok(guesses.has_flagless_answer.then_some(ambiguity));
         }
         for (id, _) in omitted {
             if let Outcome::Ok(Reply::Answer(answer)) = &mut records[id].outcome {
                 *answer = false;
             }
         }
-        Ok(())
+        Ok(None)
     }
 
     /// Records what the response to operation `id` says besides its return time and outcome, and returns those.
@@ -458,28 +416,8 @@ impl Reader {
         (response.end.map(Timestamp), response.outcome)
     }
 
-    /// Converts all earlier timestamps to the finer unit required by the first fractional timestamp, which is
-    /// on the line at `offset`.
-    #[cold]
-    fn rescale_times(&mut self, offset: usize) -> ParseResult<()> {
-        let scale = self.dialect.time_format.scale();
-        let times = self
-            .out
-            .history
-            .records
-            .iter_mut()
-            .flat_map(|record| std::iter::once(&mut record.call).chain(&mut record.end));
-        for time in times.map(|time| &mut time.0).chain(self.transfers.iter_mut().map(|(time, _)| time)) {
-            rescale(time, scale, offset)?;
-        }
-        self.faults.iter_mut().for_each(|fault| _ = rescale(&mut fault.at.0, scale, offset));
-        self.order = ClientOrder::default();
-        self.needs_validation = true;
-        Ok(())
-    }
-
-    fn finish(mut self, options: &ReadOptions) -> ParseResult<Reading> {
-        self.resolve_omitted_answers()?;
+    fn finish(mut self, mut open: Vec<Ambiguity>, options: &ReadOptions) -> ParseResult<Reading> {
+        open.extend(self.resolve_omitted_answers()?);
         self.dialect.require_metadata()?;
         let mut has_invented_clients = false;
         if self.needs_validation {
@@ -541,9 +479,11 @@ impl Reader {
         let mut reading = out.finish(notes, is_clockless, options)?;
         let Parsed { history, initial_hint, facts, .. } = &mut reading.parsed;
         facts.has_invented_clients = has_invented_clients;
-        let open = &mut reading.ambiguities.open;
-        open.extend(dialect.survey.timeout_marks());
-        open.extend(dialect.errors.ambiguities(|| reports_misses(history), &options.names));
+        open.extend(dialect.survey.ambiguities(history.keys.iter().ne([""]), &options.names));
+        // A lookup that may have timed out does not show how the file reports a miss.
+        let has_timeouts = open.iter().any(|field| field.effect == Effect::Weaker);
+        open.extend(dialect.errors.ambiguities(|| !has_timeouts && reports_misses(history), &options.names));
+        reading.ambiguities.open.append(&mut open);
         if dialect.is_porcupine && is_key_value(history) {
             *initial_hint = Some(Value::from(""));
         } else if dialect.is_porcupine {

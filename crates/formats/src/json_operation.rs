@@ -14,12 +14,11 @@ use anachron_vocabulary::{Operation, Outcome, Reply, Step, Value};
 use super::conditions::Condition;
 use super::details::{Role, is_zero_value, word};
 use super::dialect::{Dialect, Timing};
-use super::guesses::Meaning;
-use super::guesses::times::{GREATEST_TIMES, may_name_duration};
+use super::guesses::times::may_name_duration;
 use super::json_argument::parse_operation;
 use super::json_fields::{Field, Fields, ReportedOutcome};
 use super::keys::key_name;
-use super::naming::{Form, advise, candidates, names_option, option, quote_value};
+use super::naming::{Form, Naming, advise, candidates, names_option, option, quote_value};
 use super::nemesis::FaultEvent;
 use super::operands;
 use super::pairer::{Caller, Pairer};
@@ -58,8 +57,8 @@ pub(super) struct Response<'a> {
     pub(super) server: Option<&'a Node<'a>>,
 }
 
-/// The pending calls, each with its mark and the scale of its time.
-pub(super) type Calls = Pairer<(usize, i64, Invocation<'static>)>;
+/// The pending calls, each with its mark.
+pub(super) type Calls = Pairer<(usize, Invocation<'static>)>;
 
 /// The fields of a return, which can be parsed only once the operation is known.
 struct Completion<'f, 'r> {
@@ -67,8 +66,8 @@ struct Completion<'f, 'r> {
     fields: &'f Fields<'r>,
 }
 
-/// Parses a record. If it is a call, its return will have the same `mark`. All its times have the scale that the dialect has
-/// afterwards.
+/// Parses a record. If it is a call, its return will have the same `mark`. If it changes the scale of the dialect's times, it must be
+/// parsed again.
 #[inline]
 pub(super) fn parse_line<'r>(
     row: &'r Row<'r>,
@@ -124,8 +123,8 @@ pub(super) fn parse_fields<'r>(
     }
     let completion = Completion { row, fields };
     if is_return {
-        let (mark, scale, mut invocation) = calls.complete(Caller::Client(&client), row.at)?;
-        let response = completion.read(&mut invocation, scale, dialect)?;
+        let (mark, invocation) = calls.complete(Caller::Client(&client), row.at)?;
+        let response = completion.read(&invocation, dialect)?;
         return Ok(Line::Return { mark, invocation, response });
     }
     let key = fields
@@ -153,7 +152,7 @@ pub(super) fn parse_fields<'r>(
             dialect.has_compound_arguments |= !matches!(verb, Verb::Send | Verb::CommitOffsets);
         }
     }
-    let operation = parse_operation(row, verb, fields, &mut dialect.step_reader)?;
+    let operation = parse_operation(row, verb, fields, dialect)?;
     let (call, call_offset) = match call_time(row, fields, event.is_some(), dialect)? {
         Some(node) => {
             let time = dialect.time_format.read(node, "a number or an RFC 3339 date as the call time");
@@ -161,30 +160,20 @@ pub(super) fn parse_fields<'r>(
         }
         None => (0, row.at),
     };
-    let scale = dialect.time_format.scale();
     if is_call && is_missing(Field::Outcome) {
-        dialect.screen(&key, verb, &operation, &mut Outcome::Unknown)?;
+        dialect.screen(verb, &operation, &mut Outcome::Unknown)?;
         let pending =
             Invocation { key: key.to_string().into(), verb, operation: operation.clone(), call, call_offset };
-        calls.call(Caller::Client(&client), call_offset, (mark, scale, pending))?;
+        calls.call(Caller::Client(&client), call_offset, (mark, pending))?;
         return Ok(Line::Operation {
             client,
             invocation: Invocation { key, verb, operation, call, call_offset },
             response: None,
         });
     }
-    let mut invocation = Invocation { key, verb, operation, call, call_offset };
-    let response = Some(completion.read(&mut invocation, scale, dialect)?);
+    let invocation = Invocation { key, verb, operation, call, call_offset };
+    let response = Some(completion.read(&invocation, dialect)?);
     Ok(Line::Operation { client, invocation, response })
-}
-
-/// Converts an integer time to the `scale` that the fractional one at offset `at` requires.
-pub(super) fn rescale(time: &mut i64, scale: i64, at: usize) -> ParseResult<()> {
-    *time = time.checked_mul(scale).ok_or_else(|| {
-        RawError::expected(at, "timestamps in a single unit")
-            .found("fractional timestamps after much larger integer ones")
-    })?;
-    Ok(())
 }
 
 /// Recognizes a map's `remove` and `contains`, which take only a key, and a delete that also takes a value.
@@ -281,18 +270,13 @@ fn parse_fault(row: &Row<'_>, dialect: &mut Dialect) -> ParseResult<FaultEvent> 
 }
 
 impl<'r> Completion<'_, 'r> {
-    /// Parses the response to an invocation, whose time has the given `scale`.
+    /// Parses the response to an invocation.
     #[inline]
-    fn read(
-        &self,
-        invocation: &mut Invocation<'_>,
-        scale: i64,
-        dialect: &mut Dialect,
-    ) -> ParseResult<Response<'r>> {
+    fn read(&self, invocation: &Invocation<'_>, dialect: &mut Dialect) -> ParseResult<Response<'r>> {
         let Self { row, fields } = self;
-        let Invocation { ref key, verb, ref operation, ref mut call, .. } = *invocation;
+        let Invocation { ref key, verb, ref operation, call, .. } = *invocation;
         let stated = self.stated_outcome(dialect)?;
-        let returned = self.return_time(call, scale, stated, dialect)?;
+        let returned = self.return_time(call, stated, dialect)?;
         let mut reported = Reported::new(fields, stated);
         if returned.is_some()
             && (fields.flag.is_some() || fields.is_response_empty || dialect.has_inferred_result())
@@ -333,17 +317,16 @@ impl<'r> Completion<'_, 'r> {
             fields.at(Field::Ret).map_or(row.end, |node| node.at),
             dialect,
         );
-        dialect.screen(key, verb, operation, &mut outcome)?;
+        dialect.screen(verb, operation, &mut outcome)?;
         let version = if verb == Verb::Read { fields.versions[1].and_then(Node::integer) } else { None };
         Ok(Response { end: returned, outcome, version, server: fields.server })
     }
 
-    /// Returns the return time, unless no response came. Converts the `call` time from its `scale` if the format changes.
+    /// Returns the return time, unless no response came.  
     #[inline]
     fn return_time(
         &self,
-        call: &mut i64,
-        scale: i64,
+        call: i64,
         stated: Option<ReportedOutcome>,
         dialect: &mut Dialect,
     ) -> ParseResult<Option<i64>> {
@@ -361,23 +344,13 @@ impl<'r> Completion<'_, 'r> {
                     .read(node, "a number, an RFC 3339 date or `null` as the return time")
                 {
                     Err(_) if !is_native && is_never(node) && !is_answered() => return Ok(None),
-                    Ok(time)
-                        if GREATEST_TIMES.contains(&time)
-                            && dialect.guesses.assumes(&Meaning::GreatestTimeIsNever) =>
-                    {
-                        return Ok(None);
-                    }
                     time => time.inspect_err(|_| dialect.has_time_overflow = node.is_number())?,
                 };
-                if dialect.time_format.scale() != scale {
-                    rescale(call, dialect.time_format.scale(), row.at)
-                        .inspect_err(|_| dialect.has_time_overflow = true)?;
-                }
                 // A program may leave the return time of an operation without a response at 0 or -1.
-                let is_unset = time <= 0 && time < *call && !is_native;
+                let is_unset = time <= 0 && time < call && !is_native;
                 let is_unsuccessful =
                     || stated.map_or_else(|| !fields.has_result(), |outcome| outcome != ReportedOutcome::Ok);
-                if time < *call && !(is_unset && is_unsuccessful()) {
+                if time < call && !(is_unset && is_unsuccessful()) {
                     // Decimals and dates are stored in units that do not appear in the file.
                     let is_verbatim = dialect.time_format == TimeFormat::Integers;
                     let shown = if is_verbatim { format!(" ({call})") } else { String::new() };
@@ -521,17 +494,13 @@ impl<'r> Completion<'_, 'r> {
         Ok(match (found, verb.result_shape(), ret) {
             (Some(true), _, None) if verb == Verb::Exists => Outcome::Ok(Reply::Answer(true)),
             (Some(false), ResultShape::Value, _) => self.not_found_outcome()?,
-            (Some(true), ResultShape::Value, None) => {
-                dialect.omitted_zero = Some(verb);
-                return Err(self.missing_result(verb).note(format!(
-                        "if the file omits a stored zero value, such as 0 or \"\", pass `--names '{verb}.ret=FIELD or 0,{verb}.ret=null if not FOUND'` \
-                         with the fields of the value and of the flag"
-                    )));
+            (None, _, None) if verb.is_lookup() && fields.is_response_empty => {
+                Outcome::Ok(Reply::Value(Value::Null))
             }
-            (None, _, None)
-                if verb.is_lookup()
-                    && (fields.is_response_empty || dialect.guesses.assumes(&Meaning::OmittedIsAbsent)) =>
+            (.., None)
+                if verb.is_lookup() && dialect.takes_details && !dialect.naming().declares_result(verb) =>
             {
+                dialect.omissions.add(verb, row, fields, &dialect.naming);
                 Outcome::Ok(Reply::Value(Value::Null))
             }
             _ if let Some(results) = self.inline_results(operation, dialect)? => {
@@ -545,18 +514,27 @@ impl<'r> Completion<'_, 'r> {
                 let advice = candidates::for_null_answer(row, fields, verb, path);
                 parse_result(verb, operation, ret, dialect).map_err(|error| error.note(advice))?
             }
-            (.., Some(ret)) => parse_result(verb, operation, ret, dialect)?,
+            (.., Some(ret)) => {
+                if verb.is_lookup() && !ret.is_null() && !dialect.omissions.results.contains_key(&verb) {
+                    let path = dialect.naming().result_field().filter(|_| !dialect.has_inferred_result());
+                    let result = path
+                        .map_or((dialect.result_path().to_owned(), dialect.has_inferred_result()), |field| {
+                            (field.path, true)
+                        });
+                    dialect.omissions.results.insert(verb, result);
+                }
+                parse_result(verb, operation, ret, dialect)?
+            }
             (_, ResultShape::Value | ResultShape::Values, None) => {
-                dialect.omitted_value = verb.is_lookup().then_some(verb);
-                return Err(self.missing_result(verb));
+                return Err(self.missing_result(verb, dialect.naming()));
             }
             (.., None) => Outcome::Ok(Reply::Done),
         })
     }
 
     #[cold]
-    fn missing_result(&self, verb: Verb) -> RawError {
-        let mut advice = Vec::from_iter(candidates::for_result(self.row, self.fields, verb, true));
+    fn missing_result(&self, verb: Verb, naming: &Naming) -> RawError {
+        let mut advice = Vec::from_iter(candidates::for_result(self.row, self.fields, verb, naming, true));
         if verb.result_shape() == ResultShape::Bool {
             advice.push(format!(
                 "if every `{verb}` returned `false`, pass {}",
@@ -585,15 +563,16 @@ impl<'r> Completion<'_, 'r> {
             // Go omits a field that is `false`.
             _ if naming.field("applied").is_some() && !naming.is_partial("applied") => Ok(false),
             _ if is_success => {
+                dialect.guesses.has_flagless_answer |= self.fields.flag.is_none();
                 dialect.omitted_answer = Some(Ok(()));
                 Ok(true)
             }
             // Only the rest of the file can show whether it omits `false`.
             _ if dialect.takes_details => {
-                dialect.omitted_answer = Some(Err(self.missing_result(verb)));
+                dialect.omitted_answer = Some(Err(self.missing_result(verb, dialect.naming())));
                 Ok(false)
             }
-            _ => Err(self.missing_result(verb)),
+            _ => Err(self.missing_result(verb, dialect.naming())),
         }
     }
 

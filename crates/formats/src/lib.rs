@@ -11,7 +11,7 @@
 //! | Returns are paired with their calls | `pairer` |
 //! | Arguments and results get their meaning, which yields a [`Reading`] | `operands`, `interpreter` |
 //!
-//! If the entire file rules out the usual meaning of an inferred field (`guesses`), the file is read again. If two meanings remain,
+//! If the entire file rules out the usual meaning of an inferred field (`guesses`), the file is read again with a rule for the other. If two meanings remain,
 //! the reading has the rules of a mapping for each (`ambiguity`), and leaves the decision to the caller.
 //!
 //! A record that differs from an earlier one only in its values skips the first two stages (`template` in `anachron-syntax`).
@@ -127,9 +127,7 @@ pub use ignored::strict_hint;
 use json_objects::JsonFile;
 pub use json_write::{write_json_lines, write_operations};
 pub use keys::{Keys, UnknownKeys};
-pub use naming::{
-    Alternative, AlternativeKind, Naming, NamingError, alternatives, names_option, option, propose_mapping,
-};
+pub use naming::{Naming, NamingError, names_option, option, propose_mapping};
 pub use nemesis::{FaultBand, FaultEvent, fault_bands};
 pub use note::Note;
 pub use pairing::FailedCas;
@@ -260,6 +258,8 @@ pub struct ReadOptions {
     pub strict: bool,
     /// Whether a rule that matches nothing is an error, even without `strict`.
     rejects_unmatched_rules: bool,
+    /// The rules that the file has established, and that `names` therefore includes.
+    settled: Vec<String>,
     /// Whether a result or a status of zero is taken as it stands.
     keeps_zeros: bool,
     /// Whether a zero that means "no value" always becomes `null`, because a stream cannot make it the initial value.
@@ -513,13 +513,25 @@ fn read_syntaxes(
     if is_etcd && let [(_, Syntax::Json(file))] = &mut *files {
         file.join_lines();
     }
-    let result = read_records(&files, texts, rest, options);
+    let mut settled = Vec::new();
+    let result = read_records(&files, texts, rest, options, &mut settled);
+    settled.retain(|field| !options.settled.contains(&field.rules));
+    if !settled.is_empty() {
+        // Blocks can be read only once.
+        return if rest.is_some() {
+            Err(RawError::expected(0, "the entire file"))
+        } else {
+            read_settled(texts, options, settled)
+        };
+    }
+
     let mut tables = files
         .iter()
         .filter_map(|(_, syntax)| if let Syntax::Table(table) = syntax { Some(table) } else { None });
     let times = tables.clone().find_map(Table::time_ambiguity);
     if let (Err(_), Some(times)) = (&result, &times)
-        && let Some(reading) = read_settled(texts, options, &times.other)
+        && rest.is_none()
+        && let Ok(reading) = read_settled(texts, options, vec![times.other.clone()])
     {
         return Ok(reading);
     }
@@ -545,7 +557,7 @@ fn read_syntaxes(
         Syntax::Json(_) => {}
     }
 
-    reading.ambiguities.open.extend(times);
+    reading.ambiguities.open.extend(times.into_iter().chain(tables.clone().find_map(Table::value_ambiguity)));
     match tables.next() {
         Some(table) => reading.ambiguities.open.extend(table.key_ambiguity(&reading.parsed.history.keys)),
         None if options.names.field(naming::AS_NUMBER).or(options.names.field(naming::AS_TEXT)).is_some() => {
@@ -557,16 +569,18 @@ fn read_syntaxes(
     Ok(reading)
 }
 
-/// Reads files with the `remaining` interpretation of a field, after an error has ruled out the other.
+/// Reads files with the rules of the interpretations that they have `settled`.
 fn read_settled(
     texts: &[(usize, &str)],
     options: &ReadOptions,
-    remaining: &Interpretation,
-) -> Option<Reading> {
-    let mut reading = read_texts(texts, &remaining.options(options)).ok()?;
-    reading.parsed.notes.push(Note::Settled(remaining.premise.clone()));
-    reading.ambiguities.settled.push(remaining.clone());
-    Some(reading)
+    mut settled: Vec<Interpretation>,
+) -> ParseResult<Reading> {
+    let mut options = settled.iter().fold(options.clone(), |options, field| field.options(&options));
+    options.settled.extend(settled.iter().map(|field| field.rules.clone()));
+    let mut reading = read_texts(texts, &options)?;
+    reading.parsed.notes.extend(settled.iter().map(|field| Note::Settled(field.premise.clone())));
+    reading.ambiguities.settled.append(&mut settled);
+    Ok(reading)
 }
 
 /// Applies the mapping, and reads the records as what the first of them describe.
@@ -575,6 +589,7 @@ fn read_records(
     texts: &[(usize, &str)],
     rest: Option<Rest<'_>>,
     options: &ReadOptions,
+    settled: &mut Vec<Interpretation>,
 ) -> ParseResult<Reading> {
     let names = &options.names;
     let is_plain = options.raw || files.iter().any(|(_, syntax)| !matches!(syntax, Syntax::Edn(_)));
@@ -583,16 +598,17 @@ fn read_records(
         && !names.declares_events()
         && source.starts_with(|row| porcupine_events::is_return(row).is_some());
     let mut is_positional = source.has_porcupine_events;
+    let mut keeps_records = !names.renames();
     let mut options = options.clone();
     if names.needs_translation() || names.has_operation_fields() && events::are_events(source, names) {
         source.is_plain = true;
         let translator = source.sample(names);
         is_positional |= translator.is_positional();
+        keeps_records = names.only_ignores() && !translator.has_events();
         options.names = translator.reader_naming();
         source.mapping = Some(names);
     }
-    source.has_templates =
-        texts.len() == 1 && !names.renames() && !options.raw && !source.has_porcupine_events;
+    source.has_templates = texts.len() == 1 && keeps_records && !options.raw && !source.has_porcupine_events;
     if is_positional && source.is_split() {
         return Err(order::missing_time_error(0));
     }
@@ -602,7 +618,7 @@ fn read_records(
         } else if events::are_events(source, &options.names) {
             events::parse(source, &options)
         } else {
-            json_lines::parse(source, texts, &options)
+            json_lines::parse(source, texts, &options, settled)
         }
     })?;
     if source.has_porcupine_events {

@@ -28,7 +28,6 @@ pub use propose::propose_mapping;
 pub(super) use propose::{Form, Inferred};
 pub(super) use rule::{AS_NUMBER, AS_TEXT, FalseMeans, FlagRule, IF_VERSION, is_inside};
 use rule::{FIELDS, IGNORE, Rule, Source, Statement, Word};
-pub use suggest::{Alternative, AlternativeKind, alternatives};
 pub(super) use suggest::{suggest_process, unmatched_rule};
 pub(super) use syntax::{advise, advise_or_ignore, quote_path, quote_value, statements};
 pub use syntax::{names_option, option};
@@ -84,7 +83,7 @@ struct Original {
     paths: Vec<String>,
     outcome_path: String,
     result_field: Option<ResultField>,
-    /// For each rule that sets the result, the kind of operation that it is limited to.
+    /// For each rule that always sets the result, the kind of operation that it is limited to.
     result_kinds: Vec<Option<String>>,
 }
 
@@ -97,6 +96,22 @@ impl Naming {
     /// Returns whether any rule is about a field or a word. The others leave the fast paths of readers open.
     pub(super) fn renames(&self) -> bool {
         !self.rules.is_empty() || !self.fields.is_empty() || !self.words.is_empty() || self.original.is_some()
+    }
+
+    /// Returns whether the rules only ignore fields of some kinds of operation, so that a record's values do not affect its translation.
+    pub(super) fn only_ignores(&self) -> bool {
+        let ignores = |rule: &Rule| rule.target == IGNORE && rule.kind.is_some() && rule.tests.is_empty();
+        self.words.is_empty() && self.rules.iter().all(ignores)
+    }
+
+    /// Returns the path from which a rule takes this target.
+    pub(super) fn source_of(&self, target: &str) -> Option<&str> {
+        self.rules.iter().filter(|rule| rule.target == target).flat_map(Rule::source_paths).next()
+    }
+
+    /// Returns whether a rule has a condition on the field at `path`.
+    pub(super) fn tests(&self, path: &str) -> bool {
+        self.rules.iter().flat_map(|rule| &rule.tests).any(|test| test.path == path)
     }
 
     /// Parses the contents of a mapping file, in any encoding that a history may have.
@@ -236,7 +251,7 @@ impl Naming {
 
     /// Returns the declared path of the array of operations.
     pub(super) fn operations_path(&self) -> Option<&str> {
-        self.rules.iter().filter(|rule| rule.target == "operations").flat_map(Rule::source_paths).next()
+        self.source_of("operations")
     }
 
     /// Returns whether a rule says which records are calls.

@@ -120,8 +120,6 @@ pub enum Note {
     EventOrder,
     /// The text draws each operation between two bars, whose columns are taken as real time.
     Drawing,
-    /// Descriptions of two cells of a table that are spelled differently and were read as the same value.
-    EqualCells(String, String),
     /// A clause that states the meaning of a field, which only the entire file shows.
     Settled(String),
     /// The distinct errors that were read as unknown outcomes.
@@ -214,7 +212,6 @@ impl fmt::Display for Note {
             Self::Intervals => f.write_str("real time is read from the intervals, not from spacing; intervals that touch are concurrent"),
             Self::Drawing => f.write_str("the columns of the bars are read as real time; operations that share a column are concurrent, and one without a closing bar never returns"),
             Self::EventOrder => f.write_str("the order of the events is read as real time; an invocation without a response is pending"),
-            Self::EqualCells(first, second) => write!(f, "{first} and {second} are read as the same value"),
             Self::ResultsAs { operation, meaning } => write!(f, "the result of `{operation}` is read as {meaning}"),
             Self::PollAnomaly(description) | Self::UnmatchedRule(description) => f.write_str(description),
             Self::DeclaredIgnored(names) => write!(f, "fields declared as ignored: {}", quote_list(names)),

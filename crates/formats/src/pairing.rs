@@ -105,11 +105,7 @@ impl EventType {
                 Some(Self::Invoke)
             }
             "res" | "resp" | "response" | "ret" | "return" | "returned" | "end" => Some(Self::Ok),
-            word => Some(match parse_outcome_word(word)? {
-                ReportedOutcome::Ok => Self::Ok,
-                ReportedOutcome::Fail | ReportedOutcome::NotOk | ReportedOutcome::Mismatch => Self::Fail,
-                ReportedOutcome::Unknown | ReportedOutcome::Maybe | ReportedOutcome::Error => Self::Info,
-            }),
+            word => parse_outcome_word(word).map(Self::from),
         })
     }
 
@@ -128,6 +124,16 @@ impl EventType {
             Self::Ok => ":ok",
             Self::Fail => ":fail",
             Self::Info => ":info",
+        }
+    }
+}
+
+impl From<ReportedOutcome> for EventType {
+    fn from(outcome: ReportedOutcome) -> Self {
+        match outcome {
+            ReportedOutcome::Ok => Self::Ok,
+            ReportedOutcome::Fail | ReportedOutcome::Mismatch => Self::Fail,
+            _ => Self::Info,
         }
     }
 }

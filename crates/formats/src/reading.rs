@@ -14,7 +14,6 @@ use super::{Facts, Format, Note, Parsed};
 ///
 /// let reading = read(br#"{"client":0,"op":"write","arg":1,"call":0,"return":5,"host":"a"}"#, &ReadOptions::default())?;
 /// assert_eq!(reading.history().records.len(), 1);
-/// assert_eq!(reading.mapping(), "f = op\n");
 /// assert!(reading.ignored_fields().eq(["host"]));
 /// # Ok::<(), anachron_formats::ParseError>(())
 /// ```
@@ -55,12 +54,6 @@ impl Reading {
         &self.parsed.history
     }
 
-    /// Returns the declared and the inferred rules, one per line. An inferred rule may hold for only some of the records.
-    /// The two rules for an ambiguous field are comments.
-    pub fn mapping(&self) -> String {
-        self.declared.to_string() + &self.inferred_rules().concat() + &self.ambiguities.choices()
-    }
-
     /// Iterates over pairs of the standard name of an operation and another word that the file has for it.
     pub fn operation_words(&self) -> impl Iterator<Item = (&str, &str)> {
         self.inferred.operation_words().chain(self.declared.operation_words())
@@ -68,19 +61,14 @@ impl Reading {
 
     /// Returns each inferred rule as a line of a mapping.
     pub(super) fn inferred_rules(&self) -> Vec<String> {
-        let mut rules = self.inferred.rules();
-        for rule in self.ambiguities.settled_rules().flat_map(|rules| statements(rules, false)) {
+        let mut rules = self.inferred.rules(!self.ambiguities.open.is_empty());
+        for rule in self.ambiguities.settled.iter().flat_map(|settled| statements(&settled.rules, false)) {
             let rule = rule.replacen('=', " = ", 1) + "\n";
             if !rules.contains(&rule) {
                 rules.push(rule);
             }
         }
         rules
-    }
-
-    /// Iterates over what was inferred, rewritten or left out.
-    pub fn assumptions(&self) -> impl Iterator<Item = &Note> {
-        self.parsed.notes.iter().filter(|note| !matches!(note, Note::NotRead(_) | Note::DeclaredIgnored(_)))
     }
 
     /// Iterates over the paths of the fields that the history does not reflect, including those declared as ignored.

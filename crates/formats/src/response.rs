@@ -1,4 +1,4 @@
-//! Applies the [meanings](super::guesses::Meaning) of inferred fields to one response.
+//! Interprets the flag, such as `ok`, and the zeros of one response.
 
 use anachron_syntax::node::{Node, Row};
 use anachron_syntax::timestamp::is_time;
@@ -6,7 +6,7 @@ use anachron_syntax::timestamp::is_time;
 use super::aliases::{normalize_name, parse_outcome_word, strip_time_suffixes};
 use super::details::{Flag, Role, boolean};
 use super::dialect::Dialect;
-use super::guesses::{Meaning, is_zero};
+use super::guesses::is_zero;
 use super::json_fields::{Field, Fields, ReportedOutcome};
 use super::naming::FalseMeans;
 use super::verb::{ResultShape, Verb};
@@ -29,7 +29,7 @@ impl<'r> Reported<'r> {
         Self { stated, result: fields.at(Field::Ret), found: fields.found, answer: None }
     }
 
-    /// Records the response as evidence, and gives its inferred fields the meanings that the file has shown.
+    /// Records the response as evidence, and gives its inferred fields the meanings that the mapping declares.
     #[inline(never)]
     pub(super) fn revise(&mut self, verb: Verb, fields: &Fields<'_>, dialect: &mut Dialect) {
         let result = self.result.and_then(|node| node.value().ok());
@@ -45,7 +45,7 @@ impl<'r> Reported<'r> {
         if has_zero {
             self.revise_zero(verb, fields, dialect);
         }
-        let Some(meaning) = dialect.naming().false_means(verb).or(dialect.guesses.false_means(verb)) else {
+        let Some(meaning) = dialect.naming().false_means(verb) else {
             return;
         };
         match fields.flag {
@@ -63,17 +63,12 @@ impl<'r> Reported<'r> {
         parse_outcome_word(self.result?.text()?)
     }
 
+    /// Disregards a result of 0 if another field has the operation's boolean result.
     fn revise_zero(&mut self, verb: Verb, fields: &Fields<'_>, dialect: &Dialect) {
-        let guesses = &dialect.guesses;
-        let is_unset = guesses.assumes(&Meaning::ZeroIsUnset(verb));
         if dialect.details.answer(verb).is_some() {
             self.result = None;
-        } else if let (Some(flag), ResultShape::Bool) = (fields.flag, verb.result_shape()) {
-            if is_unset || guesses.is_unset_beside_flag(verb, dialect.result_path()) {
-                self.answer = Some(flag.is_true);
-            }
-        } else if is_unset {
-            self.result = None;
+        } else if dialect.guesses.is_unset_beside_flag(verb, dialect.result_path()) {
+            self.answer = fields.flag.map(|flag| flag.is_true);
         }
     }
 

@@ -20,7 +20,7 @@ use super::json_operation::{Calls, Invocation, Line, Response, parse_line};
 use super::naming::translate::Translator;
 use super::values::{self, StreamValues};
 use super::verb::Verb;
-use super::{Ambiguity, Note, ReadOptions, events, ignored};
+use super::{Ambiguity, Effect, Note, ReadOptions, events, ignored};
 use crate::ParseError;
 
 /// The number of lines after which a stream's unfamiliar fields are classified again.
@@ -86,6 +86,7 @@ pub struct LineReader {
     replaces_zeros: bool,
     /// Whether any line has contained an operation.
     has_operations: bool,
+    has_keys: bool,
     /// Whether the last line was truncated.
     truncated: bool,
     translator: Option<Box<Translator>>,
@@ -132,13 +133,18 @@ impl LineReader {
         let Self { dialect, values, .. } = self;
         let naming = dialect.naming();
         let mut open = dialect.guesses.decide(None, naming).open;
-        open.extend(
-            dialect.survey.timeout_marks().chain(dialect.errors.ambiguities(|| values.has_miss, naming)),
-        );
+        open.extend(dialect.survey.ambiguities(self.has_keys, naming));
+        let has_timeouts = open.iter().any(|field| field.effect == Effect::Weaker);
+        open.extend(dialect.errors.ambiguities(|| !has_timeouts && values.has_miss, naming));
         open.extend(
             dialect.result_field().into_iter().flat_map(|field| values.ambiguities(&field, initial, naming)),
         );
         open
+    }
+
+    /// Returns whether the lines so far have only the standard names, so that their meaning does not depend on later lines.
+    pub fn is_native(&self) -> bool {
+        self.dialect.is_native()
     }
 
     /// Returns whether the stream has ended in the middle of a line.
@@ -258,8 +264,12 @@ impl LineReader {
         let scale = self.dialect.time_format.scale();
         self.calls.line = Some(line);
         let parsed = parse_line(row, line, &mut self.dialect, &mut self.calls)?;
-        if self.has_operations && self.dialect.time_format.scale() != scale {
-            return Err(late_fraction_error(row.at));
+        if self.dialect.time_format.scale() != scale {
+            if self.has_operations {
+                return Err(late_fraction_error(row.at));
+            }
+            (self.calls, self.dialect.survey) = Default::default();
+            return self.interpret(row, line);
         }
         self.has_operations |= !matches!(parsed, Line::Annotation(_) | Line::Fault(_));
         match parsed {
@@ -311,6 +321,7 @@ impl LineReader {
     ) -> ParseResult<Outcome> {
         let Invocation { key, operation, call, .. } = invocation;
         self.successes.add(operation, &outcome);
+        self.has_keys |= !key.is_empty();
         self.disambiguator.requires_tokens = self.dialect.has_tokens;
         let outcome = self.disambiguator.resolve(operation, outcome, at)?;
         if self.dialect.is_native() {

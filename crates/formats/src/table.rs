@@ -14,8 +14,8 @@
 //! ten title lines above the header, and empty rows and columns are accepted. Times may have decimal commas and thousands
 //! separators, but must not be rounded (`1.71457E+18`).
 //!
-//! If `1` is written and `1.0` is read, they are equal, and a note says so. It is an error if both are written, or if two equal
-//! numbers may be different hexadecimal words, such as `0e41` and `0e87`. If a gzip file is truncated, the last row is dropped
+//! If `1` is written and `1.0` is read, they are equal. The table is ambiguous if both are written, or if it has another unusual
+//! spelling of a number, such as `0e41`, which may be a hexadecimal word. If a gzip file is truncated, the last row is dropped
 //! unless it has a line end.
 //!
 //! Lines that start with `# `, `//` or `--` are comments, so quote a first cell that starts with one of these. If the first
@@ -65,7 +65,9 @@ pub(super) struct Table<'a> {
     /// The decimal mark, if the times allow the other one too.
     guessed_mark: OnceCell<DecimalMark>,
     value_type: OnceCell<ValueType>,
-    equal_cells: OnceCell<Option<Note>>,
+    mixes_integers: OnceCell<bool>,
+    /// A column that has had a number which may instead be text.
+    doubtful_column: OnceCell<String>,
 }
 
 #[derive(Clone)]
@@ -99,8 +101,18 @@ impl<'a> Table<'a> {
     }
 
     fn new(text: &'a str, header: Header) -> Self {
-        let (decimal_mark, guessed_mark, value_type, equal_cells) = Default::default();
-        Self { text, header, is_block: false, decimal_mark, guessed_mark, value_type, equal_cells }
+        let (decimal_mark, guessed_mark, mixes_integers, doubtful_column) = Default::default();
+        let value_type = ValueType::declared(&header.naming).map(OnceCell::from).unwrap_or_default();
+        Self {
+            text,
+            header,
+            is_block: false,
+            decimal_mark,
+            guessed_mark,
+            value_type,
+            mixes_integers,
+            doubtful_column,
+        }
     }
 
     /// Returns a block of the table that begins with this one. It keeps only the types that no later row can change.
@@ -111,8 +123,8 @@ impl<'a> Table<'a> {
             decimal_mark =
                 self.evidence(SAMPLED_ROWS).ok()?.certain().map(OnceCell::from).unwrap_or_default();
             value_type = match self.find_value_type(SAMPLED_ROWS).ok()? {
-                ValueType::Text => ValueType::Text.into(),
-                ValueType::Json => OnceCell::new(),
+                ValueType::Text if value_type.get().is_none() => ValueType::Text.into(),
+                _ => value_type,
             };
         }
         Some(Table { is_block: true, decimal_mark, value_type, ..Table::new(block, header) })
@@ -218,10 +230,7 @@ impl<'a> Table<'a> {
         })?;
         let names = columns.iter().map(|column| column.name.clone()).filter(|name| !name.is_empty());
         let titles = (*count > 0).then_some(Note::LeftOut { count: *count, what: "lines above the header" });
-        Ok(std::iter::once(Note::Table(names.collect()))
-            .chain(titles)
-            .chain(self.equal_cells.get().cloned().flatten())
-            .collect())
+        Ok(std::iter::once(Note::Table(names.collect())).chain(titles).collect())
     }
 
     /// Returns the first row that cannot be split into cells. That error takes precedence over one in the content of a row.

@@ -235,7 +235,6 @@ struct Digits {
 
 impl Digits {
     fn add(&mut self, record: &Record) {
-        self.written[0] |= matches!(record.operation, Operation::Increment(_));
         for (kinds, value) in
             [(&mut self.written, stored_value(&record.operation)), (&mut self.read, lookup_result(record))]
         {
@@ -245,7 +244,7 @@ impl Digits {
     }
 
     fn differ(&self) -> bool {
-        (0..2).any(|kind| self.read[kind] && !self.written[kind] && self.written[1 - kind])
+        self.read[1] && !self.written[1] || self.read[0] && !self.written[0] && self.written[1]
     }
 }
 

@@ -145,7 +145,8 @@ call time, so a reported violation is final.
 
 The command buffers the first 8 MiB (64 MiB for queues, stacks and priority queues). If a line breaks these rules before a \
 violation is final, and the stream fits in the buffer, the command reads the entire stream and checks it like a file. In a longer \
-stream, such a line is an error, and the command exits with code 2.
+stream, such a line is an error, and the command exits with code 2. The buffer grows to a quarter of `--memory` if its lines break \
+these rules, have other than the standard names, or need a finer clock to order a client's operations.
 
 If written values are unique, the checker needs little memory. For a register or key, it keeps only the values that can still be \
 read. For a queue, stack or priority queue, it keeps only the current contents. A value may be reused, and still counts as unique, \

@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 use std::time::Duration;
 
-use anachron::check::Guarantee;
+use anachron::check::{Guarantee, Naming};
 use clap::Args;
 
 use super::Budget;
@@ -38,6 +38,9 @@ pub(crate) struct ClusterArgs {
     /// Guarantee to require, such as `causal` or `serializable` [default: the file's `expect`]
     #[arg(long, visible_alias = "consistency-models", value_name = "GUARANTEE", value_parser = parse_guarantee)]
     pub expect: Option<Guarantee>,
+    /// Map the fields of the client's history, as for `check`
+    #[arg(long, value_name = "NAMES")]
+    pub names: Vec<Naming>,
     /// Random seed [default: the file's seed, or 0 if it has none]
     #[arg(long, value_name = "N", value_parser = parse_integer, conflicts_with_all = SEARCH_IDS)]
     pub seed: Option<u64>,

@@ -225,6 +225,7 @@ fn load(args: &ClusterArgs, saved: Option<&Path>) -> Result<Cluster, CliError> {
     })?;
     args.variables.iter().try_for_each(|(name, value)| cluster.set_variable(name, value))?;
     args.expect.map(|guarantee| cluster.set_guarantee(guarantee)).transpose()?;
+    args.names.iter().for_each(|rules| cluster.add_mapping(rules));
     cluster.set_limits(args.budget.limits());
     Ok(cluster)
 }
@@ -417,6 +418,10 @@ fn replay_command(
         words.extend(args.variables.iter().map(variable));
         words.extend(args.expect.map(|guarantee| format!("--expect {guarantee}")));
         words.push(format!("--seed {seed}"));
+    }
+    for rules in &args.names {
+        let rules = rules.to_string().lines().collect::<Vec<_>>().join(",");
+        words.push(format!("--names {}", quote(rules.as_ref(), style)));
     }
     words.extend(identity.map(|identity| format!("--expect-run {identity}")));
     words.join(" ")

@@ -157,6 +157,21 @@ fn duration_without_a_unit_gets_an_example() {
 }
 
 #[test]
+fn the_option_for_an_ambiguous_history_can_be_passed() {
+    let lines = r#"'{"op":"put","value":1,"ok":true,"start":1,"end":2}' '{"op":"get","value":1,"ok":true,"start":3,"end":4}' \
+        '{"op":"get","value":null,"ok":false,"start":5,"end":6}'"#;
+    let client =
+        format!("[clients]\nrun = '''\necho\nsleep $ANACHRON_DURATION\nprintf '%s\\n' {lines}\n'''\n");
+    let dir = cluster(&[&servers("s", "", IDLE), &client]);
+    let Some(output) = run(&dir, "") else { return };
+    assert!(output.assert_code(2).stderr.contains("`--names read.false-means=absent`"));
+    assert_replays(
+        &dir,
+        &run(&dir, "--names read.false-means=absent --output jsonl").expect("a run").assert_code(1),
+    );
+}
+
+#[test]
 fn scenario_commands_point_to_cluster() {
     let dir = cluster(&[&client("true")]);
     for arguments in ["run test.toml", "shrink test.toml"] {

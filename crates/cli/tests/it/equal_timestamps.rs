@@ -65,6 +65,9 @@ fn large_files_and_streams_keep_the_order_too() {
         (vec![("A", "write", 1, 0, 5), ("A", "read", 1, 5, 9)], 0),
         // The read is concurrent with the write of another client that returns when it is called.
         (vec![("A", "read", 0, 0, 5), other, ("A", "read", 0, 5, 9)], 0),
+        (vec![("A", "write", 1, 0, 5), other, ("A", "read", 0, 5, 9)], 1),
+        (vec![("A", "read", 0, 5, 9), ("A", "write", 1, 0, 5)], 1),
+        (vec![("A", "write", 1, 0, 5), ("A", "read", 0, 5, 5)], 1),
         (vec![("A", "read", 0, 0, 5), ("A", "read", 0, 5, 9), other], 0),
     ] {
         let (dir, text) = (TestDir::new(), history(&operations));

@@ -154,27 +154,15 @@ fn check_all_input_paths(model: Model, seed: u64, dir: &TestDir) -> Option<i32> 
     if file_output.code == 3 {
         return None;
     }
-    // A stream that is not buffered cannot always keep the order of a client's operations with equal timestamps.
-    let rests_on_client_order = file_output.code == 1
-        && (check("history.jsonl --output jsonl").run().stdout.contains(r#""code":"equal-timestamps""#)
-            || file_output
-                .stdout
-                .split_whitespace()
-                .collect::<Vec<_>>()
-                .join(" ")
-                .contains("with equal timestamps"));
     let mut is_decided = true;
     for (path, command) in paths {
         let output = command.run();
         let is_out_of_time = output.code == 3 && output.stdout.contains("--budget");
         is_decided &= !is_out_of_time;
+        // A stream whose buffer is gone has no verdict if it cannot keep a client's order.
+        let lacks_buffer = output.code == 3 && output.stdout.contains("the stream is too large");
         assert!(
-            output.code == file_output.code
-                || is_out_of_time
-                || rests_on_client_order
-                    && output.code == 0
-                    && path.starts_with("large")
-                    && path.contains("stream"),
+            output.code == file_output.code || is_out_of_time || lacks_buffer,
             "{model}, seed {seed}, lag {lag}: exit code {} for the file, {} for the {path}\n{}{}\n{}",
             file_output.code,
             output.code,

@@ -172,8 +172,8 @@ const CONTEXT: &str = "\
     resend resends reconnect reconnects reconnected redirect failover hedge hedged hinted speculative try \
     echo echoed ctx context";
 
-/// Last words of a name that may denote the number of a request, or the number that it returned.
-const NUMBERS: &str = "sequence number num no";
+/// Last words of a name that may denote the number of a line or of a request, or the number that it returned.
+const NUMBERS: &str = "seq sequence number num no index idx";
 
 /// Last words that describe the effect of an update whatever precedes them, as in `num_removed`.
 const EFFECTS: &str = "deleted removed inserted affected matched";
@@ -288,13 +288,6 @@ pub(super) fn names_code(path: &str) -> bool {
     names_status(path) || name.ends_with("code") || is_one_of(&name, "rc http")
 }
 
-/// Returns whether a field is named like a part of the test, which words such as `crash` then describe.
-pub(super) fn names_test_part(path: &str) -> bool {
-    words(path).last().is_some_and(|word| {
-        is_one_of(word, "phase stage step round run test scenario workload nemesis fault faults")
-    })
-}
-
 /// Returns whether a value, or one of its words, says that an operation did not succeed.
 pub(crate) fn is_failure_word(text: &str) -> bool {
     let is_failure =
@@ -343,11 +336,6 @@ pub(super) fn names_unchecked_data(path: &str) -> bool {
     // Inside an object such as `raft`, `prev` may be a log index.
     is_one_of(&last_name(path), UNCHECKED_DATA)
         || result_role(path) == Some(Role::Previous) && !path.split('.').any(is_context)
-}
-
-/// Returns whether a field's name may denote either the number of a line or the position of an added element.
-pub(crate) fn names_index(path: &str) -> bool {
-    path.eq_ignore_ascii_case("index") || path.eq_ignore_ascii_case("idx")
 }
 
 /// Returns whether a field is named like the size of a value, such as `value_len`.

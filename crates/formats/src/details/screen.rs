@@ -90,6 +90,10 @@ impl Details {
             } else {
                 screen.result(&mut detail)?
             };
+            // A zero may be the result, if the lookup has no other.
+            if detail.role == Role::Other && detail.side == Side::Line && verb.is_lookup() {
+                self.add_unfamiliar(&detail.path, detail.value.clone(), detail.at, false);
+            }
             let is_unread = std::mem::take(&mut screen.is_unread);
             match self.usage.last_mut().filter(|_| !is_kept) {
                 Some((_, usage)) if is_zero_value(&detail.value) => *usage = Usage::Unset,

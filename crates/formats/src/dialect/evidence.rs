@@ -9,7 +9,7 @@ use super::{Dialect, ExtraField};
 use crate::aliases::ranks;
 use crate::details::Role;
 use crate::guesses::times::{NamedUnit, TimeField, may_name_duration};
-use crate::guesses::{Look, Meaning, Observation};
+use crate::guesses::{Look, Observation};
 use crate::json_fields::{Field, Fields, ReportedOutcome};
 use crate::naming::{Convention, option};
 use crate::verb::{ResultShape, Verb};
@@ -143,7 +143,7 @@ impl Dialect {
             && self.has_inferred_result()
             && fields.at(Field::Ret).is_some_and(Node::is_null)
             && self.details.fields.is_empty();
-        self.guesses.assumes(&Meaning::Unanswered(verb, look))
+        self.guesses.blanks.contains(&(verb, look))
             || lacks_answer && look == Look::EmptyError
             || (is_declared || lacks_answer)
                 && !has_result

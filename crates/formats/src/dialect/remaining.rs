@@ -89,11 +89,11 @@ impl Dialect {
     #[inline]
     pub(crate) fn screen(
         &mut self,
-        key: &str,
         verb: Verb,
         operation: &Operation,
         outcome: &mut Outcome,
     ) -> ParseResult<()> {
+        self.had_unfamiliar_fields = !self.details.unfamiliar.is_empty();
         if !self.details.fields.is_empty() {
             self.record_roles(verb);
             self.details.screen(verb, operation, outcome, &self.naming, true)?;
@@ -101,8 +101,7 @@ impl Dialect {
                 self.details.require_streamable(verb)?;
             }
         }
-        self.had_unfamiliar_fields = !self.details.unfamiliar.is_empty();
-        self.survey.record(key, verb, operation, outcome, &mut self.details);
+        self.survey.record(verb, operation, outcome, &mut self.details);
         Ok(())
     }
 

@@ -10,7 +10,6 @@ use anachron_syntax::timestamp::{is_never, is_time};
 use super::{Dialect, ExtraField, Scope, Version, may_hold_request};
 use crate::aliases::{OutcomeHint, Rank, normalize_name, parse_outcome_word, ranks};
 use crate::details::{Role, boolean, is_error_detail, is_zero_value, word};
-use crate::guesses::Meaning;
 use crate::json_fields::{Field, Fields, ReportedOutcome};
 use crate::naming::{Form, IF_VERSION, is_inside};
 use crate::response::response_time;
@@ -58,6 +57,7 @@ impl Dialect {
             line.fields.remaining.clear();
             return line.find_outcome(verb);
         }
+        line.find_wrapped_error();
         line.find_argument(verb);
         line.find_result(verb);
         line.record_words();
@@ -185,12 +185,10 @@ impl Line<'_, '_> {
 
     /// Takes a field such as `response` as the return time, if the operation has no other.
     fn find_response_time(&mut self) {
-        let has_time = self.fields.at(Field::Return).is_some();
-        self.dialect.guesses.has_return_time |= has_time;
-        if has_time
-            || self.is_explicit(Field::Return)
-            || self.dialect.guesses.assumes(&Meaning::ResponseIsNoTime)
-        {
+        if let Some(time) = self.fields.at(Field::Return) {
+            self.dialect.guesses.return_time.get_or_insert_with(|| time.name.to_string());
+            return;
+        } else if self.is_explicit(Field::Return) {
             return;
         }
         let Some(call) = self.fields.at(Field::Call) else { return };
@@ -306,9 +304,7 @@ impl Line<'_, '_> {
                 && value(other).is_some_and(|value| {
                     !is_zero_value(&value)
                         && value != boolean(true)
-                        && word(&value).is_none_or(|word| {
-                            parse_outcome_word(word).is_none() || self.dialect.guesses.is_stored_word(word)
-                        })
+                        && word(&value).and_then(parse_outcome_word).is_none()
                 })
         };
         self.rank(extra, Field::Arg).is_some()
@@ -337,6 +333,26 @@ impl Line<'_, '_> {
             Field::F => self.dialect.read_verb(node).is_ok_and(|verb| verb.is_some()),
             Field::Event => is_text,
             Field::Arg | Field::Ret | Field::Outcome | Field::Expected | Field::New => true,
+        }
+    }
+
+    /// Takes a result such as `{"Err":"timeout"}`, which is how serde writes the error of a `Result`, as the outcome.
+    fn find_wrapped_error(&mut self) {
+        let is_error =
+            |node: &Node<'_>| node.is_map() && matches!(node.children(), [only] if only.name == "Err");
+        if self.is_explicit(Field::Ret) && self.fields.at(Field::Ret).is_some_and(is_error) {
+            self.fields.set(Field::Ret, None);
+            self.fields.implied_outcome = Some(ReportedOutcome::Error);
+        }
+        let Dialect { name_info, names, naming, .. } = &*self.dialect;
+        let unfamiliar = self.fields.remaining.iter().position(|field| {
+            is_error(field.node)
+                && name_info[field.name as usize].ranks.is_none()
+                && !naming.ignores(names.name(field.name))
+        });
+        if let Some(index) = unfamiliar {
+            self.fields.remaining.remove(index);
+            self.fields.implied_outcome = Some(ReportedOutcome::Error);
         }
     }
 
@@ -403,7 +419,7 @@ impl Line<'_, '_> {
                         || node.text().is_some_and(|text| text.parse::<i64>().is_ok())
                 }
                 // In `"result":"timeout"`, the string is an outcome and not a value that was read.
-                _ => line.outcome_word(extra).is_none_or(|word| line.dialect.guesses.is_stored_word(word)),
+                _ => line.outcome_word(extra).is_none(),
             }
         });
 
@@ -419,7 +435,7 @@ impl Line<'_, '_> {
             || self.extras.iter().any(|extra| self.scope(extra) == Scope::Line && is_flag(extra));
         let flag = self.extras.iter().position(|extra| {
             !extra.is_used
-                && self.scope(extra) == Scope::Output
+                && (self.scope(extra) == Scope::Output || self.is_explicit(Field::Outcome))
                 && self.rank(extra, Field::Outcome).is_some()
                 && is_flag(extra)
         });

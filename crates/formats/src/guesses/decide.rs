@@ -11,7 +11,7 @@ use anachron_sorted::SortedSet;
 use anachron_syntax::error::quoted;
 use anachron_vocabulary::Value;
 
-use super::{Guesses, Meaning, Sign, is_zero, names_stored_value};
+use super::{Guesses, Sign, is_zero, names_stored_value};
 use crate::aliases::parse_outcome_word;
 use crate::ambiguity::{Ambiguities, Ambiguity, Effect, Interpretation};
 use crate::json_fields::ReportedOutcome;
@@ -63,8 +63,7 @@ impl Guesses {
         let is_value =
             |word: &String| self.words.has_status || parse_outcome_word(word) == Some(ReportedOutcome::Ok);
         let words: Vec<String> = Self::written_words(source).into_iter().filter(is_value).collect();
-        (!words.is_empty())
-            .then(|| self.words_as(&words, "ret").with(words.into_iter().map(Meaning::StoredWord)))
+        (!words.is_empty()).then(|| self.words_as(&words, "ret"))
     }
 
     /// Describes the words of lookups as their `ret` or as their `outcome`.
@@ -137,8 +136,12 @@ impl Decider<'_> {
             _ => Effect::Either,
         };
         if self.naming.false_means(verb).is_none() {
-            let unusual = describe_flag(verb, path, unusual).with([Meaning::Flag(verb, unusual)]);
-            self.add(path, [describe_flag(verb, path, usual), unusual], effect, is_certain);
+            self.add(
+                path,
+                [usual, unusual].map(|meaning| describe_flag(verb, path, meaning)),
+                effect,
+                is_certain,
+            );
         }
     }
 
@@ -219,10 +222,7 @@ impl Decider<'_> {
     fn zero_of_condition(&mut self, verb: Verb, path: &str) {
         let (result, unset) = (as_result(verb, path), Interpretation::unset(verb, path));
         match (names_stored_value(path), self.has(verb, Sign::NonZero)) {
-            (true, true) => {
-                let result = result.with([Meaning::ZeroIsFalse(verb)]);
-                self.decisions.settled.push(result);
-            }
+            (true, true) => self.decisions.settled.push(result),
             (false, false) if self.guesses.has_zero_filled_result => {
                 self.add(path, [result, unset], Effect::Either, false);
             }
@@ -244,8 +244,12 @@ impl Decider<'_> {
             ResultShape::OptionalInteger => false,
             _ => return,
         };
-        let unusual = Interpretation::unset(verb, path).with([Meaning::ZeroIsUnset(verb)]);
-        self.add(path, [as_result(verb, path), unusual], Effect::Weaker, is_certain);
+        self.add(
+            path,
+            [as_result(verb, path), Interpretation::unset(verb, path)],
+            Effect::Weaker,
+            is_certain,
+        );
     }
 
     /// Handles the words for outcomes that lookups have had in a field such as `result`, if the history also stores them.
@@ -269,20 +273,18 @@ impl Decider<'_> {
 
         let stored: Vec<String> = stored.into_iter().cloned().collect();
         if !stored.is_empty() {
-            let usual = self.guesses.words_as(&stored, "outcome");
-            let unusual =
-                self.guesses.words_as(&stored, "ret").with(stored.into_iter().map(Meaning::StoredWord));
-            self.add(&words.path, [usual, unusual], Effect::Either, words.has_status);
+            let readings = ["outcome", "ret"].map(|target| self.guesses.words_as(&stored, target));
+            self.add(&words.path, readings, Effect::Either, words.has_status);
         }
     }
 
     /// Takes back a field such as `response` as the return time, if other operations have that time in another field.
     fn response_time(&mut self) {
-        if let (Some(path), true) = (&self.guesses.response_time, self.guesses.has_return_time) {
+        if let (Some(path), Some(other)) = (&self.guesses.response_time, &self.guesses.return_time) {
             let premise = format!("{} is not the return time", quoted(path));
             self.decisions
                 .settled
-                .push(Interpretation::new(premise, String::new()).with([Meaning::ResponseIsNoTime]));
+                .push(Interpretation::new(premise, format!("return={}", quote_path(other))));
         }
     }
 }

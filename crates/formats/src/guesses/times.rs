@@ -16,7 +16,7 @@ use crate::details::is_zero_value;
 use crate::naming::quote_path;
 
 /// The greatest 64-bit integer, and the greatest that JavaScript represents exactly.
-pub(crate) const GREATEST_TIMES: [i64; 2] = [i64::MAX, (1 << 53) - 1];
+const GREATEST_TIMES: [i64; 2] = [i64::MAX, (1 << 53) - 1];
 
 /// A field that has been taken as a time, although it is neither standard nor declared.
 #[derive(Debug)]
@@ -30,6 +30,8 @@ pub(crate) struct TimeField {
 pub(crate) struct InferredTimes {
     pub(crate) call: Option<TimeField>,
     pub(crate) end: Option<TimeField>,
+    /// The path of the return time, unless it is native or the mapping has a condition on it.
+    pub(crate) return_path: Option<String>,
     /// Whether a line has had both times. One such line shows their names.
     pub(crate) has_compared_units: bool,
 }
@@ -40,11 +42,11 @@ impl InferredTimes {
         let mut found = Vec::from_iter(self.rival_fields());
         let Some(history) = history else { return found };
 
-        found.extend(self.infinite_return(history, has_zero_result));
         // A mapping can declare the return time only once.
         if found.is_empty() {
             found.extend(self.duration(history));
         }
+        found.extend(self.infinite_return(history, has_zero_result));
         found
     }
 
@@ -75,20 +77,17 @@ impl InferredTimes {
         history: &History,
         is_relevant: fn(&Record) -> bool,
     ) -> Option<Ambiguity> {
-        let TimeField { path, rival } = self.end.as_ref()?;
+        let path = self.return_path.as_ref()?;
         let never = history.records.iter().find_map(|record| {
             record.end.map(|end| end.0).filter(|end| GREATEST_TIMES.contains(end) && is_relevant(record))
         })?;
 
         let subject = format!("an operation whose {} is {never}", quoted(path));
-        let timeouts = format!("unknown if {} is {never}", quote_path(path));
-        let declaration = format!("return={}", quote_path(path));
-        // The choice between two fields is a separate question.
-        let with_timeouts = if rival.is_some() { timeouts } else { format!("{declaration},{timeouts}") };
+        let rule = |outcome: &str| format!("{outcome} if {} is {never}", quote_path(path));
         Some(Ambiguity {
             field: path.clone(),
-            assumed: Interpretation::new(format!("{subject} has a result"), declaration),
-            other: Interpretation::new(format!("{subject} never returned"), with_timeouts),
+            assumed: Interpretation::new(format!("{subject} has a result"), rule("ok")),
+            other: Interpretation::new(format!("{subject} never returned"), rule("unknown")),
             effect: Effect::Weaker,
         })
     }

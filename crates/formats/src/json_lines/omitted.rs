@@ -1,104 +1,73 @@
-//! Explains a lookup that lacks its result. `JSON.stringify` omits `undefined`, and Go may omit a zero value.
+//! Decides whether a lookup that lacks its result found no value. `JSON.stringify` omits `undefined`, but Go may omit a stored zero.
 
-use anachron_syntax::error::{RawError, quoted};
+use anachron_history::History;
+use anachron_sorted::SortedMap;
+use anachron_syntax::error::{ParseResult, RawError};
 use anachron_syntax::node::Row;
-use anachron_vocabulary::{Outcome, Reply, Value};
 
-use crate::ReadOptions;
-use crate::ambiguity::Interpretation;
-use crate::dialect::{Dialect, Timing};
-use crate::guesses::Meaning;
 use crate::json_fields::Fields;
-use crate::json_operation::{Calls, Line, parse_fields, parse_line};
-use crate::naming::{candidates, names_option, quote_path};
-use crate::source::Source;
+use crate::naming::{Naming, candidates, names_option, quote_path};
+use crate::values::KeyEvidence;
 use crate::verb::Verb;
 
-fn new_dialect(options: &ReadOptions) -> Dialect {
-    let mut dialect = Dialect::new(options);
-    dialect.timing = Timing::Undetermined;
-    dialect
+/// The lookups without a result. They are read as having found nothing, until the end of the file confirms or refutes that.
+#[derive(Default, Debug)]
+pub(crate) struct Omissions {
+    /// The first one, with the error that it is otherwise.
+    first: Option<(Verb, RawError)>,
+    /// Whether a field such as `found` has announced a value that is missing.
+    lacks_found_value: bool,
+    /// Advice on the members that may hold the result.
+    candidates: Option<String>,
+    /// The path of a member that is `true`, and may thus announce a value.
+    flag: Option<String>,
+    /// For each kind of lookup that has had a result, its path and whether that is another than the standard `ret`.
+    pub(crate) results: SortedMap<Verb, (String, bool)>,
 }
 
-/// Returns the path at which an operation of this kind has a result, and whether that path was inferred.
-fn find_result(source: Source<'_>, verb: Verb, options: &ReadOptions) -> Option<(String, bool)> {
-    let (mut dialect, mut calls) = (new_dialect(options), Calls::default());
-    source.find_map(|row| {
-        let (Line::Operation { invocation, response: Some(response), .. }
-        | Line::Return { invocation, response, .. }) = parse_line(row, 0, &mut dialect, &mut calls).ok()?
-        else {
-            return None;
+impl Omissions {
+    /// Records a lookup without a result.
+    pub(crate) fn add(&mut self, verb: Verb, row: &Row<'_>, fields: &Fields<'_>, naming: &Naming) {
+        self.first.get_or_insert_with(|| (verb, row.missing("ret", &format!(" for `{verb}`"))));
+        if !self.results.contains_key(&verb) && self.candidates.is_none() {
+            self.candidates = candidates::for_result(row, fields, verb, naming, false);
+        }
+        if self.flag.is_none() || fields.found == Some(true) {
+            self.flag = candidates::true_flag(row, fields);
+        }
+        self.lacks_found_value |= fields.found == Some(true);
+    }
+
+    /// Requires the file to show that the lookups found nothing. If it `has_zeros` as results, it does not omit those.
+    pub(super) fn confirm(self, history: &History, has_zeros: bool) -> ParseResult<()> {
+        let Some((verb, error)) = self.first else { return Ok(()) };
+        let result = self.results.get(&verb);
+
+        // A standard field is required. A response object that found nothing would be empty.
+        let is_optional = result.is_some_and(|(path, is_alias)| *is_alias && !path.contains('.'));
+        if is_optional
+            && !self.lacks_found_value
+            && (has_zeros || !KeyEvidence::of(history).explains_any_zero())
+        {
+            return Ok(());
+        }
+
+        let mut advice = Vec::from_iter(self.candidates.filter(|_| result.is_none()));
+        let (rule, premise) = match result {
+            Some((path, _)) => {
+                (format!("{verb}.ret={} or ", quote_path(path)), "the operation found no value".to_owned())
+            }
+            None => (format!("{verb}.ret="), format!("no `{verb}` found a value")),
         };
-        let has_value = matches!(response.outcome, Outcome::Ok(Reply::Value(value)) if value != Value::Null);
-        let is_inferred = dialect.has_inferred_result();
-        // A mapping may have renamed the field.
-        (invocation.verb == verb && has_value && (source.mapping.is_none() || is_inferred))
-            .then(|| (dialect.result_path().to_owned(), is_inferred))
-    })
-}
-
-/// Explains a lookup without a result as one that found nothing, if another of its kind has a result.
-#[cold]
-pub(super) fn explain(source: Source<'_>, verb: Verb, options: &ReadOptions) -> Option<Interpretation> {
-    let (path, is_inferred) = find_result(source, verb, options)?;
-    let rule = format!("{verb}.ret={} or null", quote_path(&path));
-    let premise = format!("a `{verb}` without {} found no value", quoted(&path));
-    // A standard or declared field is required. A response object that found nothing would be empty.
-    let is_optional = is_inferred && !path.contains('.');
-    Some(Interpretation::new(premise, rule).with(is_optional.then_some(Meaning::OmittedIsAbsent)))
-}
-
-/// Returns what `examine` finds in the first lookup of this kind that lacks its result.
-fn find_in_omitted(
-    source: Source<'_>,
-    verb: Verb,
-    options: &ReadOptions,
-    examine: impl Fn(&Row<'_>, &Fields<'_>) -> Option<String>,
-) -> Option<String> {
-    let (mut dialect, mut calls) = (new_dialect(options), Calls::default());
-    source.find_map(|row| {
-        let mut fields = Fields::default();
-        fields.locate(row, &mut dialect).ok()?;
-        parse_fields(row, &fields, 0, &mut dialect, &mut calls).err()?;
-        dialect.omitted_value.take().or(dialect.omitted_zero.take()).filter(|omitted| *omitted == verb)?;
-        examine(row, &fields)
-    })
-}
-
-/// Gives the `error` for a missing result the advice that the entire file supports.
-#[cold]
-pub(super) fn add_advice(
-    error: RawError,
-    dialect: &Dialect,
-    source: Source<'_>,
-    options: &ReadOptions,
-) -> RawError {
-    let Some(verb) = dialect.omitted_value.or(dialect.omitted_zero) else { return error };
-    let path = find_result(source, verb, options).map(|(path, _)| quote_path(&path) + " or ");
-    if path.is_none() && dialect.naming().declares_result(verb) {
-        return error;
+        if !self.lacks_found_value {
+            advice.push(format!("if {premise}, pass {}", names_option(&format!("{rule}null"))));
+        }
+        if let Some(flag) = self.flag {
+            advice.extend(["0", "\"\""].map(|zero| {
+                let rules = format!("{rule}{zero},{verb}.ret=null if not {}", quote_path(&flag));
+                format!("if the file omits a stored {zero}, pass {}", names_option(&rules))
+            }));
+        }
+        Err(if advice.is_empty() { error } else { error.note(advice.join("; ")) })
     }
-
-    let mut advice = Vec::new();
-    if path.is_none() {
-        advice.extend(find_in_omitted(source, verb, options, |row, fields| {
-            candidates::for_result(row, fields, verb, false)
-        }));
-    }
-    let premise = if path.is_some() {
-        "the operation found no value".to_owned()
-    } else {
-        format!("no `{verb}` found a value")
-    };
-    let rule = format!("{verb}.ret={}", path.unwrap_or_default());
-    if dialect.omitted_zero.is_none() {
-        advice.push(format!("if {premise}, pass {}", names_option(&format!("{rule}null"))));
-    }
-    if let Some(flag) = find_in_omitted(source, verb, options, candidates::true_flag) {
-        advice.extend(["0", "\"\""].map(|zero| {
-            let rules = format!("{rule}{zero},{verb}.ret=null if not {}", quote_path(&flag));
-            format!("if the file omits a stored {zero}, pass {}", names_option(&rules))
-        }));
-    }
-    if advice.is_empty() { error } else { error.note(advice.join("; ")) }
 }

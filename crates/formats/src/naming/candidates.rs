@@ -51,8 +51,12 @@ fn advise(
 fn value_paths(row: &Row<'_>, fields: &Fields<'_>, field: Field, allows_null: bool) -> Vec<String> {
     let mut members = leaves(&row.members, "", fields);
     members.retain(|(_, node)| !node.is(fields.at(Field::F)) && (allows_null || !node.is_null()));
-    if members.iter().any(|(path, _)| is_named_like(field, path)) {
-        members.retain(|(path, _)| is_named_like(field, path));
+    // Serde writes the value of a `Result` in the member `Ok`.
+    let is_named = |(path, node): &(String, &Node<'_>)| {
+        is_named_like(field, path) || field == Field::Ret && path.ends_with(".Ok") && node.flag().is_none()
+    };
+    if members.iter().any(is_named) {
+        members.retain(is_named);
     } else {
         members.retain(|(_, node)| !is_typical_of_metadata(&node.name) && ranks(&node.name).is_none());
     }
@@ -60,9 +64,21 @@ fn value_paths(row: &Row<'_>, fields: &Fields<'_>, field: Field, allows_null: bo
     members.into_iter().map(|(path, _)| path).collect()
 }
 
+/// Returns the path of a declared argument. Its rule hides it from the other kinds of operation, which may use it too.
+fn hidden_argument(naming: &Naming) -> Option<String> {
+    naming.moved_paths().first().filter(|_| naming.is_partial("arg")).cloned()
+}
+
 /// Proposes the members that may hold the argument of an operation.
-pub(crate) fn for_argument(row: &Row<'_>, fields: &Fields<'_>, verb: Verb) -> Option<String> {
-    let paths = value_paths(row, fields, Field::Arg, true).into_iter();
+pub(crate) fn for_argument(
+    row: &Row<'_>,
+    fields: &Fields<'_>,
+    verb: Verb,
+    naming: &Naming,
+) -> Option<String> {
+    let paths = value_paths(row, fields, Field::Arg, true)
+        .into_iter()
+        .chain(hidden_argument(naming).filter(|_| verb == Verb::CompareAndSet));
     let members = leaves(&row.members, "", &Fields::default());
     let expected = members.iter().find(|(path, _)| is_named_like(Field::Expected, path));
     match expected {
@@ -88,10 +104,15 @@ pub(crate) fn for_result(
     row: &Row<'_>,
     fields: &Fields<'_>,
     verb: Verb,
+    naming: &Naming,
     allows_null: bool,
 ) -> Option<String> {
     let paths = value_paths(row, fields, Field::Ret, allows_null);
-    advise(paths.into_iter(), "the result", |path| result_rule(verb, path))
+    advise(
+        paths.into_iter().chain(hidden_argument(naming).filter(|_| verb.is_lookup())),
+        "the result",
+        |path| result_rule(verb, path),
+    )
 }
 
 /// Returns the path of a member that is `true`, preferably of one that is named like `found`.

@@ -1,8 +1,8 @@
 //! Writes down the mapping that the readers inferred for a file.
 //!
 //! Inference may depend on context that a rule cannot express. Each rule is therefore tested: it is printed as a rule only if
-//! the file still yields the same history, and otherwise as a comment, which leaves that field to inference. A rule
-//! also fails that test if it would settle an ambiguous field, because the mapping would then state a guess as a fact.
+//! the file still yields the same history, and otherwise as a comment, which leaves that field to inference. If the
+//! file is ambiguous, no rule for arguments, results or outcomes is printed, because it could state one reading as a fact.
 
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
@@ -18,7 +18,7 @@ use crate::json_fields::ReportedOutcome;
 use crate::note::quote_list;
 use crate::raw::raw_model;
 use crate::verb::Verb;
-use crate::{Note, ParseError, Parsed, ReadOptions, Reading, parse_with, read};
+use crate::{Note, ParseError, Parsed, ReadOptions, read};
 
 /// The number of rules, and of words, that are remembered.
 const MAX_RULES: usize = 256;
@@ -119,10 +119,17 @@ impl Inferred {
         (!self.others.is_empty()).then(|| Note::OtherOutcomes(self.others.clone()))
     }
 
-    /// Returns each rule as a line of a mapping.
-    pub(crate) fn rules(&self) -> Vec<String> {
+    /// Returns each rule as a line of a mapping. For a file that `is_ambiguous`, only those that hold in every reading.
+    pub(crate) fn rules(&self, is_ambiguous: bool) -> Vec<String> {
         let mut rules: Vec<(String, Vec<String>)> = Vec::new();
         for (verb, form, name) in &self.rules {
+            let is_certain = matches!(
+                form,
+                Form::Operation(_) | Form::Field("client" | "process" | "key" | "f" | "call" | "return")
+            );
+            if is_ambiguous && !is_certain {
+                continue;
+            }
             let kind = verb.map_or_else(String::new, |verb| format!("{verb}."));
             let (left, right) = match form {
                 Form::Field(target) => (format!("{kind}{target} = "), quote_path(name)),
@@ -153,12 +160,6 @@ fn is_equivalent(a: &Parsed, b: &Parsed) -> bool {
         && a.facts == b.facts
 }
 
-/// Returns the history under the other interpretation of each ambiguous field, or `None` where that is an error.
-fn other_readings(bytes: &[u8], options: &ReadOptions, reading: &Reading) -> Vec<Option<Parsed>> {
-    let open = reading.ambiguities.open.iter();
-    open.map(|ambiguity| parse_with(bytes, &ambiguity.other.options(options)).ok()).collect()
-}
-
 /// Returns the text of a mapping that reads a file as `options` do, and declares every ignored field.
 ///
 /// `unread` lists the fields that a custom model does not read.
@@ -169,20 +170,15 @@ pub fn propose_mapping(bytes: &[u8], options: &ReadOptions, unread: &[String]) -
     let options = ReadOptions { strict: false, ..options.clone() };
     let reading = read(bytes, &ReadOptions { rejects_unmatched_rules: true, ..options.clone() })?;
     let rules = reading.inferred_rules();
-    let others = other_readings(bytes, &options, &reading);
+    let choices = reading.ambiguities.choices();
     let original = &reading.parsed;
     let declared = options.names.to_string();
     let read_with = |added: &str| {
         let names =
             Naming { model_words: options.names.model_words, ..format!("{declared}{added}\n").parse().ok()? };
-        let options = ReadOptions { names, ..options.clone() };
-        let reread = read(bytes, &options).ok()?;
-        let keeps_doubts = reread.ambiguities.open.len() == others.len()
-            && others.iter().zip(other_readings(bytes, &options, &reread)).all(|pair| match pair {
-                (Some(before), Some(after)) => is_equivalent(before, &after),
-                (before, after) => before.is_none() && after.is_none(),
-            });
-        (keeps_doubts && is_equivalent(original, &reread.parsed)).then_some(reread.parsed)
+        let reread = read(bytes, &ReadOptions { names, ..options.clone() }).ok()?;
+        (reread.ambiguities.choices() == choices && is_equivalent(original, &reread.parsed))
+            .then_some(reread.parsed)
     };
 
     let mut paths: Vec<&String> = undeclared(original).collect();
@@ -192,7 +188,7 @@ pub fn propose_mapping(bytes: &[u8], options: &ReadOptions, unread: &[String]) -
     for path in &paths {
         // The other reading of an ambiguous field may need a field that this one ignores.
         let rule = format!("ignore = {}\n", quote_path(path));
-        if others.is_empty() || read_with(&format!("{ignored}{rule}")).is_some() {
+        if choices.is_empty() || read_with(&format!("{ignored}{rule}")).is_some() {
             ignored += &rule;
         } else {
             comments = comments + "# " + &rule;
@@ -226,10 +222,7 @@ pub fn propose_mapping(bytes: &[u8], options: &ReadOptions, unread: &[String]) -
     let sections = [
         ("Declared", declared),
         ("Inferred", accepted),
-        (
-            "Ambiguous: if the readings give different verdicts, uncomment one rule of each pair",
-            reading.ambiguities.choices(),
-        ),
+        ("Ambiguous: if the readings give different verdicts, uncomment one rule of each pair", choices),
         ("Left to inference", comments),
         ("Not checked", ignored),
     ];

@@ -1,25 +1,14 @@
 //! Suggests rules that a mapping lacks, and corrections to those that it has.
 
-use std::collections::BTreeMap;
-
-use anachron_history::Record;
-use anachron_syntax::encoding;
 use anachron_syntax::error::RawError;
-use anachron_vocabulary::{Outcome, Reply, Value};
 
 use super::Naming;
 use super::rule::{IGNORE, Rule};
-use super::syntax::{names_option, quote_path, quote_value};
-use super::translate::word_at;
-use crate::aliases::{parse_outcome_word, ranks};
-use crate::details::{is_failure_word, is_typical_of_metadata, names_origin};
-use crate::ignored::WRAPPER;
-use crate::json_fields::{Field, ReportedOutcome};
-use crate::source::Source;
+use super::syntax::{names_option, quote_path};
 use crate::verb::Verb;
-use crate::{Ambiguity, Detected, Effect, Interpretation, Note, Parsed, ReadOptions, detect};
+use crate::{Note, ReadOptions};
 
-/// The number of fields, and of values of a field, that are tried in a rule.
+/// The number of fields that are tried in a rule.
 const MAX_TRIED: usize = 8;
 
 /// Returns the candidate that differs from a mistyped word in at most a third of its characters.
@@ -115,104 +104,4 @@ pub(crate) fn suggest_process(
     RawError::expected(error.at(), "a field that names the process, because operations overlap")
         .found("none in any event")
         .note(format!("pass {}", names_option(rule.as_deref().unwrap_or("process=FIELD"))))
-}
-
-/// A rule that gives a field another meaning, and may thereby explain a violation.
-#[derive(Clone, Debug)]
-#[allow(missing_docs)] // the names document the fields
-pub struct Alternative {
-    pub ambiguity: Ambiguity,
-    pub kind: AlternativeKind,
-}
-
-/// The meaning that an [`Alternative`] gives to its field.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-#[allow(missing_docs)] // the names document the variants
-pub enum AlternativeKind {
-    Key,
-    /// Like `Key`, but the name is typical of metadata, so the field may identify a client's replica instead.
-    UnlikelyKey,
-    /// Some values make the outcome unknown.
-    Outcome,
-    /// The field holds the results, which are all `null` without it.
-    Result,
-}
-
-/// Returns the rules that are worth trying for the undeclared fields of a file, which `options` read as `parsed`.
-///
-/// A field that names a server or a request is never the key, because one register per replica would hide any stale read.
-/// Likewise, a setting such as `"durable":false` is never the outcome.
-pub fn alternatives(bytes: &[u8], options: &ReadOptions, parsed: &Parsed) -> Vec<Alternative> {
-    let Ok(decoded) = encoding::decode_file(bytes) else { return Vec::new() };
-    let fields = parsed.notes.iter().flat_map(Note::unread_fields);
-    let fields: Vec<&String> = fields
-        .filter(|field| !names_origin(field) && !field.starts_with(WRAPPER) && !options.names.reads(field))
-        .take(MAX_TRIED)
-        .collect();
-    let Ok(Detected::Records(syntax)) = detect(&decoded.text, options) else { return Vec::new() };
-    let source = Source { files: &[(0, syntax)], is_plain: true, ..Source::default() };
-    let has_result = |record: &Record| matches!(&record.outcome, Outcome::Ok(Reply::Value(value)) if *value != Value::Null);
-    let lacks_results =
-        !parsed.history.records.iter().any(has_result) && options.names.result_field().is_none();
-    let mut alternatives = Vec::new();
-    for field in fields {
-        let path = quote_path(field);
-        let mut add = |rule: String, kind| {
-            let meaning = match kind {
-                AlternativeKind::Key | AlternativeKind::UnlikelyKey => "names the object",
-                AlternativeKind::Outcome => "reports errors",
-                AlternativeKind::Result => "holds the results",
-            };
-            let assumed = Interpretation::new(format!("`{field}` is metadata"), format!("{IGNORE}={path}"));
-            let other = Interpretation::new(format!("the ignored field `{field}` {meaning}"), rule);
-            let ambiguity = Ambiguity { field: field.clone(), assumed, other, effect: Effect::Either };
-            alternatives.push(Alternative { ambiguity, kind });
-        };
-        if parsed.history.keys.iter().eq([""]) {
-            let is_argument = ranks(field).is_some_and(|ranks| ranks[Field::Arg as usize].is_some());
-            let rule = if is_argument {
-                format!("key={path}[0] or {path},arg={path}[1]")
-            } else {
-                format!("key={path}")
-            };
-            let is_typical = is_typical_of_metadata(field);
-            add(rule, if is_typical { AlternativeKind::UnlikelyKey } else { AlternativeKind::Key });
-        }
-        if lacks_results && !is_typical_of_metadata(field) {
-            add(format!("ret={path} or null"), AlternativeKind::Result);
-        }
-        let mut counts: BTreeMap<String, usize> = BTreeMap::new();
-        source.find_map(|row| {
-            *counts.entry(word_at(row, field)?).or_default() += 1;
-            (counts.len() > MAX_TRIED).then_some(())
-        });
-        if counts.len() > MAX_TRIED || ranks(field).is_some_and(|ranks| ranks[Field::Ret as usize].is_some())
-        {
-            continue;
-        }
-        let unset = parsed.history.records.len().saturating_sub(counts.values().sum());
-        let usual = counts.iter().rev().max_by_key(|(_, count)| **count).filter(|(_, count)| **count > unset);
-        let usual = usual.map_or("", |(word, _)| word);
-        let is_success = |word: &str| {
-            matches!(word, "" | "0" | "null" | "200")
-                || parse_outcome_word(word) == Some(ReportedOutcome::Ok)
-                || matches!(word, "true" | "false") && word == usual
-        };
-        // A field of error codes is usually unset. A word such as `timeout` needs no such evidence.
-        let codes = counts.iter().filter(|(word, _)| !is_success(word));
-        let has_codes = !is_typical_of_metadata(field) && is_success(usual);
-        // Any other word, as in `"cache":"miss"`, may well describe the cause of a real violation.
-        let has_ok = counts.keys().any(|word| parse_outcome_word(word) == Some(ReportedOutcome::Ok));
-        let is_code = |word: &str| has_ok || matches!(word, "true" | "false") || word.parse::<i64>().is_ok();
-        let failures: Vec<String> = codes
-            .filter(|(word, _)| has_codes && is_code(word) || is_failure_word(word))
-            .map(|(word, _)| quote_value(word))
-            .collect();
-        let all = (failures.len() > 1).then(|| failures.join(" or "));
-        failures
-            .into_iter()
-            .chain(all)
-            .for_each(|values| add(format!("unknown if {path} is {values}"), AlternativeKind::Outcome));
-    }
-    alternatives
 }

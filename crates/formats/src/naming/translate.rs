@@ -116,7 +116,9 @@ impl Translator {
             if !matches!(rule.target, IGNORE | UNSET) {
                 original.paths.extend(rule.source_paths().map(str::to_owned));
             }
-            original.result_kinds.extend((rule.target == "ret").then(|| rule.kind.clone()));
+            original
+                .result_kinds
+                .extend((rule.target == "ret" && rule.tests.is_empty()).then(|| rule.kind.clone()));
             if rule.target == "outcome" && original.outcome_path.is_empty() {
                 original.outcome_path.extend(rule.source_paths().next());
             }
@@ -135,7 +137,9 @@ impl Translator {
             }
         }
         let results = self.rules.iter().filter(|rule| matches!(rule.target, "ret" | "value" | UNSET));
-        let has_flag = results.clone().any(|rule| !rule.tests.is_empty() || rule.target == UNSET);
+        let has_flag = results.clone().any(|rule| {
+            rule.target == UNSET || !rule.tests.is_empty() && rule.source_paths().next().is_none()
+        });
         original.result_field = results
             .flat_map(Rule::source_paths)
             .next()
@@ -233,7 +237,11 @@ impl Translator {
         built.extend(missing.map(|(name, found)| (name, Built::Value(found))));
         let mut members = Vec::with_capacity(2 * built.len());
         record.write(&built, &self.general, &mut self.ignored, &mut members);
-        visit(&mut Row { members, is_list: false, steps: Vec::new(), pool: Pool::default(), ..*row })
+        let mut translated =
+            Row { members, is_list: false, steps: Vec::new(), pool: Pool::default(), ..*row };
+        visit(&mut translated)?;
+        row.resume_at = translated.resume_at;
+        Ok(())
     }
 
     /// Adds what the translation left out to a reader's notes.
@@ -295,11 +303,4 @@ fn end_time(record: &mut Record<'_>) -> ParseResult<Option<Data<'static>>> {
         sum += i128::from(whole) * SCALE + i128::from(fraction);
     }
     Ok(Some(Data::Number(format!("{}.{:09}", sum / SCALE, sum % SCALE).into())))
-}
-
-/// Returns the word at `path` in a record.
-pub(super) fn word_at(row: &mut Row<'_>, path: &str) -> Option<String> {
-    let mut root = row.take();
-    let tree = Tree::new(&mut root).ok()?;
-    Some(tree.word(tree.find(0, path).ok()??).into_owned())
 }

@@ -103,7 +103,8 @@ impl HistoryBuilder {
         }
         let mut reading = self.out.finish(notes, is_clockless, options)?;
         reading.parsed.facts.failed_cas = self.cas_failures_without_reason;
-        reading.ambiguities.open.extend(self.survey.timeout_marks());
+        let has_keys = reading.history().keys.iter().ne([""]);
+        reading.ambiguities.open.extend(self.survey.ambiguities(has_keys, &self.naming));
         Ok(reading)
     }
 
@@ -266,7 +267,7 @@ impl HistoryBuilder {
         // In a file without invocations, the completion has the same offset and needs the same fields.
         let mut details = self.details.get(&offsets.event).cloned().unwrap_or_default();
         details.screen(verb, &operation, &mut Outcome::Unknown, &self.naming, false)?;
-        self.survey.record("", verb, &operation, &Outcome::Unknown, &mut details);
+        self.survey.record(verb, &operation, &Outcome::Unknown, &mut details);
         if !self.out.transfers.is_empty() {
             let call = position(offsets.event);
             self.out.spans.push(Span { call, end: call, at: offsets.event });
@@ -354,9 +355,7 @@ impl HistoryBuilder {
             parse_result(verb, &record.operation, value, offsets, call_at, *workload, registers)?
         };
         details.screen(verb, &record.operation, &mut record.outcome, naming, false)?;
-        // The survey needs the key only for unfamiliar fields.
-        let key = if details.unfamiliar.is_empty() { "" } else { history.keys.name(record.key.0) };
-        survey.record(key, verb, &record.operation, &record.outcome, &mut details);
+        survey.record(verb, &record.operation, &record.outcome, &mut details);
         updates.record(index, verb, offsets.event, &mut details);
         Ok(())
     }

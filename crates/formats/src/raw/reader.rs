@@ -91,6 +91,7 @@ fn parse(source: Source<'_>, names: &Naming, model: RawModel, has_watch: &mut bo
             if parsed.history.clients.len() == 1 && operations[0].may_overlap() =>
         {
             json_lines::reassign_clients(&mut parsed.history);
+            parsed.facts.has_invented_clients = true;
         }
         Err(Malformed::OverlapWithinClient(earlier, later)) => {
             return Err(

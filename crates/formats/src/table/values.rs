@@ -2,16 +2,18 @@
 //!
 //! ```text
 //! 9fc1, 0e41, 0e87     three values, because the table writes a word
-//! 1, 1.0               one value, with a note, if one is written and the other is read
-//! 1, 1.0               an error if both are written
+//! 1, 1.0               one value, if one is written and the other is read
+//! 1, 1.0               an ambiguity, which the rule `digits` settles, if both are written
 //! ```
 //!
 //! Arguments and results are compared with each other, so all their columns have one [`ValueType`]. Most cells mean the same
 //! in both types. The table is therefore examined only when a cell needs it, and such a cell fits no template before that.
 
+use std::collections::BTreeSet;
+
 use anachron_history::History;
-use anachron_sorted::SortedMap;
-use anachron_syntax::error::{ParseResult, RawError};
+use anachron_sorted::SortedSet;
+use anachron_syntax::error::ParseResult;
 use anachron_syntax::names::hash;
 use anachron_syntax::node::{Data, Node};
 use anachron_vocabulary::{Operation, Outcome, Reply, Value};
@@ -20,10 +22,11 @@ use super::column::{Column, Content};
 use super::numbers::DecimalMark;
 use super::rows::Cell;
 use super::{Table, partial_table_error};
-use crate::Note;
 use crate::aliases::{means_not_found, parse_outcome_word};
+use crate::ambiguity::{Ambiguity, Effect, Interpretation};
 use crate::details::as_bool;
 use crate::events::is_nemesis;
+use crate::naming::{Convention, Naming};
 use crate::verb::{ArgumentShape, Verb};
 
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -32,6 +35,16 @@ pub(super) enum ValueType {
     Json,
     /// Two cells are equal only if they are spelled alike, or if both are `null`.
     Text,
+}
+
+impl ValueType {
+    pub(super) fn declared(naming: &Naming) -> Option<Self> {
+        if naming.declares(Convention::DigitsAreText) {
+            Some(Self::Text)
+        } else {
+            naming.declares(Convention::DigitsAreNumbers).then_some(Self::Json)
+        }
+    }
 }
 
 /// Returns whether a cell is one of the words that programs write for a missing value.
@@ -78,17 +91,6 @@ fn differs_as_text(element: &Node<'_>) -> bool {
     !spelling.is_empty() && read_text(0, spelling).value().ok() != element.value().ok()
 }
 
-/// One spelling of a value. The first three fields are hashes.
-#[derive(PartialEq, Eq, PartialOrd, Ord)]
-struct Occurrence {
-    value: u64,
-    /// The column, and whether the operation takes an argument. One program writes all their cells, so it has one spelling for each value.
-    origin: u64,
-    spelling: u64,
-    at: usize,
-    may_be_hexadecimal: bool,
-}
-
 impl Table<'_> {
     /// Reads an argument or a result. `row` has all cells of its row.
     pub(super) fn read_value<'c>(
@@ -98,13 +100,52 @@ impl Table<'_> {
         row: &[Cell<'_>],
     ) -> ParseResult<Node<'c>> {
         let node = self.read_typed(cell, row)?;
-        let is_written_null = is_null_word(&cell.text) && self.writes(column, row);
-        let has_respelled_number =
-            node.children().iter().any(|child| child.is_number() && is_respelled(child, child.source));
-        if is_respelled(&node, cell.spelling()) || is_written_null || has_respelled_number && node.is_list() {
-            self.compare_spellings()?;
+        // pandas adds `.0` to every integer of a column that has a gap.
+        if node.is_number()
+            && is_respelled(&node, cell.spelling())
+            && (integer_digits(cell).is_none() || self.mixes_integers()?)
+        {
+            self.doubtful_column.get_or_init(|| column.name.clone());
+            if self.is_block {
+                return Err(partial_table_error());
+            }
         }
         Ok(node)
+    }
+
+    /// Returns an ambiguity if a cell has been read as a number that other text would give too.
+    pub(crate) fn value_ambiguity(&self) -> Option<Ambiguity> {
+        let field =
+            self.doubtful_column.get().filter(|_| ValueType::declared(&self.header.naming).is_none())?;
+        let [assumed, other] =
+            [("equal", Convention::DigitsAreNumbers), ("different", Convention::DigitsAreText)].map(
+                |(word, rule)| {
+                    Interpretation::new(format!("values such as `1` and `1.0` are {word}"), rule.to_string())
+                },
+            );
+        Some(Ambiguity { field: field.clone(), assumed, other, effect: Effect::Either })
+    }
+
+    /// Returns whether one kind of operation has integers both with and without `.0` in one column.
+    fn mixes_integers(&self) -> ParseResult<bool> {
+        if let Some(&known) = self.mixes_integers.get() {
+            return Ok(known);
+        } else if self.is_block {
+            return Err(partial_table_error());
+        }
+        let mut spellings = SortedSet::new();
+        self.header.for_each_row(self.text, |_, row, _| {
+            let operation = hash(self.operation_name(row).as_bytes());
+            for (index, (column, cell)) in self.header.columns.iter().zip(row).enumerate() {
+                if column.holds_values() && integer_digits(cell).is_some() {
+                    spellings.insert((operation, index, cell.text.ends_with(".0")));
+                }
+            }
+            Ok(())
+        })?;
+        let is_mixed =
+            |&(operation, index, has_point): &_| has_point && spellings.contains(&(operation, index, false));
+        Ok(*self.mixes_integers.get_or_init(|| spellings.iter().any(is_mixed)))
     }
 
     fn read_typed<'c>(&self, cell: &'c Cell<'_>, row: &[Cell<'_>]) -> ParseResult<Node<'c>> {
@@ -153,10 +194,6 @@ impl Table<'_> {
 
     fn verb(&self, row: &[Cell<'_>]) -> Option<Verb> {
         Verb::from_alias(self.header.naming.operation(self.operation_name(row)))
-    }
-
-    fn writes(&self, column: &Column, row: &[Cell<'_>]) -> bool {
-        column.content == Content::Argument && self.verb(row) == Some(Verb::Write)
     }
 
     fn value_type(&self) -> ParseResult<ValueType> {
@@ -213,141 +250,21 @@ impl Table<'_> {
             && !self.header.columns.iter().zip(row).any(is_against)
     }
 
-    /// Tells whether quotes belong to the values, as in an `ETag`, from how a compare-and-set lists the same values.
+    /// Tells whether quotes belong to the values, as in an `ETag`, from whether a compare-and-set lists a value with them.
     fn type_of_quoted_cells(&self) -> ParseResult<ValueType> {
-        let (mut listed, mut cells) = (Vec::new(), Vec::new());
+        let (mut listed, mut cells) = (BTreeSet::new(), Vec::new());
         self.header.for_each_row(self.text, |_, row, _| {
             let values = self.header.columns.iter().zip(row).filter(|(column, _)| column.holds_values());
             for (_, cell) in values.filter(|(_, cell)| !cell.text.is_empty()) {
                 let mut node = read_json(cell.at, &cell.text);
-                if self.verb(row) == Some(Verb::CompareAndSet) {
-                    node.open(1)?;
-                    listed.extend(
-                        node.children().iter().filter_map(Node::text).map(|text| hash(text.as_bytes())),
-                    );
-                } else {
-                    let unquoted = node.text().filter(|_| cell.text.starts_with('"'));
-                    cells.push((
-                        cell.at,
-                        hash(cell.spelling().as_bytes()),
-                        unquoted.map(|text| hash(text.as_bytes())),
-                    ));
-                }
+                node.open(1)?;
+                listed
+                    .extend(node.children().iter().filter_map(Node::text).map(|text| hash(text.as_bytes())));
+                cells.extend(cell.text.starts_with('"').then(|| hash(cell.spelling().as_bytes())));
             }
             Ok(())
         })?;
-        listed.sort_unstable();
-        let is_listed = |text: u64| listed.binary_search(&text).is_ok();
-        let as_text = cells.iter().find(|&&(_, spelling, _)| is_listed(spelling));
-        match (as_text, cells.iter().find(|(.., unquoted)| unquoted.is_some_and(is_listed))) {
-            (None, _) => Ok(ValueType::Json),
-            (Some(_), None) => Ok(ValueType::Text),
-            (Some(&(text, ..)), Some(&(json, ..))) => {
-                Err(RawError::expected(text, "one spelling of each value")
-                    .found(format!("{}, which a compare-and-set lists as a string", self.describe(text)))
-                    .note_line(
-                        "put all strings in JSON's quotes, or use JSON Lines; a string has such quotes",
-                        json,
-                    ))
-            }
-        }
-    }
-
-    /// Looks for cells that have the same value although they are spelled differently, and keeps a note on the first two.
-    ///
-    /// # Errors
-    /// If the difference cannot be explained by how two programs format a number.
-    fn compare_spellings(&self) -> ParseResult<()> {
-        if self.equal_cells.get().is_some() {
-            return Ok(());
-        } else if self.is_block {
-            return Err(partial_table_error());
-        }
-        let mut occurrences = self.occurrences()?;
-        occurrences.sort_unstable();
-
-        let differing =
-            |pair: &&[Occurrence]| pair[0].value == pair[1].value && pair[0].spelling != pair[1].spelling;
-        let is_ambiguous = |pair: &&[Occurrence]| {
-            pair[0].origin == pair[1].origin || pair.iter().any(|cell| cell.may_be_hexadecimal)
-        };
-        let offsets = |pair: &[Occurrence]| (pair[0].at.max(pair[1].at), pair[0].at.min(pair[1].at));
-        let pairs = occurrences.windows(2).filter(differing);
-        if let Some((later, earlier)) = pairs.clone().filter(is_ambiguous).map(offsets).min() {
-            return Err(RawError::expected(later, "one spelling of each value")
-                .found(format!("{}, which would equal {}", self.describe(later), self.describe(earlier)))
-                .note_line(
-                    "spell them alike if they are the same; if they are different text, quote the values but not the \
-                     times, or put a letter before every value; the other cell is",
-                    earlier,
-                ));
-        }
-        let first = pairs.map(offsets).min();
-        let note =
-            first.map(|(later, earlier)| Note::EqualCells(self.describe(earlier), self.describe(later)));
-        self.equal_cells.get_or_init(|| note);
-        Ok(())
-    }
-
-    fn occurrences(&self) -> ParseResult<Vec<Occurrence>> {
-        let is_json = self.value_type()? == ValueType::Json;
-        let mut occurrences = Vec::new();
-        // Most tables have few kinds of operation, and looking one up costs more than the rest of a row.
-        let mut verbs: SortedMap<String, Option<Verb>> = SortedMap::new();
-        self.header.for_each_row(self.text, |_, row, _| {
-            let name = self.operation_name(row);
-            let verb = verbs.get(name).copied().unwrap_or_else(|| self.verb(row));
-            if verb.is_some() && !verbs.contains_key(name) {
-                verbs.insert(name.to_owned(), verb);
-            }
-            let writer = match verb {
-                Some(verb) => u64::from(verb.argument_shape() == ArgumentShape::Ignored),
-                None => hash(name.as_bytes()),
-            };
-
-            for (column, cell) in
-                self.header.columns.iter().zip(row).filter(|(column, _)| column.holds_values())
-            {
-                let mut origin = hash(column.name.as_bytes()).rotate_left(1) ^ writer;
-                if is_json && let Some(digits) = integer_digits(cell) {
-                    let [value, spelling] = [digits, cell.spelling()].map(|text| hash(text.as_bytes()));
-                    occurrences.push(Occurrence {
-                        value,
-                        origin,
-                        spelling,
-                        at: cell.at,
-                        may_be_hexadecimal: false,
-                    });
-                    continue;
-                }
-
-                let node = self.read_typed(cell, row)?;
-                // Unless it is written, `null` has several meanings, such as no value and no response.
-                if node.is_null() && (cell.text.is_empty() || !self.writes(column, row)) {
-                    if !verb.is_some_and(Verb::is_lookup) {
-                        continue;
-                    }
-                    origin = cell.at as u64;
-                }
-                let numbers =
-                    node.children().iter().filter(|child| child.is_number() && !child.source.is_empty());
-                let scalar = (!node.is_container()).then_some((&node, cell.spelling()));
-                for (node, spelling) in numbers.map(|number| (number, number.source)).chain(scalar) {
-                    let value = node.value()?;
-                    occurrences.push(Occurrence {
-                        value: hash(value.to_string().as_bytes()),
-                        origin,
-                        spelling: hash(spelling.as_bytes()),
-                        at: cell.at,
-                        may_be_hexadecimal: node.is_number()
-                            && spelling.contains(['e', 'E'])
-                            && spelling.bytes().all(|byte| byte.is_ascii_hexdigit()),
-                    });
-                }
-            }
-            Ok(())
-        })?;
-        Ok(occurrences)
+        Ok(if cells.iter().any(|cell| listed.contains(cell)) { ValueType::Text } else { ValueType::Json })
     }
 }
 

@@ -181,8 +181,8 @@ fn a_code_or_a_message_may_be_the_only_mark_of_a_timeout() {
             |mark| read(flat(&operations.replace("MARK", mark)).as_bytes(), &ReadOptions::default()).unwrap();
         assert!(read_with(success).ambiguities.open.is_empty(), "{operations}");
 
-        let reading = read_with(timeout);
-        assert!(reading.mapping().contains(rule), "{}", reading.mapping());
+        let open = read_with(timeout).ambiguities.open;
+        assert!(open.iter().any(|field| field.other.rules.starts_with(rule)), "{open:?}");
     }
 }
 

@@ -436,7 +436,7 @@ fn return_event_takes_its_outcome_from_status_and_error() {
         assert_eq!(outcomes(&write(fields)), [expected], "{fields}");
     }
     let error = parse(write(r#""event":"return","status":7"#).as_bytes(), None).expect_err("a status");
-    assert!(error.to_string().contains("ignore=status"), "{error}");
+    assert!(error.to_string().contains("--names fail=7"), "{error}");
 }
 
 #[test]

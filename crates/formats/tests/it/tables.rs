@@ -1,6 +1,6 @@
 //! Tests parsing of CSV and other delimited tables with a header row.
 
-use anachron_formats::{Note, ReadOptions, parse, parse_with};
+use anachron_formats::{Note, ReadOptions, parse, parse_with, read};
 
 use crate::jepsen::summarize;
 
@@ -121,33 +121,32 @@ fn key_that_starts_like_a_comment_is_not_skipped() {
 
 #[test]
 fn values_have_one_type() {
-    for (rows, expected, has_note) in [
-        (
-            "write,9fc1,|write,0e41,|read,,0e87",
-            [r#"write "9fc1""#, r#"write "0e41""#, r#"read → "0e87""#],
-            false,
-        ),
-        ("write,1,|write,2.5,|read,,1.0", ["write 1", "write 2.5", "read → 1"], true),
-        ("write,1,ok|write,2,OK|read,,2.0", ["write 1", "write 2", "read → 2"], true),
-        ("write,1,|write,\"1.0\",|read,,1.0", ["write 1", r#"write "1.0""#, r#"read → "1.0""#], false),
-        (
-            "write,1e999,|write,1e03,|read,,1000",
-            [r#"write "1e999""#, r#"write "1e03""#, "read → 1000"],
-            false,
-        ),
+    for (rows, expected) in [
+        ("write,9fc1,|write,0e41,|read,,0e87", [r#"write "9fc1""#, r#"write "0e41""#, r#"read → "0e87""#]),
+        ("write,1,|write,2.5,|read,,1.0", ["write 1", "write 2.5", "read → 1"]),
+        ("write,1,ok|write,2,OK|read,,2.0", ["write 1", "write 2", "read → 2"]),
+        ("write,1,|write,\"1.0\",|read,,1.0", ["write 1", r#"write "1.0""#, r#"read → "1.0""#]),
+        ("write,1e999,|write,1e03,|read,,1000", [r#"write "1e999""#, r#"write "1e03""#, "read → 1000"]),
     ] {
         let rows = rows.split('|').zip(0..).map(|(row, time)| format!("0,{row},{time},{time}\n"));
         let text = "client,f,arg,ret,call,return\n".to_owned() + &rows.collect::<String>();
         let parsed = parse(text.as_bytes(), None).unwrap_or_else(|error| panic!("{error}\n{text}"));
         assert_eq!(summarize(&parsed.history), expected.map(|line| format!("0 : {line}")), "{text}");
-        assert_eq!(parsed.notes.iter().any(|note| matches!(note, Note::EqualCells(..))), has_note, "{text}");
     }
-    for [first, second] in
-        [["write,1", "write,1.0"], ["write,0e41", "read,0e87"], ["write,nil", "write,None"]]
-    {
+
+    for (first, second, as_text) in [
+        ("write,1", "write,1.0", Some(r#"0 : write "1.0""#)),
+        ("write,0e41", "read,0e87", Some(r#"0 : read → "0e87""#)),
+        ("write,1", "read,1.0", None),
+    ] {
         let text = format!("client,f,value,call,return\n0,{first},0,1\n0,{second},2,3\n");
-        let error = parse(text.as_bytes(), None).expect_err(&text);
-        assert_eq!((&*error.expected, error.line), ("one spelling of each value", 3), "{error}");
+        let options = ReadOptions::default();
+        let open = read(text.as_bytes(), &options).expect(&text).ambiguities.open;
+        let other = open.iter().find(|field| field.other.rules == "digits=text").map(|field| {
+            let parsed = parse_with(text.as_bytes(), &field.other.options(&options)).expect(&text);
+            summarize(&parsed.history).remove(1)
+        });
+        assert_eq!(other.as_deref(), as_text, "{text}");
     }
 }
 

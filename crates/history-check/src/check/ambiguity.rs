@@ -154,24 +154,23 @@ impl Search<'_> {
         }
     }
 
-    /// Requires every reading to have the verdict of the `first`, and returns the report that suits them all best.
+    /// Requires every reading to have the verdict of the `first`, and returns a report whose evidence holds in all of them.
     fn compare(&mut self, first: Checked) -> Result<Report, Error> {
         let Checked { switched, open, report: mut best } = first;
         let (verdict, settled) = (best.verdict(), switched.len());
-        let irrelevant = match verdict {
-            Verdict::Undecided => return Ok(best),
-            Verdict::Violation => Some(Effect::Stricter),
-            // More timeouts would make the history empty.
-            Verdict::Pass if !has_nonzero_result(best.history()) => None,
-            Verdict::Pass | Verdict::Empty => Some(Effect::Weaker),
-        };
+        if verdict == Verdict::Undecided {
+            return Ok(best);
+        }
+        // More timeouts would make the history empty.
+        let may_be_empty = verdict == Verdict::Pass && !has_nonzero_result(best.history());
 
         let mut pending = vec![(switched, open)];
         while let Some((switched, mut open)) = pending.pop() {
-            open.retain(|field| Some(field.effect) != irrelevant);
+            open.retain(|field| may_be_empty || field.effect.may_change(verdict == Verdict::Violation));
             // The fields that can change the verdict in only one direction need one check, unless they contradict each other.
-            let (mut singles, together): (Vec<_>, Vec<_>) =
-                open.into_iter().partition(|field| field.effect == Effect::Either || irrelevant.is_none());
+            let (mut singles, together): (Vec<_>, Vec<_>) = open
+                .into_iter()
+                .partition(|field| may_be_empty || matches!(field.effect, Effect::Either | Effect::Divides));
             let mut steps = vec![together];
             while let Some(step) = steps.pop().or_else(|| singles.pop().map(|field| vec![field])) {
                 let next = [&*switched, &*step].concat();
@@ -187,7 +186,13 @@ impl Search<'_> {
                     }
                     Some(other) => {
                         pending.push((other.switched, other.open));
-                        if other.report.suits_better_than(&best) {
+                        // The weakest reading's counterexample, like the strictest one's linearization, also holds in the others.
+                        let is_bound =
+                            matches!(step[0].effect, Effect::Weaker | Effect::Stricter) && !may_be_empty;
+                        if is_bound
+                            && (verdict != Verdict::Violation
+                                || other.report.counterexample() != best.counterexample())
+                        {
                             best = other.report;
                         }
                     }

@@ -17,9 +17,8 @@ use super::ambiguity::check_readings;
 use super::inference::{infer_model, widen_model};
 use super::report::Conclusion;
 use super::{
-    Ambiguous, ConsistencyLevel, Error, Expected, FailedCas, Format, Guarantee, History, Input,
-    IsolationLevel, Limits, Model, Naming, ReadOptions, Report, Setting, Syntax, Value, Verdict, caveats,
-    pipeline, usual_words,
+    ConsistencyLevel, Error, Expected, FailedCas, Format, Guarantee, History, Input, IsolationLevel, Limits,
+    Model, Naming, ReadOptions, Report, Setting, Syntax, Value, Verdict, caveats, pipeline, usual_words,
 };
 
 static NEVER_INTERRUPTED: AtomicBool = AtomicBool::new(false);
@@ -384,9 +383,6 @@ impl Checker {
     pub fn check_input(&self, input: Input) -> Result<Report, Error> {
         let is_truncated = input.0.parsed.facts.is_truncated;
         let mut report = check_readings(self, input)?;
-        if let Some(ambiguity) = report.misread_field() {
-            return Err(Error::Ambiguous(Ambiguous::new(std::slice::from_ref(ambiguity), true)));
-        }
         if self.expected.is_some() {
             report.require_more_than_total()?;
         }
@@ -413,7 +409,7 @@ impl Checker {
     }
 
     /// Checks a history whose events are numbered. The stages are those of ARCHITECTURE.md.
-    fn check_numbered(&self, Input(reading, source): Input) -> Result<Report, Error> {
+    fn check_numbered(&self, Input(reading, _): Input) -> Result<Report, Error> {
         let versions = if self.guarantee.is_none() { reading.version_counters() } else { None };
         let mut parsed = reading.parsed;
         // A history with no successful operations is trivially linearizable, but usually indicates a broken test.
@@ -442,7 +438,7 @@ impl Checker {
         let report = if parsed.facts.clock == Clock::ProgramOrder {
             self.check_without_times(parsed, options, notes, u64::MAX)?
         } else {
-            self.add_answers(pipeline::run(self.clone(), parsed, source, options, notes, false)?, registers)?
+            self.add_answers(pipeline::run(self.clone(), parsed, options, notes, false)?, registers)?
         };
 
         let is_empty = lacks_read && unchecked.is_none() && report.verdict() != Verdict::Violation;
@@ -521,7 +517,7 @@ impl Checker {
         let options = checker.prepare(&mut counters)?;
         let note = "versions are checked as a counter: each update increments it, and each read returns it";
         let notes = report.notes.iter().cloned().chain([Notice::note("reading", note)]).collect();
-        pipeline::run(checker, counters, None, options, notes, false)
+        pipeline::run(checker, counters, options, notes, false)
     }
 
     /// Explains a violation from a normalized excerpt of a larger input, within `limits`.
@@ -533,7 +529,7 @@ impl Checker {
         options: CheckOptions,
         limits: Limits,
     ) -> Result<Report, Error> {
-        pipeline::run(self.clone().limits(limits), excerpt, None, options, Vec::new(), true)
+        pipeline::run(self.clone().limits(limits), excerpt, options, Vec::new(), true)
     }
 
     /// Determines the model and the initial state, and normalizes the history for that model.

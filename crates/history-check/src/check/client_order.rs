@@ -17,6 +17,8 @@ use anachron_vocabulary::{ClientId, Key, OperationId, Outcome};
 use super::analysis::Deadline;
 use crate::stream::memory::can_copy;
 
+use super::report::Conclusion;
+
 /// The maximum number of clients whose order is tested individually.
 const MAX_CLIENTS_TESTED: usize = 8;
 
@@ -50,9 +52,7 @@ pub(super) fn check(
     if !may_be_hidden(parsed) {
         return ClientOrder::Kept(None);
     }
-    let mut reversed = reversed_pairs(history, verdict);
-    let unordered = if reversed.is_empty() { SortedSet::new() } else { unordered_clients(history) };
-    reversed.retain(|pair| !unordered.contains(&history.record(pair[0]).client));
+    let (reversed, unordered) = reversed_pairs(history, verdict);
     let Some(first) = reversed.first() else { return ClientOrder::Kept(None) };
     if !can_copy(history, deadline.memory()) {
         return ClientOrder::Undecided(history.record(first[0]).key);
@@ -104,6 +104,38 @@ pub(super) fn check(
     ClientOrder::Kept(Some(kept))
 }
 
+/// Returns the result of a custom model's `verdict` in the order of the clients, unless that is the same. `check` decides
+/// the operations with other timestamps.
+pub(super) fn check_custom(
+    history: &History,
+    verdict: &HistoryVerdict,
+    mut check: impl FnMut(History) -> Option<VerdictKind>,
+) -> Option<Conclusion> {
+    let (reversed, unordered) = reversed_pairs(history, verdict);
+    if reversed.is_empty() || verdict.kind() != VerdictKind::Linearizable {
+        return None;
+    }
+    let mut check_with = |is_ordered: &dyn Fn(ClientId) -> bool| {
+        // The model may combine keys into one object.
+        let mut finer = history.clone();
+        finer.records.iter_mut().for_each(|record| record.key = Key(0));
+        separate_records(&mut finer.records, is_ordered);
+        finer.records.iter_mut().zip(&history.records).for_each(|(record, old)| record.key = old.key);
+        check(finer)
+    };
+    if check_with(&|client| !unordered.contains(&client)) == Some(VerdictKind::Linearizable) {
+        return None;
+    }
+    let clients: SortedSet<ClientId> = reversed.iter().map(|pair| history.record(pair[0]).client).collect();
+    let is_violated =
+        |&client: &ClientId| check_with(&|other| other == client) == Some(VerdictKind::NotLinearizable);
+    let is_violation = clients.iter().take(MAX_CLIENTS_TESTED).any(is_violated);
+    Some(Conclusion::client_order(
+        if is_violation { super::Verdict::Violation } else { super::Verdict::Undecided },
+        "",
+    ))
+}
+
 /// Copies some operations. Each one of an `unordered` client gets a client of its own.
 fn select(history: &History, ids: &[OperationId], unordered: &SortedSet<ClientId>) -> History {
     let mut selection = History { clients: history.clients.clone(), ..History::default() };
@@ -148,27 +180,29 @@ fn issue_order(history: &History, id: OperationId) -> (Timestamp, Timestamp, Ope
 }
 
 /// Returns the pairs of one client's operations that the linearization reverses, where the first returned at
-/// the timestamp at which the second was called.
-fn reversed_pairs(history: &History, verdict: &HistoryVerdict) -> Vec<Pair> {
+/// the timestamp at which the second was called. The [`unordered_clients`] have no pairs, and are returned too.
+fn reversed_pairs(history: &History, verdict: &HistoryVerdict) -> (Vec<Pair>, SortedSet<ClientId>) {
     let mut pairs = Vec::new();
     // For each client, the most recently issued of its operations that the current object's linearization has reached.
-    let mut latest: Vec<Option<OperationId>> = vec![None; history.clients.len()];
+    let mut latest: Vec<Option<(Key, OperationId)>> = vec![None; history.clients.len()];
     for subhistory in &verdict.parts {
         let Verdict::Linearizable(order) = &subhistory.verdict else { continue };
         for &id in &order.0 {
             let record = history.record(id);
             let latest = &mut latest[record.client.0 as usize];
-            match latest.filter(|&placed| history.record(placed).key == subhistory.key) {
-                Some(placed) if issue_order(history, id) < issue_order(history, placed) => {
+            match latest.filter(|&(object, _)| object == subhistory.key) {
+                Some((_, placed)) if issue_order(history, id) < issue_order(history, placed) => {
                     if record.returned() == Some(history.record(placed).call) {
                         pairs.push([id, placed]);
                     }
                 }
-                _ => *latest = Some(id),
+                _ => *latest = Some((subhistory.key, id)),
             }
         }
     }
-    pairs
+    let unordered = if pairs.is_empty() { SortedSet::new() } else { unordered_clients(history) };
+    pairs.retain(|pair| !unordered.contains(&history.record(pair[0]).client));
+    (pairs, unordered)
 }
 
 /// Gives a client's operations finer timestamps, so that they show its order.

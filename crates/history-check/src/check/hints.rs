@@ -4,14 +4,11 @@
 //! |---|---|
 //! | `read → 50` before any write | The initial value is 50 |
 //! | `write 83`, `read → "83"` | The types differ |
-//! | A field such as `shard` is ignored, and has a value for each object | That field is the key |
 //! | One client acquires a lock twice | The lock is reentrant |
 //! | `write 1`, `write 2`, `read → 1` | The first write was retried |
 //!
-//! Every hint is tested before it is shown: following it makes the history
-//! linearizable or changes its first violation.
-
-mod fields;
+//! Every hint that names a setting is tested before it is shown: following it makes the history linearizable or changes its first
+//! violation.
 
 use std::borrow::Cow;
 use std::cell::Cell;
@@ -22,10 +19,8 @@ use anachron_checker::{
 };
 use anachron_history::{History, Record, Timestamp};
 use anachron_report::jsonl::json_value;
-use anachron_sorted::{SortedMap, SortedSet};
+use anachron_sorted::SortedSet;
 use anachron_vocabulary::{Key, Operation, OperationId, Outcome, Reply, Value};
-
-pub(super) use fields::Misreading;
 
 use super::analysis::OptionalChecks;
 use super::inference::alternatives;
@@ -66,15 +61,13 @@ pub(super) struct Hints<'a> {
 }
 
 impl Hints<'_> {
-    /// Returns the hints that apply. `field` is the one about an ignored field, if there is one.
-    pub(super) fn find(&self, field: Option<String>) -> Vec<String> {
+    /// Returns the hints that apply.
+    pub(super) fn find(&self) -> Vec<String> {
         if self.options.model == Model::Transactions {
-            return self.transaction_initial_value().or(field).into_iter().collect();
+            return self.transaction_initial_value().into_iter().collect();
         }
-        let (mismatch, initial) = (self.type_mismatch(), self.initial_value());
-        let initial =
-            initial.or_else(|| field.is_none().then(|| self.initial_value_revealing_another_violation())?);
-        let hints = [mismatch, field, initial, self.other_model(), self.read_of_nil()];
+        let initial = self.initial_value().or_else(|| self.initial_value_revealing_another_violation());
+        let hints = [self.type_mismatch(), initial, self.other_model(), self.read_of_nil()];
         let hints: Vec<String> = hints.into_iter().flatten().collect();
         if hints.is_empty() { self.retries().into_iter().collect() } else { hints }
     }
@@ -402,32 +395,6 @@ impl Hints<'_> {
             let similar = written.iter().find(|value| untyped(value) == untyped(&observed))?;
             Some((observed, similar.clone()))
         })?;
-        let mut converted = self.checks.copyable(self.history)?.clone();
-        let by_text: SortedMap<String, &Value> =
-            written.iter().map(|value| (untyped(value), value)).collect();
-        let convert = |value: &Value| {
-            by_text
-                .get(&untyped(value))
-                .filter(|_| !written.contains(value))
-                .map_or(value, |similar| *similar)
-                .clone()
-        };
-        for record in converted.records.iter_mut().filter(|record| record.key == subhistory.key) {
-            if let Outcome::Ok(Reply::Value(value)) = &mut record.outcome {
-                *value = if let Value::List(elements) = value {
-                    elements.iter().map(convert).collect()
-                } else {
-                    convert(value)
-                };
-            }
-        }
-        let result = self.checks.check(&converted, self.options)?;
-        if result
-            .first_violation(&converted)
-            .is_some_and(|(_, other)| other.operations == counterexample.operations)
-        {
-            return None;
-        }
         let describe = |value: &Value| match value {
             Value::Text(text) => format!("the string {text:?}"),
             Value::Integer(number) => format!("the number {number}"),

@@ -20,7 +20,7 @@ use crate::stream::memory::stored_bytes;
 #[derive(Clone, Debug)]
 pub struct Input(pub(crate) Reading, pub(crate) Option<Arc<Source>>);
 
-/// The largest file that is kept to test hints with. A larger one could not be read again in the time that hints get.
+/// The largest file that is read at once, and kept in case it must be read in another way.
 const MAX_SOURCE_BYTES: usize = 8 << 20;
 
 /// A file whose fields may have been misread, and the options that it was read with.
@@ -41,13 +41,6 @@ enum Contents {
 impl Source {
     fn new(contents: Contents, options: &ReadOptions) -> Arc<Self> {
         Arc::new(Self { contents, options: options.clone() })
-    }
-
-    /// Returns the bytes of the only file, if it is small enough to test hints with.
-    pub(super) fn small_file(&self) -> Option<&[u8]> {
-        let Contents::Kept(files) = &self.contents else { return None };
-        let [bytes] = &**files else { return None };
-        (bytes.len() <= MAX_SOURCE_BYTES).then_some(bytes)
     }
 
     /// Reads the history again with other options. The result has no source of its own.
@@ -90,7 +83,7 @@ impl Input {
         if is_large_file(path.as_ref())
             && let Some(reading) = blocks::read(path.as_ref(), options, None)
         {
-            return Ok(Self::with_small_source(reading, path.as_ref(), options));
+            return Ok(Self::with_source_on_disk(reading, path.as_ref(), options));
         }
         Self::parse(&read_file(path.as_ref())?, options)
     }
@@ -104,22 +97,7 @@ impl Input {
         }
         let max_bytes = limit.unwrap_or(usize::MAX).min(free_memory() / 2);
         let reading = blocks::read(path, options, Some(max_bytes))?;
-        // A hint parses the file at once, which may exceed the limit.
-        Some(if limit.is_some() {
-            Self::with_source_on_disk(reading, path, options)
-        } else {
-            Self::with_small_source(reading, path, options)
-        })
-    }
-
-    /// Keeps a file that was read in blocks, if compression makes it small enough.
-    fn with_small_source(reading: Reading, path: &Path, options: &ReadOptions) -> Self {
-        let is_small = path.metadata().is_ok_and(|metadata| metadata.len() <= MAX_SOURCE_BYTES as u64);
-        if is_small && let Ok(bytes) = std::fs::read(path) {
-            Self::with_source(reading, &[&bytes], options)
-        } else {
-            Self::with_source_on_disk(reading, path, options)
-        }
+        Some(Self::with_source_on_disk(reading, path, options))
     }
 
     fn with_source_on_disk(reading: Reading, path: &Path, options: &ReadOptions) -> Self {
@@ -135,10 +113,10 @@ impl Input {
         Self::merge(&[bytes], options).map_err(|(_, error)| error)
     }
 
-    /// Keeps the contents of the files if they are ambiguous, or if hints may need them.
+    /// Keeps the contents of the files if they are ambiguous, or if a certificate may be about their literal reading.
     fn with_source(reading: Reading, files: &[&[u8]], options: &ReadOptions) -> Self {
         let has_guesses = !options.names.is_empty()
-            || reading.parsed.notes.iter().any(|note| matches!(note, Note::NotRead(_) | Note::Understood(_)));
+            || reading.parsed.notes.iter().any(|note| matches!(note, Note::Understood(_)));
         let is_small = matches!(files, [bytes] if bytes.len() <= MAX_SOURCE_BYTES);
         let is_kept = has_guesses && is_small && !options.raw || !reading.ambiguities.open.is_empty();
         let contents = is_kept.then(|| Contents::Kept(files.iter().map(|bytes| bytes.to_vec()).collect()));

@@ -21,8 +21,8 @@ use super::analysis::{
     verify_objects,
 };
 use super::client_order::{self, ClientOrder};
-use super::hints::{Assumptions, Hints, Misreading};
-use super::input::{Source, is_trivial};
+use super::hints::{Assumptions, Hints};
+use super::input::is_trivial;
 use super::report::Conclusion;
 use super::{
     Checker, Detail, Error, Guarantee, History, Input, IsolationLevel, Model, Pace, Phase, Report, Verdict,
@@ -62,8 +62,6 @@ pub(super) struct Task {
     pub(super) deadline: Deadline<'static>,
     /// Whether the history is only a part of the input.
     pub(super) is_excerpt: bool,
-    /// The file, if hints may read it in another way.
-    pub(super) source: Option<Arc<Source>>,
 }
 
 /// The results of the phases that have finished.
@@ -82,7 +80,6 @@ pub(super) struct Findings {
     client_order: Option<ClientOrder>,
     /// The caveat on compare-and-sets that failed without a reason.
     pub(super) failed_cas: Option<Notice>,
-    pub(super) misreading: Option<Misreading>,
     pub(super) explanation: Option<Explanation>,
     /// Whether the anomaly was identified in time.
     pub(super) is_classified: bool,
@@ -113,13 +110,12 @@ impl Shared {
 pub(super) fn run(
     checker: Checker,
     parsed: Parsed,
-    source: Option<Arc<Source>>,
     options: CheckOptions,
     mut notes: Vec<Notice>,
     is_excerpt: bool,
 ) -> Result<Report, Error> {
     let deadline = Deadline::supervised(checker.limits, checker.interrupt, &parsed.history);
-    let task = Arc::new(Task { checker, parsed, options, deadline, is_excerpt, source });
+    let task = Arc::new(Task { checker, parsed, options, deadline, is_excerpt });
     let shared = Arc::new(Shared::default());
     let easy_pass = task.easy_pass();
     if easy_pass.is_none() {
@@ -159,9 +155,7 @@ pub(super) fn run(
             notes.push(Notice::note("equal-timestamps", text));
             let mut parsed = task.parsed.clone();
             client_order::separate(&mut parsed, client);
-            return Ok(
-                run(checker, parsed, None, task.options.clone(), notes, is_excerpt)?.with_finer_times()
-            );
+            return Ok(run(checker, parsed, task.options.clone(), notes, is_excerpt)?.with_finer_times());
         }
         Some(ClientOrder::Violated(key)) => {
             Some(Conclusion::client_order(Verdict::Violation, history.key_name(key)))
@@ -183,7 +177,7 @@ impl Checker {
     pub(crate) fn check_custom(
         &self,
         history: History,
-        decide: impl FnOnce(&History, &mut Budget<'_>) -> (HistoryVerdict, Option<Explanation>),
+        decide: impl Fn(&History, &mut Budget<'_>) -> (HistoryVerdict, Option<Explanation>),
     ) -> Result<Report, Error> {
         let parsed = Input::new(history)?.0.parsed;
         if parsed.history.is_vacuous() {
@@ -191,7 +185,9 @@ impl Checker {
         }
         let deadline = Deadline::start(self.limits, self.interrupt);
         let result = deadline.with_remaining(|budget| decide(&parsed.history, budget));
-        Ok(self.custom_report(parsed, deadline, result, Vec::new()))
+        let recheck = |finer| Some(deadline.with_remaining(|budget| decide(&finer, budget)).0.kind());
+        let conclusion = client_order::check_custom(&parsed.history, &result.0, recheck);
+        Ok(self.custom_report(parsed, deadline, result, Vec::new()).concluded(conclusion))
     }
 
     /// Creates the report on a history of custom operations.
@@ -210,7 +206,7 @@ impl Checker {
         };
         // The model is a placeholder: `Task` requires one, but it is never applied to custom operations.
         let options = CheckOptions::new(Model::Register);
-        let task = Task { checker: self.clone(), parsed, options, deadline, is_excerpt: false, source: None };
+        let task = Task { checker: self.clone(), parsed, options, deadline, is_excerpt: false };
         Report::new(Arc::new(task), findings, notes)
     }
 }
@@ -429,10 +425,8 @@ impl Task {
             && findings.lock().isolation.as_deref().is_none_or(Isolation::should_look_for_hints)
         {
             findings.begin("looking for hints");
-            let (hints, misreading) = self.hints(verdict);
-            let mut findings = findings.lock();
-            findings.hints = hints;
-            findings.misreading = misreading;
+            let hints = self.hints(verdict);
+            findings.lock().hints = hints;
         }
     }
 
@@ -502,7 +496,7 @@ impl Task {
         supervise(&self.deadline, move || task.check_levels(&verdict))
     }
 
-    fn hints(&self, verdict: &HistoryVerdict) -> (Vec<String>, Option<Misreading>) {
+    fn hints(&self, verdict: &HistoryVerdict) -> Vec<String> {
         let Self { checker, parsed, options, deadline, .. } = self;
         let assumed = Assumptions {
             model: checker.model.is_none(),
@@ -525,9 +519,7 @@ impl Task {
             retry_steps: self.retry_steps(verdict).into(),
             syntax: checker.syntax,
         };
-        let misreading =
-            self.source.as_deref().and_then(|source| hints.misread_field(checker, parsed, source));
-        (hints.find(misreading.as_ref().map(Misreading::hint)), misreading)
+        hints.find()
     }
 }
 

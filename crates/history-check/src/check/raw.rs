@@ -59,24 +59,30 @@ impl Checker {
             super::Limits { memory: raw_search_bytes(&parsed.history, self.limits.memory), ..self.limits };
         let deadline = Deadline::supervised(limits, self.interrupt, &parsed.history);
         let (history, mut unread) = (&mut parsed.history, Vec::new());
-        let objects = match (model, &self.model_file) {
-            (RawModel::Etcd, _) => vec![deadline.with_remaining(|budget| check_etcd(history, budget))?],
+        let check = |history: &mut History, unread: &mut Vec<String>| match (model, &self.model_file) {
+            (RawModel::Etcd, _) => Ok(vec![deadline.with_remaining(|budget| check_etcd(history, budget))?]),
             (RawModel::Watch, _) => {
                 let initial =
                     if let Some(Initial::Value(value)) = &self.initial { value } else { &Value::Null };
-                deadline.with_remaining(|budget| check_watches(history, initial, budget))?
+                deadline.with_remaining(|budget| check_watches(history, initial, budget))
             }
-            (RawModel::Custom, Some(path)) => python::check(path, history, &deadline, &mut unread)?,
-            (RawModel::Custom, None) => {
-                return Err(Error::Model("this history needs a model file".into()));
-            }
+            (RawModel::Custom, Some(path)) => python::check(path, history, &deadline, unread),
+            (RawModel::Custom, None) => Err(Error::Model("this history needs a model file".into())),
         };
+        let objects = check(history, &mut unread)?;
         let mut explanations = SortedMap::new();
         let parts = objects.into_iter().map(|(part, explanation)| {
             explanations.insert(part.key, explanation);
             part
         });
         let verdict = combine(parts.collect());
+        let recheck = |mut finer| {
+            let objects = check(&mut finer, &mut Vec::new()).ok()?;
+            Some(combine(objects.into_iter().map(|(part, _)| part).collect()).kind())
+        };
+        let has_clients = !parsed.facts.has_invented_clients;
+        let conclusion =
+            has_clients.then(|| super::client_order::check_custom(history, &verdict, recheck)).flatten();
         let explained =
             verdict.first_violation(history).and_then(|(part, _)| explanations.remove(&part.key)?);
         notes.extend(
@@ -95,7 +101,9 @@ impl Checker {
             }
             parsed.notes.push(Note::NotRead(unread));
         }
-        Ok(self.clone().all_levels(false).custom_report(parsed, deadline, (verdict, explanation), notes))
+        let report =
+            self.clone().all_levels(false).custom_report(parsed, deadline, (verdict, explanation), notes);
+        Ok(report.concluded(conclusion))
     }
 
     /// Rejects the settings that `model` cannot honour, and returns notes on those that make no difference to it.

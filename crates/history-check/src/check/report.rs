@@ -20,10 +20,9 @@ use std::time::Duration;
 
 use anachron_checker::levels::State;
 use anachron_checker::{CheckOptions, HistoryVerdict};
-use anachron_formats::{Ambiguity, EventTimes, Parsed};
+use anachron_formats::{EventTimes, Parsed};
 use anachron_report::ReportInput;
 use anachron_report::notice::Notice;
-use anachron_vocabulary::Outcome;
 
 pub(crate) use conclusion::Conclusion;
 
@@ -133,8 +132,7 @@ impl Report {
         let conclusion = Some(Conclusion::no_success(&parsed.history));
         let options = CheckOptions::new(checker.resolve_model(&parsed).unwrap_or(Model::Register));
         let deadline = Deadline::start(checker.limits, checker.interrupt);
-        let task =
-            Task { checker: checker.clone(), parsed, options, deadline, is_excerpt: false, source: None };
+        let task = Task { checker: checker.clone(), parsed, options, deadline, is_excerpt: false };
         Self {
             conclusion,
             elapsed: Duration::ZERO,
@@ -158,29 +156,6 @@ impl Report {
     #[doc(hidden)] // internal, but `anachron` re-exports the type
     pub fn has_evidence(&self) -> bool {
         self.conclusion.is_none()
-    }
-
-    /// Returns the ignored field that would explain the violation, unless its name suggests metadata.
-    pub(super) fn misread_field(&self) -> Option<&Ambiguity> {
-        let misreading = self.findings.misreading.as_ref().filter(|misreading| !misreading.is_unlikely)?;
-        (self.verdict() == Verdict::Violation && self.task.guarantee().is_none())
-            .then_some(&misreading.ambiguity)
-    }
-
-    /// Returns whether this report suits all readings of a file better than `other`, which has the same verdict. A linearization does if
-    /// it covers more operations. A counterexample does if it is later, because an earlier one rests on its own reading.
-    pub(super) fn suits_better_than(&self, other: &Self) -> bool {
-        let successes = |report: &Self| {
-            report.history().records.iter().filter(|record| matches!(record.outcome, Outcome::Ok(_))).count()
-        };
-        let certain_at = |report: &Self| {
-            let (_, counterexample) = report.findings.verdict.as_ref()?.first_violation(report.history())?;
-            counterexample.certain_at(report.history())
-        };
-        match self.verdict() {
-            Verdict::Pass => successes(self) > successes(other),
-            _ => certain_at(self) > certain_at(other),
-        }
     }
 
     /// Adds notes on what a pass rests on, and drops the levels that a bank's total does not establish.

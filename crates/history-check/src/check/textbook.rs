@@ -235,7 +235,7 @@ impl Checker {
             ));
         }
         let checker = self.clone().expect(guarantee);
-        let task = Task { checker, parsed, options, deadline, is_excerpt: false, source: None };
+        let task = Task { checker, parsed, options, deadline, is_excerpt: false };
         Ok(Report::without_times(task, verdict, answers, notes))
     }
 

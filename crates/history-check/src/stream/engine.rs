@@ -14,7 +14,7 @@ use anachron_report::number::count;
 use anachron_vocabulary::{Diagnostic, Key, Operation, Outcome};
 
 use super::LineError;
-use super::client_order::RecentReturns;
+use super::client_order::Ties;
 use super::failed::{FailedOperation, RecentFailures};
 use super::journal::{Journal, Record};
 use super::keys::Keys;
@@ -129,7 +129,7 @@ pub(super) struct Engine {
     pub(super) has_success: bool,
     /// Whether the result of any operation has depended on the state.
     pub(super) has_observation: bool,
-    recent_returns: RecentReturns,
+    pub(super) ties: Ties,
     pub(super) operations: u64,
     /// The last line that was checked.
     pub(super) line: u64,
@@ -162,7 +162,7 @@ impl Engine {
             has_combined_lines: false,
             has_success: false,
             has_observation: false,
-            recent_returns: RecentReturns::default(),
+            ties: Ties::default(),
             operations: 0,
             line: 0,
             final_violation: None,
@@ -274,7 +274,7 @@ impl Engine {
                 if key.is_none() || outcome == Outcome::Failed {
                     self.validate(line, &request, &outcome)?;
                 }
-                let mut response = match outcome {
+                let response = match outcome {
                     Outcome::Failed => {
                         if let Some(key) = key {
                             self.failures.push(FailedOperation { key, request, end });
@@ -290,11 +290,11 @@ impl Engine {
                         Some((end.unwrap_or(call), reply))
                     }
                 };
-                if let (Some(key), Some((end, _))) = (key, &mut response) {
-                    (request.call, *end) =
-                        self.recent_returns.separate(key, &request.client, (call, *end), watermark);
+                request.answer = response;
+                if let Some(key) = key {
+                    self.ties.separate(key, &mut request, watermark);
                 }
-                (key.map(|key| Record::Combined(key, StreamOperation { answer: response, ..request })), call)
+                (key.map(|key| Record::Combined(key, request)), call)
             }
             ParsedLine::Called { mark, client, key, operation, call } => {
                 let request = StreamOperation { mark, client: client.into(), operation, call, answer: None };
@@ -303,7 +303,9 @@ impl Engine {
                 self.pending.insert(mark, request.clone());
                 self.latest_event = self.latest_event.max(call);
                 self.latest_call = self.latest_call.max(call);
-                (self.keys.admit(&key, line, &self.online).map(|key| Record::Called(key, request)), call)
+                let key = self.keys.admit(&key, line, &self.online);
+                key.inspect(|&key| self.ties.add_call(key, &request, watermark));
+                (key.map(|key| Record::Called(key, request)), call)
             }
             ParsedLine::Ended { mark, key, end, outcome } => {
                 self.operations += 1;
@@ -326,7 +328,10 @@ impl Engine {
                     Some(key) if outcome == Outcome::Failed => {
                         self.failures.push(FailedOperation { key, request, end });
                     }
-                    Some(_) => {}
+                    Some(key) => {
+                        let returned = end.filter(|_| outcome != Outcome::Unknown);
+                        returned.inspect(|&end| self.ties.add_return(key, &request, end));
+                    }
                 }
                 // Unlike the watermark, `latest_event` is never before the operation's call.
                 let end = end.unwrap_or(self.latest_event).max(watermark);

@@ -214,14 +214,22 @@ impl Session {
         let limit = size_threshold(match self.options.as_ref().map(|options| options.model) {
             // The checker retains every transaction anyway.
             Some(Model::Transactions) => usize::MAX,
+            // Only the check of a file has every reading, and accepts every line.
+            _ if self.engine_error.is_some() || !self.parser.reader.is_native() => usize::MAX,
             Some(Model::Queue | Model::Stack | Model::PriorityQueue) => LARGE_BUFFER_BYTES,
             // If the input ends soon, checking it as a file gives the best explanation.
             _ if self.has_provisional_violation() => LARGE_BUFFER_BYTES,
             _ => BUFFER_BYTES,
         });
+        let limit = if self.hidden_order().is_some() { usize::MAX } else { limit };
         let memory = self.checker.limits.memory;
         self.buffer.as_ref().is_none_or(|buffer| buffer.len() > limit.min(memory / 4))
             || self.footprint.check_bytes().saturating_add(self.engine_bytes) > Shares::of(memory).total
+    }
+
+    /// Returns the first line whose place in its client's order the engine could not keep, so that it cannot conclude with a pass.
+    fn hidden_order(&self) -> Option<u64> {
+        self.engine.as_ref()?.ties.first_hidden
     }
 
     fn has_provisional_violation(&self) -> bool {

@@ -32,7 +32,7 @@ fn repeat(step: impl Fn(usize) -> String) -> String {
 
 #[test]
 fn a_field_that_behaves_like_a_result_is_refused_with_advice_that_works() {
-    let lost_update = |name| repeat(|n| format!("incr '{name}':{}", if n > 12 { n - 1 } else { n }));
+    let lost_update = repeat(|n| format!("incr 'seq':{}", if n > 12 { n - 1 } else { n }));
     for (expected, operations) in [
         (
             Verdict::Pass,
@@ -48,11 +48,11 @@ fn a_field_that_behaves_like_a_result_is_refused_with_advice_that_works() {
         (Verdict::Violation, "incr 'ticket_number':1; incr 'ticket_number':1; get 'ret':2"),
         (Verdict::Violation, "incr 'sequence_number':1; incr 'sequence_number':1"),
         (Verdict::Violation, "acquire 'lease_token':7; release; acquire 'lease_token':5"),
-        (Verdict::Violation, &lost_update("seq")),
-        (Verdict::Violation, &lost_update("request_id")),
+        (Verdict::Violation, &lost_update),
     ] {
-        let error = Checker::new().check_str(&text(operations)).expect_err(operations).to_string();
-        assert_eq!(verdict(advice(&error), &text(operations)), expected, "{operations}: {error}");
+        let error = Checker::new().check_str(&text(operations)).expect_err(operations);
+        let rules = super::offered_rules(&error).into_iter().find(|rules| !rules.starts_with("ignore="));
+        assert_eq!(verdict(&rules.unwrap(), &text(operations)), expected, "{operations}: {error}");
     }
 }
 
@@ -122,7 +122,12 @@ fn metadata_is_named_under_the_headline_and_refused_in_strict_mode() {
         ("ballot", &ballots(10)),
         ("ballot", &ballots(20)),
         ("seq", &repeat(|n| format!("incr 'seq':{n}"))),
-        ("sequence_number", &repeat(|n| format!("incr 'sequence_number':{}", n.div_ceil(2)))),
+        (
+            "sequence_number",
+            &repeat(|n| {
+                format!("incr 'sequence_number':{0}; get 'ret':{n},'sequence_number':{0}", n.div_ceil(2))
+            }),
+        ),
         ("zxid", &repeat(|n| format!("incr 'zxid':{}; get 'ret':{n},'zxid':0", 3 * n))),
         ("fanout", "enqueue 'arg':7,'fanout':3; enqueue 'arg':8,'fanout':5; dequeue 'ret':7,'fanout':0"),
         ("inject", "put 'arg':1,'inject':''; get 'ret':1,'inject':'crash'"),
@@ -189,8 +194,10 @@ fn a_hint_has_been_tried() {
 }
 
 #[test]
-fn a_key_that_only_one_client_uses_is_suggested_unless_it_is_named_like_metadata() {
-    for (field, expected) in [("path", Some("key=path")), ("partition", None)] {
+fn a_key_that_only_one_client_uses_is_offered_unless_it_is_named_like_a_server() {
+    for (field, expected) in
+        [("path", Some("key=path")), ("partition", Some("key=partition")), ("replica", None)]
+    {
         let line = |(index, operation): (usize, &str)| {
             let (client, times) = (index % 2, format!(r#""call":{},"return":{}"#, 2 * index, 2 * index + 1));
             format!("{{\"client\":{client},\"{field}\":\"p{client}\",{operation}:{client},{times}}}\n")

@@ -1,4 +1,6 @@
 //! Random histories, as other languages serialize them, get the naive checker's verdict, at once or with an option that is offered.
+//!
+//! `ANACHRON_SEED` sets the first seed.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::fmt::Write as _;
@@ -7,14 +9,11 @@ use anachron::check::{Checker, Model, Naming, Verdict};
 use anachron_checker::{CheckOptions, naive};
 use serde_json::{Value, json};
 
-use super::offered_rules;
 use super::serializers::{Call, Kind, Serializer, UNLISTED_ERRORS, UNRELATED_ERRORS, choose};
+use super::{offered_rules, twins};
 use crate::results::stores::Rng;
 
 const SEEDS: u64 = 3_000;
-
-/// The number of refused files that need a rule which no hint offers, such as one for errors inside a field of results.
-const MAX_DEAD_ENDS: u64 = 30;
 
 /// The length of the longest chain of options that is followed.
 const MAX_OPTIONS: usize = 8;
@@ -166,21 +165,76 @@ impl Case {
     }
 }
 
+/// Logs as real programs write them. Each has a legal and an illegal version.
+const PROGRAMS: [&str; 10] = [
+    // Rust, with serde's `Result`
+    r#"{"id":1,"op":"put","key":"a","value":1,"result":{"Ok":null},"start":0,"end":5}
+{"id":2,"op":"put","key":"a","value":2,"result":{"Err":"Timeout"},"start":6,"end":9}
+{"id":3,"op":"get","key":"a","result":{"Ok":1},"start":10,"end":12}
+{"id":4,"op":"put","key":"a","value":3,"result":{"Ok":null},"start":13,"end":14}
+{"id":5,"op":"get","key":"a","result":{"Ok":«3|1»},"start":15,"end":16}"#,
+    r#"{"task":1,"op":"write","key":"a","value":"x","reply":{"Ok":null},"t0":100,"t1":105}
+{"task":2,"op":"write","key":"a","value":"y","reply":{"Err":"NotLeader"},"t0":106,"t1":109}
+{"task":1,"op":"read","key":"a","reply":{"Ok":«"x"|null»},"t0":110,"t1":112}"#,
+    r#"{"op":"write","key":"a","value":"x","res":{"Ok":null},"start":100,"end":105}
+{"op":"write","key":"a","value":"y","res":{"Err":"NotLeader"},"start":106,"end":109}
+{"op":"read","key":"a","res":{"Ok":"x"},"start":110,"end":112}
+{"op":"read","key":"a","res":{"Ok":«"x"|null»},"start":113,"end":114}"#,
+    // Go's `slog`
+    r#"{"time":"2026-03-04T10:00:00Z","level":"INFO","msg":"op","worker":1,"op":"set","path":"/a","value":"1","start_us":10,"end_us":15}
+{"time":"2026-03-04T10:00:00Z","level":"INFO","msg":"op","worker":2,"op":"set","path":"/b","value":"2","start_us":16,"end_us":19}
+{"time":"2026-03-04T10:00:01Z","level":"INFO","msg":"op","worker":1,"op":"get","path":"/a","value":"«1|3»","start_us":20,"end_us":25}"#,
+    // A shell script around `redis-cli`
+    "pid\tcmd\tkey\tval\tout\tbefore\tafter\n7\tGET\tk\t\t(nil)\t1000\t1001\n7\tSET\tk\t5\tOK\t1002\t1003\n8\tGET\tk\t\t«5|(nil)»\t1004\t1005\n8\tGET\tk\t\t5\t1006\t1007\n",
+    // Python's `csv`, with `requests`
+    "thread,method,key,body,http,started,finished\n0,PUT,k,a,200,0.1,0.2\n1,PUT,k,b,«503|200»,0.3,0.4\n0,GET,k,a,200,0.5,0.6\n",
+    // JavaScript, which omits `undefined`
+    r#"{"client":"c1","action":"get","key":"k","startedAt":1,"finishedAt":2}
+{"client":"c1","action":"set","key":"k","value":4,"startedAt":3,"finishedAt":4}
+{"client":"c2","action":"get","key":"k","value":4,"startedAt":5,"finishedAt":6}
+{"client":"c2","action":"get","key":"k",«"value":4,|»"startedAt":7,"finishedAt":8}"#,
+    // C, with return codes and short names
+    r#"{"tid":1,"op":"put","k":1,"v":7,"rc":0,"begin_ns":1,"end_ns":2}
+{"tid":1,"op":"put","k":2,"v":8,"rc":0,"begin_ns":3,"end_ns":4}
+{"tid":2,"op":"put","k":1,"v":9,"rc":-110,"begin_ns":5,"end_ns":6}
+{"tid":1,"op":"get","k":1,"v":«7|8»,"rc":0,"begin_ns":7,"end_ns":8}"#,
+    // Java, whose primitives are never `null`
+    r#"{"threadId":1,"operation":"PUT","key":"k","value":0,"fetched":0,"found":false,"startNanos":1,"endNanos":2}
+{"threadId":1,"operation":"PUT","key":"k","value":«0|4»,"fetched":0,"found":false,"startNanos":3,"endNanos":4}
+{"threadId":2,"operation":"GET","key":"k","value":null,"fetched":0,"found":true,"startNanos":5,"endNanos":6}"#,
+    // A gRPC client
+    r#"{"client":1,"rpc":"Put","key":"k","value":"a","grpc_code":"OK","sent_at":1,"end":2}
+{"client":2,"rpc":"Put","key":"k","value":"b","grpc_code":"«Unavailable|OK»","sent_at":3,"end":4}
+{"client":1,"rpc":"Get","key":"k","value":"a","grpc_code":"OK","sent_at":5,"end":6}"#,
+];
+
+#[test]
+fn the_logs_of_real_programs_get_their_verdict_at_once_or_with_an_option() {
+    let mut failures = String::new();
+    for template in PROGRAMS {
+        for (text, expected) in twins(template).into_iter().zip([Verdict::Pass, Verdict::Violation]) {
+            let (case, mut log) = (Case { text, model: None }, String::new());
+            if !case.follow(&[], &mut log).contains(&expected) {
+                writeln!(failures, "expected {expected:?}\n{}\n{log}", case.text).unwrap();
+            }
+        }
+    }
+    assert!(failures.is_empty(), "{failures}");
+}
+
 #[test]
 fn no_guess_decides_the_verdict_on_a_serialized_history() {
     let mut counts: BTreeMap<Answer, u64> = BTreeMap::new();
     let mut violations = 0;
     let mut changed_by_mapping = Vec::new();
-    for seed in 0..SEEDS {
+    let first = std::env::var("ANACHRON_SEED").map_or(0, |text| text.parse().unwrap());
+    for seed in first..first + SEEDS {
         let rng = &mut Rng(seed);
         let (model, kinds) = choose(rng, &WORKLOADS);
         let zero = if model == Model::Counter { json!(0) } else { choose(rng, &[json!(0), json!("")]) };
         let serializer = Serializer::draw(rng, zero);
         let calls = draw_calls(rng, model, kinds, &serializer);
-        if serializer.loses_answers(&calls)
-            || serializer.hides_results(&calls)
-            || serializer.hides_timeouts(&calls)
-        {
+        if serializer.loses_answers(&calls) || serializer.hides_timeouts(&calls) {
             continue;
         }
         // Reads alone do not show that an object is a counter.
@@ -212,10 +266,9 @@ fn no_guess_decides_the_verdict_on_a_serialized_history() {
     println!("{counts:?}, with {violations} violations");
     assert!(counts.values().sum::<u64>() > SEEDS * 97 / 100, "{counts:?}");
     assert!(!counts.contains_key(&Answer::Wrong), "{counts:?}");
-    assert!(counts.get(&Answer::DeadEnd).is_none_or(|&count| count <= MAX_DEAD_ENDS), "{counts:?}");
-    // Rules for the `Value` of reads and writes also declare that a delete's 0 is unset, which settles one file.
+    assert!(!counts.contains_key(&Answer::DeadEnd), "{counts:?}");
     assert!(
-        changed_by_mapping.len() <= 1,
+        changed_by_mapping.is_empty(),
         "the printed mapping changes the result of seeds {changed_by_mapping:?}"
     );
     assert!(counts[&Answer::Right] > SEEDS * 2 / 5 && violations > SEEDS / 5, "{counts:?}");

@@ -406,15 +406,6 @@ impl Serializer {
             && !calls.iter().any(Call::swapped)
     }
 
-    /// Returns whether the results have an unfamiliar name and are all zero. The file then has the same bytes as one with a
-    /// zero-filled field that nothing uses.
-    pub(super) fn hides_results(&self, calls: &[Call]) -> bool {
-        let is_zero = |call: &Call| call.result == self.zero || call.result == false;
-        self.habits.names[4].is_some()
-            && calls.iter().any(is_zero)
-            && calls.iter().all(|call| is_zero(call) || call.result.is_null())
-    }
-
     /// Returns whether timeouts are marked only by what they lack, and no update shows what that is.
     pub(super) fn hides_timeouts(&self, calls: &[Call]) -> bool {
         let is_blank = match self.timeout {

@@ -23,7 +23,6 @@ existed put 'arg':'p'; delete 'zq':1; delete 'zq':1
 existed put 'arg':'p'; get 'ret':'p','zq':true; delete 'zq':false; get 'ret':null,'zq':false
 length enqueue 'arg':'p','zq':1; enqueue 'arg':'q','zq':1; dequeue 'ret':'p'
 current append 'arg':'p','zq':'p'; append 'arg':'q','zq':'ppq'
-status put 'arg':'p','zq':200; put 'arg':'q','zq':412; get 'ret':'q','zq':200
 existed put 'arg':'p','zq':true; delete 'zq':true; delete 'zq':true; get 'ret':null
 - incr 'arg':1,'zq':1; incr 'arg':1,'zq':1; get 'ret':2
 - put 'arg':'p','zq':'SET k p NX'; put 'arg':'q','zq':'SET k q NX'
@@ -69,6 +68,18 @@ fn an_error_code_beside_a_successful_update_causes_no_false_alarm() {
     let operations = |code| format!("put 'arg':'p'; put 'arg':'q','error_code':{code}; get 'ret':'p'");
     assert!(format!("{:?}", check("", &operations(11)).unwrap_err()).contains("ignore=error_code"));
     assert_eq!(check("", &operations(0)).unwrap().verdict(), Verdict::Violation);
+}
+
+#[test]
+fn a_rejection_in_an_unfamiliar_field_does_not_hide_an_aborted_read() {
+    for [success, rejection] in [["200", "412"], ["'OK'", "'FailedPrecondition'"]] {
+        let operations = format!(
+            "put 'arg':'p','zq':{success}; put 'arg':'q','zq':{rejection}; get 'ret':'q','zq':{success}"
+        );
+        let rule = format!("fail if zq is {}", rejection.trim_matches('\''));
+        assert!(check("", &operations).unwrap_err().to_string().contains(&rule), "{operations}");
+        assert_eq!(check(&rule, &operations).unwrap().verdict(), Verdict::Violation);
+    }
 }
 
 #[test]
@@ -132,19 +143,19 @@ fn long_histories_tell_metadata_on_updates_from_results() {
     let queue =
         |zq: fn(usize) -> usize| repeat(|n| format!("enqueue 'arg':{n},'zq':{}; dequeue 'ret':{n}", zq(n)));
     for operations in [
-        counter(|n| n % 3),
-        register(|n| n % 3),
-        deletes(|n| n % 4),
         queue(|_| 3),
         queue(|n| n),
         repeat(|_| "put 'arg':'p','zq':true; get 'ret':'p'; delete 'zq':true".to_owned()),
-        repeat(|n| format!("put 'arg':'n{}','zq':'n{}'", n % 3, n % 2)),
     ] {
         check("", &operations).expect(&operations).assert();
         assert_eq!(stream_error(&operations), None, "{operations}");
     }
-    // Each of these results is wrong at step 30 only.
+    // Only updates have these fields. Each of the last four is a result that is wrong at step 30 only.
     for operations in [
+        counter(|n| n % 3),
+        register(|n| n % 3),
+        deletes(|n| n % 4),
+        repeat(|n| format!("put 'arg':'n{}','zq':'n{}'", n % 3, n % 2)),
         counter(|n| if n == 30 { 29 } else { n }),
         register(|n| if n == 30 { 99 } else { (n - 1) % 7 + 1 }),
         deletes(|n| if n == 30 { 2 } else { 1 }),

@@ -15,9 +15,9 @@ use super::Line;
 use crate::aliases::{OutcomeHint, declared_outcome_name, names_failure, names_status, parse_outcome_hint};
 use crate::details::{Flag, Role, Side, as_bool, boolean, is_zero_value};
 use crate::dialect::{Dialect, ExtraField};
-use crate::guesses::{Look, Meaning};
+use crate::guesses::Look;
 use crate::json_fields::{Field, ReportedOutcome};
-use crate::naming::{Form, option};
+use crate::naming::{Form, names_option, option, quote_path};
 use crate::raw::to_json;
 use crate::response::SuccessFlag;
 use crate::results::is_http_success;
@@ -105,7 +105,7 @@ impl Line<'_, '_> {
 
     /// Like [`Self::outcome_hint`], but also interprets the status 0 or -1, which an HTTP client reports if no response came.
     fn status_hint(&mut self, index: usize) -> Option<OutcomeHint> {
-        let ExtraField { name, node, .. } = self.extras[index];
+        let node = self.extras[index].node;
         let hint = self.outcome_hint(&self.extras[index]);
         if self.dialect.keeps_zeros || !node.is_number() || !names_status(&node.name) {
             return hint;
@@ -113,14 +113,12 @@ impl Line<'_, '_> {
 
         let may_be_timeout =
             hint.is_none() && matches!(node.integer(), Some(0 | -1)) && !self.fields.has_result();
-        let Dialect { guesses, names, .. } = &mut *self.dialect;
-        if node.integer().is_some_and(is_http_success) {
-            guesses.assume(Meaning::HttpStatus);
+        let guesses = &mut self.dialect.guesses;
+        guesses.is_http |= node.integer().is_some_and(is_http_success);
+        if may_be_timeout && guesses.is_http {
+            return Some(OutcomeHint::Outcome(ReportedOutcome::Unknown));
         } else if may_be_timeout {
-            if guesses.assumes(&Meaning::HttpStatus) {
-                return Some(OutcomeHint::Outcome(ReportedOutcome::Unknown));
-            }
-            guesses.zero_status.get_or_insert_with(|| names.name(name).to_owned());
+            guesses.zero_status.get_or_insert_with(|| node.name.to_string());
         }
         hint
     }
@@ -266,11 +264,17 @@ impl Line<'_, '_> {
         if let (Some(previous), Some(previous_index)) = (self.fields.implied_outcome, previous_index)
             && (previous == ReportedOutcome::Ok) != is_true
         {
-            let [first, second] = [previous_index, index]
-                .map(|index| option("outcome", self.dialect.path(self.extras[index].name)));
+            let paths = [previous_index, index].map(|index| self.dialect.path(self.extras[index].name));
+            let [first, second] = paths.map(|path| option("outcome", path));
+            let mut advice = format!("pass {first} or {second} to select the outcome");
+            if let Some(flag) = self.fields.flag.map(|flag| self.dialect.path(flag.name)) {
+                let [outcome, result] = [paths[usize::from(paths[0] == flag)], flag].map(quote_path);
+                let rules = names_option(&format!("outcome={outcome},cas.ret={result}"));
+                advice = format!("{advice}, or {rules} if {} is the result of `cas`", quoted(flag));
+            }
             return Err(RawError::expected(node.name_at, "a single outcome")
                 .found(format!("{} and {}", quote_field(self.extras[previous_index].node), quote_field(node)))
-                .note(format!("pass {first} or {second} to select the outcome")));
+                .note(advice));
         }
         self.fields.implied_outcome = self.fields.implied_outcome.max(Some(word));
         Ok(())

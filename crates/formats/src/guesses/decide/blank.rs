@@ -10,43 +10,54 @@
 //! The [`Look`] of a response is what its fields say about the outcome: `Success` for `"ok":true`, `EmptyError` for
 //! `"error":""`, and `Silent` if they are omitted or `null`. A response with one of the last two looks is *blank*.
 
+use anachron_history::History;
 use anachron_syntax::error::quoted;
 
 use super::{Decider, is_plain_update};
-use crate::ambiguity::{Effect, Interpretation};
-use crate::guesses::{Look, Meaning, Sign};
-use crate::naming::{Convention, FalseMeans};
+use crate::ambiguity::{Ambiguities, Effect, Interpretation};
+use crate::guesses::{Guesses, Look, Sign};
+use crate::naming::{Convention, FalseMeans, Naming};
 use crate::verb::Verb;
+
+impl Guesses {
+    /// Returns the responses that are blank, if the mapping declares that they have an unknown outcome.
+    pub(crate) fn declared_blanks(&self, history: &History, naming: &Naming) -> Vec<(Verb, Look)> {
+        let decider =
+            Decider { guesses: self, naming, history: Some(history), decisions: Ambiguities::default() };
+        let blanks = decider.blanks().filter(|_| naming.declares(Convention::BlankIsUnknown));
+        blanks.map(|(blank, _)| blank).collect()
+    }
+}
 
 impl<'a> Decider<'a> {
     /// Adds one ambiguity for the blank responses to all kinds of operation. Any mixture of timeouts and successes among
     /// them lies between its two readings.
     pub(super) fn blank_responses(&mut self) {
-        let is_declared = self.naming.declares(Convention::BlankIsUnknown);
-        let mut meanings = Vec::new();
-        let mut field = None;
-        for &(verb, sign) in self.guesses.signs.keys() {
-            let is_explained =
-                matches!(self.naming.false_means(verb), Some(FalseMeans::Absent | FalseMeans::Nothing));
-            if let Sign::Look(look @ (Look::Silent | Look::EmptyError)) = sign
-                && self.guesses.may_be_timeout(verb, look)
-                && (is_declared || !is_explained)
-                && let Some(path) = self.compare_with_successes(verb, look)
-            {
-                meanings.push(Meaning::Unanswered(verb, look));
-                field = field.max(Some(path));
-            }
-        }
-        let Some(path) = field.filter(|_| !self.naming.declares(Convention::BlankIsOk)) else {
-            return;
-        };
+        // A stream may have had blank responses before its first success.
+        let is_settled = self.naming.declares(Convention::BlankIsOk)
+            || self.naming.declares(Convention::BlankIsUnknown) && self.history.is_some();
+        let Some(path) = self.blanks().map(|(_, path)| path).max().filter(|_| !is_settled) else { return };
 
-        let interpretation = |meaning: &str, rule: Convention| {
+        let readings = [
+            ("that the operation completed", Convention::BlankIsOk),
+            ("an unknown outcome", Convention::BlankIsUnknown),
+        ];
+        let describe = |(meaning, rule): (&str, Convention)| {
             Interpretation::new(format!("a blank {} means {meaning}", quoted(path)), rule.to_string())
         };
-        let usual = interpretation("that the operation completed", Convention::BlankIsOk);
-        let unusual = interpretation("an unknown outcome", Convention::BlankIsUnknown).with(meanings);
-        self.add(path, [usual, unusual], Effect::Weaker, is_declared);
+        self.add(path, readings.map(describe), Effect::Weaker, false);
+    }
+
+    /// Iterates over the kinds of blank response, each with the field in which successes differ from it.
+    fn blanks(&self) -> impl Iterator<Item = ((Verb, Look), &'a str)> {
+        self.guesses.signs.keys().filter_map(|&(verb, sign)| {
+            let Sign::Look(look @ (Look::Silent | Look::EmptyError)) = sign else { return None };
+            let is_explained =
+                matches!(self.naming.false_means(verb), Some(FalseMeans::Absent | FalseMeans::Nothing))
+                    && !self.naming.declares(Convention::BlankIsUnknown);
+            let path = self.compare_with_successes(verb, look)?;
+            (self.guesses.may_be_timeout(verb, look) && !is_explained).then_some(((verb, look), path))
+        })
     }
 
     /// Returns the field in which successes differ from the responses with this look, if there is one.

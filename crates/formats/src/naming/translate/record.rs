@@ -142,7 +142,12 @@ impl<'a> Record<'a> {
                     && (is_result || verb().is_none_or(|verb| verb.result_shape() != ResultShape::Ack))
             }
             Field::Key => self.is_call != Some(false),
-            Field::Outcome | Field::Expected | Field::New => false,
+            // A flag that a rule tests in reads may be the result of a compare-and-set.
+            Field::Outcome => {
+                self.tree.nodes[node].mark == Mark::Named
+                    && verb().is_some_and(|verb| verb.result_shape() == ResultShape::Bool)
+            }
+            Field::Expected | Field::New => false,
             // A condition may test the field that names the operation, for example.
             _ => self.tree.nodes[node].mark != Mark::Named,
         };
@@ -151,7 +156,9 @@ impl<'a> Record<'a> {
                 && !self.declared.contains(&field.name())
                 && is_needed(*field)
         };
-        is_visible && Field::ALL.iter().any(is_open)
+        // A rule for the results of one kind of operation does not account for the errors of the others.
+        let is_error = self.tree.only_member(node).is_some_and(|member| self.tree.name(member) == "Err");
+        is_visible && (is_error || Field::ALL.iter().any(is_open))
     }
 
     /// Finds the node that a rule reads. If Go has omitted it and left its object empty, that object is accounted for.

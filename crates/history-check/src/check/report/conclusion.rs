@@ -60,6 +60,15 @@ impl Conclusion {
         Self { verdict, summary: "undecided", reason }
     }
 
+    /// Describes a stream that passes if the operation in `line` may precede its client's previous one.
+    pub(crate) fn streamed_client_order(line: u64) -> Self {
+        let reason = format!(
+            "the stream is too large to keep the order of a client's operations with equal timestamps, as in line {line}; \
+             check the history as a file"
+        );
+        Self { verdict: Verdict::Undecided, summary: "undecided", reason }
+    }
+
     /// Renders the conclusion, with `label` after its summary.
     pub(super) fn text(&self, label: &str, style: Style) -> String {
         let mark = if self.verdict == Verdict::Violation { style.verdict(false) } else { "?" };

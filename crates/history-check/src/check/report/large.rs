@@ -29,8 +29,7 @@ impl Report {
         let parsed = Input::new(History::default()).expect("an empty history is well-formed").0.parsed;
         let (options, deadline) =
             (CheckOptions::new(file.model), Deadline::start(checker.limits, checker.interrupt));
-        let task =
-            Task { checker: checker.clone(), parsed, options, deadline, is_excerpt: true, source: None };
+        let task = Task { checker: checker.clone(), parsed, options, deadline, is_excerpt: true };
         let notes = reader_notices(file.note.as_slice());
         let report =
             Self::new(Arc::new(task), Findings::default(), notes).with_large_file(file.location.clone());

@@ -1,7 +1,7 @@
 //! Turns the state of a stream into events and a summary.
 
 use anachron_checker::bulk::Prefilter;
-use anachron_formats::{Effect, Note, parse_with};
+use anachron_formats::{Note, parse_with};
 use anachron_report::number::thousands;
 
 use super::{End, Session};
@@ -18,7 +18,7 @@ impl Session {
     pub(super) fn poll(&mut self) -> Result<Option<End>, Error> {
         // If another reading may explain a violation, the input needs the check of a file.
         if self.has_final_violation()
-            && let Some(ambiguous) = self.untested_readings(Effect::Stricter)
+            && let Some(ambiguous) = self.untested_readings(true)
             && let Some(violation) = self.engine.as_mut().and_then(|engine| engine.final_violation.take())
         {
             self.engine_error =
@@ -71,11 +71,11 @@ impl Session {
         Ok(None)
     }
 
-    /// Returns the fields whose other reading may change the verdict, which one with the `irrelevant` effect cannot. A stream is read
+    /// Returns the fields whose other reading may change a verdict that `is_violation`, or else is a pass. A stream is read
     /// only once, so that reading cannot be checked.
-    fn untested_readings(&self, irrelevant: Effect) -> Option<Ambiguous> {
+    fn untested_readings(&self, is_violation: bool) -> Option<Ambiguous> {
         let mut open = self.parser.reader.ambiguities(&self.options.as_ref()?.initial);
-        open.retain(|field| field.effect != irrelevant);
+        open.retain(|field| field.effect.may_change(is_violation));
         (!open.is_empty()).then(|| Ambiguous::new(&open, false))
     }
 
@@ -167,7 +167,7 @@ impl Session {
 
     fn summarize_verdict(mut self, end: End) -> Result<Summary, Error> {
         let progress = self.progress();
-        let untested = self.untested_readings(Effect::Weaker);
+        let untested = self.untested_readings(false);
         let is_truncated = self.is_truncated() || self.parser.reader.is_truncated();
         // Make room for the explanation.
         self.engine.iter_mut().for_each(Engine::clear_objects);
@@ -201,6 +201,9 @@ impl Session {
                 match verdict {
                     Verdict::Pass if lacks_read => Summary::concluded(&Conclusion::no_read(), progress),
                     Verdict::Pass if is_truncated => Summary::concluded(&Conclusion::truncated(), progress),
+                    Verdict::Pass if let Some(line) = self.hidden_order() => {
+                        Summary::concluded(&Conclusion::streamed_client_order(line), progress)
+                    }
                     _ => Summary::without_violation(verdict, progress, undecided),
                 }
             }
