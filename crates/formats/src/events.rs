@@ -120,7 +120,11 @@ pub(super) fn is_event(row: &Row<'_>, naming: &Naming) -> Option<bool> {
 /// argument or result field such as `arg` or `ret` (an event uses `value`), and is neither marked as an
 /// invocation nor has `info` in a field named `type`.
 fn is_completed_operation(row: &Row<'_>, naming: &Naming) -> bool {
-    let (mut has_operation, mut has_operand, mut is_event) = (false, false, false);
+    // A first event without a value would be an invocation, so beside a status the argument has an unfamiliar name.
+    let is_argument =
+        |node: &Node<'_>| ranks(&node.name).is_some_and(|ranks| ranks[Field::Arg as usize].is_some());
+    let mut has_operand = row.get("status").is_some() && !row.members.iter().any(is_argument);
+    let (mut has_operation, mut is_event) = (false, false);
     for node in &row.members {
         let name = normalize_name(&node.name);
         let is = |field: EventField| NAMES[field as usize].2.contains(&&*name);

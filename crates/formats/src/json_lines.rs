@@ -387,9 +387,13 @@ impl Reader {
                 let premise = format!("a `{name}` without {} returned `{answer}`", quoted(flag));
                 Interpretation::new(premise, format!("{name}.ret={} or {answer}", quote_path(flag)))
             });
-            result.map_err(|error| {
-                error.note(format!("if {}, pass {}", other.premise, names_option(&other.rules)))
-            })?;
+            let unknown = names_option(&format!("{name}.unknown if not {}", quote_path(flag)));
+            let advice = format!(
+                "if {}, pass {}; if its outcome is unknown, pass {unknown}",
+                other.premise,
+                names_option(&other.rules)
+            );
+            result.map_err(|error| error.note(advice))?;
             let ambiguity = Ambiguity { field: flag.to_owned(), assumed, other, effect: Effect::Either };
             return Ok(guesses.has_flagless_answer.then_some(ambiguity));
         }

@@ -17,12 +17,15 @@ use anachron_sorted::SortedSet;
 use anachron_vocabulary::command::Returns;
 use anachron_vocabulary::{Operation, Outcome, Reply, Value};
 
+use super::aliases::parse_outcome_word;
 use super::ambiguity::{Ambiguity, Effect, Interpretation};
+use super::details::word;
 use super::disambiguate::inserted_element;
 use super::error_texts::to_pattern;
 use super::guesses::is_zero;
+use super::json_fields::ReportedOutcome;
 use super::keys::key_name;
-use super::naming::{Convention, NO_VALUE, Naming, quote_value};
+use super::naming::{Convention, NO_VALUE, Naming, quote_path, quote_value};
 use super::updates::{map_values, replace_with_null};
 use super::{Note, Parsed, ReadOptions};
 
@@ -305,7 +308,31 @@ pub(super) fn ambiguities(
         }
     }
     let spellings = unwritten.into_iter().map(|(value, key)| spelling(value, history.key_name(key)));
-    describe(field, &spellings.collect(), &digits, naming)
+    let mut found = describe(field, &spellings.collect(), &digits, naming);
+    if naming.result_field().is_some() && !naming.declares_outcome() {
+        found.extend(outcome_word(history, field));
+    }
+    found
+}
+
+/// Returns the readings of a word such as `timeout` in a declared field of results, unless the history stores that word.
+fn outcome_word(history: &History, field: &ResultField) -> Option<Ambiguity> {
+    let results = history.records.iter().filter_map(lookup_result);
+    let mut words: BTreeSet<&Value> = results
+        .filter(|value| word(value).and_then(parse_outcome_word) > Some(ReportedOutcome::Ok))
+        .collect();
+    history
+        .records
+        .iter()
+        .filter_map(|record| stored_value(&record.operation))
+        .for_each(|value| _ = words.remove(value));
+    let text = quote_value(word(words.first()?)?);
+    let [assumed, other] =
+        [("a stored value", "ok"), ("an unknown outcome", "unknown")].map(|(meaning, outcome)| {
+            let rule = format!("{outcome} if {} is {text}", quote_path(&field.path));
+            Interpretation::new(format!("{text} is {meaning}"), rule)
+        });
+    Some(Ambiguity { field: field.path.clone(), assumed, other, effect: Effect::Weaker })
 }
 
 /// Returns a result as a rule names it. A message may mention its `key`.

@@ -192,7 +192,9 @@ impl Decider<'_> {
     fn flag_of_known_lookup(&mut self, verb: Verb, path: &str) {
         let has_only_zeros = self.has(verb, Sign::Zero) && !self.has(verb, Sign::NonZero);
         let may_say_found = self.has(verb, Sign::FlagIsTrue) || has_only_zeros;
-        if may_say_found && !self.has(verb, Sign::NothingBesideTrue) && self.stores_zero() {
+        let has_zero_argument =
+            || self.records().flat_map(|record| record.operation.arguments()).any(|value| is_zero(&value));
+        if may_say_found && !self.has(verb, Sign::NothingBesideTrue) && has_zero_argument() {
             self.add_flag(verb, path, [FalseMeans::Nothing, FalseMeans::Absent], false);
         }
     }

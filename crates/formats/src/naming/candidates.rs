@@ -6,7 +6,7 @@
 
 use anachron_syntax::error::{RawError, quoted};
 use anachron_syntax::node::{Node, Row};
-use anachron_syntax::timestamp::is_time;
+use anachron_syntax::timestamp::{is_never, is_time};
 
 use super::{Naming, names_option, quote_path, quote_value};
 use crate::aliases::ranks;
@@ -58,7 +58,10 @@ fn value_paths(row: &Row<'_>, fields: &Fields<'_>, field: Field, allows_null: bo
     if members.iter().any(is_named) {
         members.retain(is_named);
     } else {
-        members.retain(|(_, node)| !is_typical_of_metadata(&node.name) && ranks(&node.name).is_none());
+        members.retain(|(path, _)| {
+            let name = path.rsplit('.').next().unwrap_or(path);
+            !is_typical_of_metadata(name) && ranks(name).is_none()
+        });
     }
     anachron_sorted::by_cached_key(&mut members, |(_, node)| (node.is_null(), node.flag().is_some()));
     members.into_iter().map(|(path, _)| path).collect()
@@ -140,8 +143,11 @@ pub(crate) fn for_null_answer(row: &Row<'_>, fields: &Fields<'_>, verb: Verb, pa
 pub(crate) fn for_times(row: &Row<'_>, fields: &Fields<'_>) -> Option<String> {
     let size = |node: &Node<'_>| (node.word().split('.').next().map(str::len), node.word().into_owned());
     let mut times = leaves(&row.members, "", fields);
-    let is_unset =
-        |(path, node): &&(String, &Node<'_>)| node.is_null() && !path.contains('.') && ranks(path).is_none();
+    let is_unset = |(path, node): &&(String, &Node<'_>)| {
+        (node.is_null() || is_never(node) || node.integer() == Some(-1))
+            && !path.contains('.')
+            && ranks(path).is_none()
+    };
     let unset: Vec<String> = times.iter().filter(is_unset).map(|(path, _)| path.clone()).collect();
     times.extend(fields.at(Field::Ret).map(|node| (node.name.to_string(), node)));
     times.retain(|(_, node)| is_time(node));

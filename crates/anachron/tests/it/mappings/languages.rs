@@ -15,6 +15,10 @@ use crate::results::stores::Rng;
 
 const SEEDS: u64 = 3_000;
 
+/// Seeds of rare layouts that the others lack, such as a first record that is a timeout.
+const RARE_SEEDS: [u64; 9] =
+    [100_066, 100_233, 100_723, 100_799, 101_242, 101_687, 101_713, 102_681, 202_772];
+
 /// The length of the longest chain of options that is followed.
 const MAX_OPTIONS: usize = 8;
 
@@ -228,7 +232,7 @@ fn no_guess_decides_the_verdict_on_a_serialized_history() {
     let mut violations = 0;
     let mut changed_by_mapping = Vec::new();
     let first = std::env::var("ANACHRON_SEED").map_or(0, |text| text.parse().unwrap());
-    for seed in first..first + SEEDS {
+    for seed in RARE_SEEDS.into_iter().filter(|_| first == 0).chain(first..first + SEEDS) {
         let rng = &mut Rng(seed);
         let (model, kinds) = choose(rng, &WORKLOADS);
         let zero = if model == Model::Counter { json!(0) } else { choose(rng, &[json!(0), json!("")]) };

@@ -111,8 +111,10 @@ impl Line<'_, '_> {
             return hint;
         }
 
-        let may_be_timeout =
-            hint.is_none() && matches!(node.integer(), Some(0 | -1)) && !self.fields.has_result();
+        // Until the operation is known, its argument may pass for a result.
+        let has_result =
+            self.fields.has_result() && (self.verb.is_some() || self.fields.at(Field::Call).is_none());
+        let may_be_timeout = hint.is_none() && matches!(node.integer(), Some(0 | -1)) && !has_result;
         let guesses = &mut self.dialect.guesses;
         guesses.is_http |= node.integer().is_some_and(is_http_success);
         if may_be_timeout && guesses.is_http {
