@@ -91,6 +91,9 @@ pub(super) fn parse(
         .inspect_err(|_| settled.extend(guesses.explain_error(source)))?;
     let mut decisions = guesses.decide(Some(history), &options.names);
     settled.append(&mut decisions.settled);
+    if settled.iter().any(|field| !options.settled.contains(&field.rules)) {
+        return Err(RawError::expected(0, "the rules with which the file is read again"));
+    }
 
     if let Some(advice) = reader.dialect.return_advice.take().flatten()
         && reader.out.history.records.iter().all(|record| record.end.is_none())
@@ -387,9 +390,9 @@ impl Reader {
                 let premise = format!("a `{name}` without {} returned `{answer}`", quoted(flag));
                 Interpretation::new(premise, format!("{name}.ret={} or {answer}", quote_path(flag)))
             });
-            let unknown = names_option(&format!("{name}.unknown if not {}", quote_path(flag)));
+            let unknown = names_option(&format!("unknown if not {}", quote_path(flag)));
             let advice = format!(
-                "if {}, pass {}; if its outcome is unknown, pass {unknown}",
+                "if {}, pass {}; if such operations have an unknown outcome, pass {unknown}",
                 other.premise,
                 names_option(&other.rules)
             );

@@ -28,7 +28,7 @@ struct Moment {
 pub(super) struct Ties {
     moments: BTreeMap<(i64, Key), Moment>,
     /// Whether any client has called at the timestamp of its previous return.
-    has_ties: bool,
+    is_coarse: bool,
     /// The line of the first operation that may have lost its place in the order.
     pub(super) first_hidden: Option<u64>,
 }
@@ -41,7 +41,7 @@ impl Ties {
             && matches!(&moment.returners[..], [only] if only == client && !client.is_empty())
             && *call < answer.as_ref().map_or(i64::MAX, |(end, _)| *end)
         {
-            (moment.has_moved_call, self.has_ties) = (true, true);
+            (moment.has_moved_call, self.is_coarse) = (true, true);
             *call += 1;
         }
 
@@ -74,7 +74,7 @@ impl Ties {
         moment.callers.push(Arc::clone(client));
 
         // The return before a timeout that is logged late has been forgotten.
-        let may_be_tied = self.has_ties && *call < watermark && !operation.operation.is_read();
+        let may_be_tied = self.is_coarse && *call < watermark && !operation.operation.is_read();
         self.hide_if(is_tied || may_be_tied, *mark);
     }
 
