@@ -4,6 +4,7 @@ use std::io::{self, BufRead, BufReader, Read, Write};
 use std::path::Path;
 use std::process::{Child, Command, Stdio};
 use std::sync::mpsc::{self, Receiver, RecvTimeoutError};
+use std::sync::{Arc, LazyLock, Mutex, PoisonError};
 use std::time::Duration;
 use std::{env, fs, thread};
 
@@ -31,7 +32,22 @@ pub(super) enum Failure {
 pub(super) struct ModelProcess {
     child: Option<Child>,
     requests: Box<dyn Write>,
-    replies: Receiver<String>,
+    replies: Replies,
+}
+
+type Replies = Arc<Mutex<Receiver<String>>>;
+
+/// The replies of the parent process. Connections share them, because an earlier one's reader would take a later one's
+/// first reply.
+static PARENT_REPLIES: LazyLock<Replies> = LazyLock::new(|| read_replies(io::stdin()));
+
+/// Reads on another thread, which lets the check give up on a model that never replies.
+fn read_replies(source: impl Read + Send + 'static) -> Replies {
+    let (sender, replies) = mpsc::channel();
+    thread::spawn(move || {
+        BufReader::new(source).lines().map_while(Result::ok).try_for_each(|line| sender.send(line))
+    });
+    Arc::new(Mutex::new(replies))
 }
 
 impl ModelProcess {
@@ -39,7 +55,11 @@ impl ModelProcess {
     /// standard error, and replies on its standard input.
     pub(super) fn start(path: &Path) -> Result<Self, Error> {
         if path.as_os_str() == "-" {
-            return Ok(Self::new(None, io::stderr(), io::stdin()));
+            return Ok(Self {
+                child: None,
+                requests: Box::new(io::stderr()),
+                replies: PARENT_REPLIES.clone(),
+            });
         }
         fs::File::open(path).map_err(|source| Error::Read { path: path.to_owned(), source })?;
         let default = if cfg!(windows) { "python" } else { "python3" };
@@ -58,24 +78,16 @@ impl ModelProcess {
         })?;
         let (requests, replies) =
             child.stdin.take().zip(child.stdout.take()).expect("both streams are pipes");
-        Ok(Self::new(Some(child), requests, replies))
-    }
-
-    fn new(child: Option<Child>, requests: impl Write + 'static, source: impl Read + Send + 'static) -> Self {
-        // Reading on another thread lets the check give up on a model that never replies.
-        let (sender, replies) = mpsc::channel();
-        thread::spawn(move || {
-            BufReader::new(source).lines().map_while(Result::ok).try_for_each(|line| sender.send(line))
-        });
-        Self { child, requests: Box::new(requests), replies }
+        Ok(Self { child: Some(child), requests: Box::new(requests), replies: read_replies(replies) })
     }
 
     /// Sends a request, which is a JSON array, and waits for its reply.
     pub(super) fn call(&mut self, request: &str, deadline: &Deadline<'_>) -> Result<Json, Failure> {
         // If this fails, the process has exited, which the loop below reports.
         let _ = self.requests.write_all(format!("\x1e{request}\n").as_bytes());
+        let replies = self.replies.lock().unwrap_or_else(PoisonError::into_inner);
         let line = loop {
-            match self.replies.recv_timeout(POLL_INTERVAL) {
+            match replies.recv_timeout(POLL_INTERVAL) {
                 _ if deadline.has_passed() => return Err(Failure::Stopped),
                 Ok(line) => break line,
                 Err(RecvTimeoutError::Timeout) => {}
