@@ -148,7 +148,7 @@ fn an_exit_is_reported_with_its_stack_trace() {
 #[test]
 fn a_stall_is_explained_by_responses() {
     let dir = directory();
-    let Some(failure) = owner(&dir, FAILING_CAMPAIGN, "stalls") else { return };
+    let Some(failure) = owner(&dir, "campaign --seed 1", "stalls") else { return };
     let replay = dir.anachron(replay_command(&failure)).run().assert_code(6);
     let replay =
         replay.assert_stdout_has("n1 stopped responding after").assert_stdout_has("n1's last response");
