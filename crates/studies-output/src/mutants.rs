@@ -173,7 +173,7 @@ const INTRODUCTION: &str = "\
 # How quickly a campaign finds injected bugs
 
 A fault-injection campaign that finds nothing is convincing only if it can find real bugs. This report injects known bugs into the
-strategies, one at a time, and runs the same scenarios as `anachron campaign`. The generator does not know which bug is injected, but it was
+strategies, one at a time, and runs the same scenarios as `anachron campaign` with the same generator. That does not know which bug is injected, but it was
 designed and tuned with these bugs in view, so unknown bugs may take longer to find.
 
 | Column | Meaning |

@@ -99,8 +99,14 @@ fn every_case_keeps_its_guarantee_and_can_be_saved() {
             for runner in [&campaign, &sweep] {
                 let case = runner.generated_case(seed).unwrap();
                 let required = runner.requirements(&case).mode;
-                assert_eq!(required.name, mode.name);
-                assert!(required.promise == mode.promise || required.is_linearizable(), "{}", case.name());
+                // A sweep starts from the mode of its kind of replication, whoever promotes the leader.
+                let base = mode.name.replace("manual-failover", "semi-synchronous");
+                assert!([mode.name, &base].contains(&required.name), "{}", case.name());
+                assert!(
+                    required.promise.name() == mode.promise.name() || required.is_linearizable(),
+                    "{}",
+                    case.name()
+                );
                 assert_eq!(case.scenario.to_json().err(), None, "{}", case.name());
             }
         }

@@ -82,17 +82,19 @@ const shown = (page) =>
 
 /** Checks the saved file, under the command that the page shows. */
 async function checkCommand(page, { fingerprint }) {
-  const saved = readFileSync(await save(page, "Save script"), "utf8");
-  const [program, ...words] = (await page.textContent(".command code")).split(" ");
+  const file = await save(page, "Save script");
+  const saved = readFileSync(file, "utf8");
+  const commands = await page.locator(".command code").allTextContents();
+  const [[program, ...words], check] = commands.map((command) => command.split(" "));
   const { stdout, stderr, status } = anachron(...words);
   const headline = await page.textContent(".headline");
   const output = `${headline}\n${saved}\n${stdout}${stderr}`;
 
+  assert.ok(file.endsWith(`script-${fingerprint.slice(0, 8)}.steps`), file);
   assert.deepEqual([program, words.at(-1)], ["anachron", fingerprint]);
   assert.equal(/--expect-run (\w+)/.exec(stdout)?.[1], fingerprint, output);
   if (headline.includes("AN EXPECTATION IS FALSE")) {
-    // `run` leaves a stated verdict to `catalogue`.
-    assert.equal(anachron("catalogue", "script.steps").status, 1, output);
+    assert.equal(anachron(...check.slice(1)).status, 1, output);
     assert.ok(stdout.includes(`✓ ${headline.slice(2, headline.indexOf(","))}`), output);
   } else if (headline.startsWith("?")) assert.match(stdout, /^. NO SUCCESSFUL OPERATIONS/m, output);
   else {

@@ -36,8 +36,16 @@ struct Break {
     upgrade_step: &'static str,
 }
 
-const BREAKS: &[Break] =
-    &[Break { command: "anachron merge ", exit_codes: &[1, 3, 5, 6], upgrade_step: "`merge` exits" }];
+const BREAKS: &[Break] = &[
+    Break { command: "anachron merge ", exit_codes: &[1, 3, 5, 6], upgrade_step: "`merge` exits" },
+    Break {
+        command: "explore leader-death-under-raft --variant without-sessions",
+        exit_codes: &[1],
+        upgrade_step: "`explore` fails if the scenario's own run does",
+    },
+    // The tutorial shrinks a seed of chaos that now passes, and then uses the file.
+    Break { command: " small.json", exit_codes: &[2, 5], upgrade_step: "their seeds draw other runs" },
+];
 
 /// A command, and what the release did for it.
 struct Recording<'a> {

@@ -195,14 +195,15 @@ const gapBetween = (a: CenteredBox, b: CenteredBox): number =>
     Math.max(Math.abs(a.y - b.y) - (a.height + b.height) / 2, 0),
   );
 
-/** Returns whether the label of a message between nodes would seem to come from a third node. */
+/** Returns whether the label of a message between nodes would seem to come from a third node, or from a client. */
 function isBesideOtherNode(label: CenteredBox, { from, to }: Message, layout: Layout): boolean {
   if (from >= 0 || to >= 0) return false;
   const sender = layout.nodes.get(nodeIndex(from));
   // A label may be near a third node if it is clearly nearer to its sender.
   const senderGap = sender === undefined ? 0 : gapBetween(label, sender);
   const reach = Math.min(1.5 * layout.labelSize, senderGap + layout.labelSize / 2);
-  return [...layout.nodes].some(([node, box]) => node !== nodeIndex(to) && gapBetween(label, box) < reach);
+  const others = [...layout.nodes].filter(([node]) => node !== nodeIndex(to)).map(([, box]) => box);
+  return [...others, ...layout.clients.values()].some((box) => gapBetween(label, box) < reach);
 }
 
 /**

@@ -4,6 +4,7 @@ import { renderCaption } from "../animation/caption";
 import { at } from "../data";
 import { opLabel } from "../describe";
 import { htmlEl, present, type OptionalContent } from "../dom";
+import { savedName } from "../editor/saved-run";
 import { formatDuration, formatTime } from "../time";
 import { isSameSetup, type Setup } from "./attempt";
 import type { Challenge } from "./challenge";
@@ -36,8 +37,6 @@ export interface PanelState extends Progress {
   /** The strategy under which to suggest repeating the actions after a violation. */
   alternative: Preset | undefined;
 }
-
-const FILE_NAME = "playground.json";
 
 const guide = ({ outcome }: LiveRun): string[] => [
   "Select a node to send it a request or to make it fail, Cut to break a link, or a message to drop or delay it.",
@@ -209,16 +208,17 @@ export class SidePanel {
         },
       );
     });
+    const fileName = savedName("playground", run.view, "json");
     const command = htmlEl(
       "p",
       { class: "dim", role: "status", hidden: "hidden" },
-      htmlEl("code", {}, `anachron run ${FILE_NAME}`),
+      htmlEl("code", {}, `anachron run ${fileName}`),
       " replays this attempt, with the fingerprint ",
       htmlEl("code", { class: "fingerprint" }, run.view.fingerprint ?? ""),
       ".",
     );
     const save = button("Download", () => {
-      this.actions.download(FILE_NAME);
+      this.actions.download(fileName);
       command.hidden = false;
       command.scrollIntoView({ block: "nearest" });
     });

@@ -2,6 +2,7 @@
 
 import { at, type ScriptSource } from "../data";
 import { download, htmlEl } from "../dom";
+import { savedName } from "../editor/saved-run";
 import { button } from "../playground/controls";
 import { saveSvg } from "../report/save-figure";
 import { copyToClipboard } from "../site/share";
@@ -26,7 +27,6 @@ import {
 } from "./view";
 import { zip } from "./zip";
 
-const FILE_NAME = "script.steps";
 const NEW_SCRIPT = "# My script\nstrategy single-leader\nA writes X=1\nB reads X\n";
 const BROKEN_LINK =
   "this link is incomplete\nhint: the editor shows your last script, and runs it when you change it";
@@ -34,6 +34,8 @@ const BROKEN_LINK =
 /** The width of a character of the output, and the padding around it, in pixels. */
 const CHARACTER_WIDTH = 7.9;
 const PADDING = 24;
+
+const fileName = ({ stage }: FinishedResult): string => savedName("script", stage.view, "steps");
 
 export interface EditorOptions {
   /** The text for a first visit. */
@@ -218,8 +220,13 @@ export class ScriptEditor {
       this.drawStrategies(isEditable ? result.strategies : []);
       const positions = linePositions(text);
       this.lineNumbers.strikeOut(result.unusedLines.map((index) => at(positions, index)));
-      const command = `anachron run ${FILE_NAME} --expect-run ${result.stage.view.fingerprint ?? ""}`;
+      const command = `anachron run ${fileName(result)} --expect-run ${result.stage.view.fingerprint ?? ""}`;
       this.command.replaceChildren("Run the saved script with ", htmlEl("code", {}, command));
+      // `run` leaves a stated verdict to `catalogue`.
+      if (result.hasFalseStatement) {
+        const check = htmlEl("code", {}, `anachron catalogue ${fileName(result)}`);
+        this.command.append(", and check its expectations with ", check);
+      }
     } else {
       this.problem.textContent = `error: ${result.problem.message}`;
       this.lineNumbers.update(result.problem.lines);
@@ -379,7 +386,8 @@ export class ScriptEditor {
   /** Downloads the script that gives this run on the command line, or else the unfinished text. */
   private async saveScript(): Promise<void> {
     const result = await this.currentResult();
-    download(FILE_NAME, new Blob([result?.kind === "finished" ? result.saved : this.view.text]));
+    if (result?.kind === "finished") download(fileName(result), new Blob([result.saved]));
+    else download("script.steps", new Blob([this.view.text]));
   }
 
   /** Downloads the slide of the step that is shown, or an archive of all slides and the diagram. */
