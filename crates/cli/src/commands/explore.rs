@@ -42,17 +42,7 @@ pub(crate) fn explore(args: &ExploreArgs, output: &mut Output) -> Result<Exit, C
     let saves_script = source.scenario.has_steps() || args.out.as_deref().is_some_and(is_script_path);
     let (kind, extension) = if saves_script { (Kind::Script, "steps") } else { (Kind::Scenario, "json") };
     let target = Outputs::new(&source.input_files()).open_requested(args.out.as_deref(), kind)?;
-    let settings = ExploreSettings {
-        timeouts: args.timeouts,
-        crashes: args.crashes,
-        clocks: args.clocks.map(|clocks| match clocks {
-            Clocks::Independent => ClockModel::Own,
-            Clocks::Shared => ClockModel::Shared,
-        }),
-        links_keep_order: args.in_order,
-        only_clients: args.only_clients,
-        ..ExploreSettings::default()
-    };
+    let settings = settings(args);
     let limits = Budget { time: args.time, memory: args.memory, threads: None }.limits();
     let start = Instant::now();
     let mut result = study::run(limits, output, |evaluator| {
@@ -119,6 +109,20 @@ pub(crate) fn explore(args: &ExploreArgs, output: &mut Output) -> Result<Exit, C
     }
     let exit = output.finish(None)?;
     Ok(if result.status() == Status::Interrupted { Exit::Interrupted } else { exit })
+}
+
+fn settings(args: &ExploreArgs) -> ExploreSettings {
+    ExploreSettings {
+        timeouts: args.timeouts,
+        crashes: args.crashes,
+        clocks: args.clocks.map(|clocks| match clocks {
+            Clocks::Independent => ClockModel::Own,
+            Clocks::Shared => ClockModel::Shared,
+        }),
+        links_keep_order: args.in_order,
+        only_clients: args.only_clients,
+        ..ExploreSettings::default()
+    }
 }
 
 /// Returns the hints for extending the search, one per line. There are none after a violation.

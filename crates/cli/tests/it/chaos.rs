@@ -9,9 +9,11 @@ use std::sync::atomic::AtomicBool;
 use anachron::Scenario;
 use anachron::scenarios::{Change, Flags, Source};
 use anachron::strategy::{Check, Mode, StrategyEntry, built_in_strategies};
+use anachron_environment::{AfterTimeout, ClientPlan};
 use anachron_experiment::campaign::{Generator, Runner};
 use anachron_experiment::check::Limits;
 use anachron_scenario::Checks;
+use anachron_strategies::mode::Retries;
 use anachron_strategies::modes_in;
 use serde_json::{Value as Json, json};
 
@@ -102,11 +104,11 @@ fn every_case_keeps_its_guarantee_and_can_be_saved() {
                 // A sweep starts from the mode of its kind of replication, whoever promotes the leader.
                 let base = mode.name.replace("manual-failover", "semi-synchronous");
                 assert!([mode.name, &base].contains(&required.name), "{}", case.name());
-                assert!(
-                    required.promise.name() == mode.promise.name() || required.is_linearizable(),
-                    "{}",
-                    case.name()
-                );
+                // Some seeds make clients repeat requests that the strategy does not deduplicate.
+                let repeats = |client: &ClientPlan| client.retry.after_timeout != AfterTimeout::GiveUp;
+                let is_excused = mode.retries == Retries::GiveUp && case.scenario.clients.iter().any(repeats);
+                let is_kept = required.promise.name() == mode.promise.name() || required.is_linearizable();
+                assert!(is_kept || is_excused, "{}", case.name());
                 assert_eq!(case.scenario.to_json().err(), None, "{}", case.name());
             }
         }

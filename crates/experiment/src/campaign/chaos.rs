@@ -229,7 +229,7 @@ impl Chaos<'_> {
             Theme::Ambush => self.prepare_ambush(draft),
             Theme::InterruptedChange => self.add_interrupted_changes(draft),
             Theme::Faults | Theme::Plain | Theme::PatientClients | Theme::BareQuorum => {
-                self.add_faults(draft, theme)
+                self.add_faults(draft, theme);
             }
             Theme::NoFaults | Theme::FlakyFollower | Theme::SlowRecovery | Theme::Reconfiguration => {
                 self.make_steady(draft);

@@ -155,6 +155,11 @@ impl<R: Extensible> Replica for Extended<R> {
         self.inner.state(state);
     }
 
+    fn whole_state(&self) -> Option<&dyn std::fmt::Debug> {
+        // The inner replica's state would omit the deadline.
+        None
+    }
+
     fn summary(message: &R::Message) -> Summary {
         R::summary(message)
     }

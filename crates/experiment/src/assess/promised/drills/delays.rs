@@ -16,7 +16,6 @@ use anachron_vocabulary::VirtualTime;
 
 use super::{DRILL, finding};
 use crate::assess::Finding;
-use crate::campaign::cluster_configs;
 use crate::{Experiment, cost};
 
 /// The result for each mode that has been measured. It depends on no seed, so every seed can afford the check.
@@ -43,8 +42,7 @@ pub(super) fn check_delays(experiment: &Experiment) -> Option<Finding> {
 
 /// Describes an operation that takes too many delays. The options are the mode's own, because it declares nothing about others.
 fn excess_delays(entry: &StrategyEntry, mode: &Mode) -> Option<String> {
-    // The first cluster is the largest. With three nodes, a majority is the same as any one other node.
-    let nodes = cluster_configs(entry)[0].nodes;
+    let nodes = cost::cluster_size(entry, mode);
     let [write_limit, read_limit] = [mode.write, mode.read].map(|cost| (cost.delays.of)(nodes.into()));
     if write_limit.min(read_limit) == u64::MAX {
         return None;
