@@ -125,8 +125,10 @@ for (const width of [390, 1366])
   test(`every shipped script and its fix have captions and a lesson, and nothing overlaps at ${width}`, async () => {
     const { page, close } = await openPage({ width, example: "" });
     assert.match(await page.textContent(".script-pane"), /A run is linearizable if/);
-    for (const link of await page.locator(".script-pane a").all())
-      assert.ok(existsSync(join(ROOT, await link.getAttribute("href"))));
+    for (const link of await page.locator(".script-pane a").all()) {
+      const target = new URL(await link.getAttribute("href"), page.url());
+      assert.ok(existsSync(join(ROOT, target.searchParams.get("read"))), target.href);
+    }
 
     const shipped = readdirSync(join(ROOT, "scenarios/steps")).filter((name) => name.endsWith(".steps"));
     const titles = shipped.map(
