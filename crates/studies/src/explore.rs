@@ -144,7 +144,7 @@ impl Evaluator<'_> {
         let experiment = source.experiment(variant)?;
         let run = Assessor::new(&experiment, self.limits, self.interrupted).run(&experiment, variant.seed);
         let assessment = &run.result.assessment;
-        let anomaly = run.anomaly.filter(|_| assessment.find(Kind::Consistency).is_some());
+        let anomaly = if assessment.find(Kind::Consistency).is_some() { run.anomaly } else { None };
         let is_other_failure =
             |finding: &&Finding| finding.kind.severity() == Severity::Failure && !settings.only_clients;
         let other = assessment.findings().iter().find(is_other_failure).filter(|_| anomaly.is_none());

@@ -250,7 +250,7 @@ impl Table<'_> {
             && !self.header.columns.iter().zip(row).any(is_against)
     }
 
-    /// Tells whether quotes belong to the values, as in an `ETag`, from whether a compare-and-set lists a value with them.
+    /// Decides whether quotes belong to the values, as in an `ETag`. They do if a compare-and-set lists a value with them.
     fn type_of_quoted_cells(&self) -> ParseResult<ValueType> {
         let (mut listed, mut cells) = (BTreeSet::new(), Vec::new());
         self.header.for_each_row(self.text, |_, row, _| {

@@ -57,7 +57,7 @@ fn excess_delays(entry: &StrategyEntry, mode: &Mode) -> Option<String> {
     if costs.moves_reads && mode.asks.read != NodePosition::First {
         let node = &mode.cluster.entry_nodes(nodes)[usize::from(mode.asks.read.index(nodes))];
         return Some(format!(
-            "without faults, {node} does not serve the operation `{read}`, but the mode {} declares that",
+            "without faults, {node} does not serve the operation `{read}`, but the mode {} declares that it does",
             mode.name
         ));
     }
