@@ -245,6 +245,8 @@ test("no refusal is beside a node that voted yes, and a legend names the script'
     neighbours.filter((node) => ["b", "e", "f"].includes(node)),
     [],
   );
+  const labels = await page.locator(".scene .message .label").locator("visible=true").count();
+  assert.equal(await page.locator(".scene .tether[d^=M]").count(), labels, "each label is tied to its route");
 
   await openExample(page, "Paxos");
   await goToStep(page, 1);

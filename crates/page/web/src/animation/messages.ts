@@ -86,12 +86,18 @@ function dropFraction(route: Route, barriers: Barrier[], thickness: number): num
   return fractions.length === 0 ? 0.6 : Math.min(Math.max(Math.min(...fractions), 0.1), 0.9);
 }
 
+/** The final place of a label, and the point of its route to which a thin line ties it. */
+export interface LabelPlace extends CenteredBox {
+  anchor: [number, number];
+}
+
 /** A message and its SVG elements. */
 export class AnimatedMessage {
   readonly group: Group;
   /** The label has its own group, so that it can be drawn above every route. */
   readonly labelGroup: Group;
   private readonly path = drawPath("", "route");
+  private readonly tether = drawPath("", "tether");
   private readonly arrowhead: Group = svgEl("g");
   private readonly label: Group;
 
@@ -113,6 +119,7 @@ export class AnimatedMessage {
       "g",
       { class: `message ${tone}`, "data-message": message.index },
       this.path,
+      this.tether,
       this.arrowhead,
     );
     this.labelGroup = svgEl("g", { class: `message ${tone}` }, this.label);
@@ -133,10 +140,10 @@ export class AnimatedMessage {
   }
 
   /**
-   * Shows the message at `time`. The label moves to `labelPosition` once the message arrives or the step
+   * Shows the message at `time`. The label moves to `place` once the message arrives or the step
    * ends.
    */
-  seek(time: number, labelPosition: [number, number] | undefined, stepEnded: boolean): void {
+  seek(time: number, place: LabelPlace | undefined, stepEnded: boolean): void {
     const { sent, ended, lost } = this.message;
     const [isHidden, inFlight] = [time < sent || time >= this.hiddenFrom, time < ended];
     for (const group of [this.group, this.labelGroup]) {
@@ -155,9 +162,12 @@ export class AnimatedMessage {
     this.arrowhead.replaceChildren(
       ...(inFlight || lost ? [] : [drawArrowhead(x, y, x - fromX, y - fromY, "")]),
     );
-    const [lx, ly] = inFlight && !stepEnded ? [x, y] : (labelPosition ?? [0, 0]);
-    this.label.setAttribute("transform", `translate(${lx.toFixed(1)},${ly.toFixed(1)})`);
-    this.label.style.display = (inFlight && !stepEnded) || labelPosition !== undefined ? "" : "none";
+    const isMoving = inFlight && !stepEnded;
+    const [lx, ly] = isMoving ? [x, y] : [place?.x ?? 0, place?.y ?? 0];
+    const center = `${lx.toFixed(1)},${ly.toFixed(1)}`;
+    this.label.setAttribute("transform", `translate(${center})`);
+    this.label.style.display = isMoving || place !== undefined ? "" : "none";
+    this.tether.setAttribute("d", isMoving || place === undefined ? "" : `M${center}L${place.anchor.join()}`);
   }
 }
 
@@ -206,6 +216,15 @@ function isBesideOtherNode(label: CenteredBox, { from, to }: Message, layout: La
   return [...others, ...layout.clients.values()].some((box) => gapBetween(label, box) < reach);
 }
 
+/** Returns whether a card hides a part of the line from a label to its route. */
+function isTetherHidden({ x, y, anchor: [toX, toY] }: LabelPlace, layout: Layout): boolean {
+  const cards = [...layout.nodes.values()];
+  return [0.25, 0.5, 0.75, 1].some((fraction) => {
+    const point = { x: x + (toX - x) * fraction, y: y + (toY - y) * fraction, width: 0, height: 0 };
+    return cards.some((card) => gapBetween(point, card) === 0);
+  });
+}
+
 /**
  * Returns the final position of each message's label: near its route and clear of cards, barriers and other
  * labels. A label with no free position has no entry.
@@ -217,7 +236,7 @@ export function placeMessageLabels(
   endTime: number,
   /** Whether to keep labels away from other nodes. A script draws so many messages that a label's route is hard to tell. */
   avoidsOtherNodes: boolean,
-): Map<number, [number, number]> {
+): Map<number, LabelPlace> {
   const boxes: CenteredBox[] = [...layout.nodes.values(), ...layout.clients.values()];
   for (const { x, y, dx, dy, halfLength } of barriers) {
     for (let along = -halfLength; along <= halfLength; along += 8)
@@ -225,7 +244,7 @@ export function placeMessageLabels(
   }
   const overlaps = (a: CenteredBox, b: CenteredBox): boolean =>
     Math.abs(a.x - b.x) < (a.width + b.width) / 2 + 2 && Math.abs(a.y - b.y) < (a.height + b.height) / 2 + 2;
-  const positions = new Map<number, [number, number]>();
+  const positions = new Map<number, LabelPlace>();
   // Place responses to clients first, because they matter most.
   const order = messages
     .filter(({ message }) => message.replacedAt === undefined)
@@ -239,13 +258,14 @@ export function placeMessageLabels(
     const offsets = [0, 0.6, -0.6, 1.2, -1.2, ...(isImportant ? [2, -2, 3, -3, 4, -4] : [])];
     const candidates = offsets.flatMap((offset) =>
       (animated.message.ended > endTime ? [1, 1.2, 0.8, 1.5] : [0.6, 0.5, 0.7, 0.4, 0.8, 0.3, 0.2, 0.9]).map(
-        (fraction): CenteredBox => {
+        (fraction): LabelPlace => {
           const [x, y] = animated.pointAt(fraction * animated.progressAt(endTime));
           return {
             x: x - ((y2 - y1) / length) * height * offset,
             y: y + ((x2 - x1) / length) * height * offset,
             width,
             height,
+            anchor: [x, y],
           };
         },
       ),
@@ -255,15 +275,18 @@ export function placeMessageLabels(
       x + width / 2 <= layout.width &&
       y - height / 2 >= -4 &&
       y + height / 2 <= layout.messageBottom;
+    const isMisleading = (place: LabelPlace): boolean =>
+      isBesideOtherNode(place, animated.message, layout) ||
+      (animated.message.to < 0 && isTetherHidden(place, layout));
     const position = candidates.find(
       (candidate) =>
         isInBounds(candidate) &&
         !boxes.some((box) => overlaps(candidate, box)) &&
-        !(avoidsOtherNodes && isBesideOtherNode(candidate, animated.message, layout)),
+        !(avoidsOtherNodes && isMisleading(candidate)),
     );
     if (position === undefined) continue;
     boxes.push(position);
-    positions.set(animated.message.index, [position.x, position.y]);
+    positions.set(animated.message.index, position);
   }
   return positions;
 }

@@ -7,6 +7,7 @@ import { drawClientCard, drawNodeCard, drawSkew, type Highlights } from "./cards
 import {
   animateMessages,
   placeMessageLabels,
+  type LabelPlace,
   drawBarrier,
   layOutBarriers,
   type AnimatedMessage,
@@ -55,7 +56,7 @@ export class Scene {
   private readonly nodeCards: Group;
   private readonly clientCards: Group;
   private readonly messages: AnimatedMessage[];
-  private readonly labelPositions: Map<number, [number, number]>;
+  private readonly labelPositions: Map<number, LabelPlace>;
   private readonly barriers: { fault: Fault; segments: Barrier[]; group: Group; startsInStep: boolean }[] =
     [];
   private readonly orderElements: OrderElement[];
