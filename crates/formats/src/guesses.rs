@@ -14,6 +14,7 @@
 mod decide;
 pub(super) mod times;
 
+use anachron_history::History;
 use anachron_sorted::{SortedMap, SortedSet};
 use anachron_syntax::node::Node;
 use anachron_vocabulary::Value;
@@ -23,6 +24,7 @@ use super::details::{is_zero_value, word};
 use super::json_fields::{Field, ReportedOutcome};
 use super::results::is_http_success;
 use super::source::Source;
+use super::values::stored_value;
 use super::verb::{ResultShape, Verb};
 
 /// The number of distinct words for outcomes that are remembered.
@@ -226,6 +228,12 @@ impl Guesses {
     /// Records that a lookup has had its value in one field, and a word for its outcome in another that may hold results.
     pub(super) fn observe_value_beside_word(&mut self) {
         self.words.has_value = true;
+    }
+
+    /// Returns the field in which lookups have had a word for an outcome, if the history also stores that word.
+    pub(super) fn field_of_stored_word(&self, history: &History) -> Option<&str> {
+        let mut stored = history.records.iter().filter_map(|record| word(stored_value(&record.operation)?));
+        stored.any(|word| self.words.seen.iter().any(|seen| seen == word)).then_some(&self.words.path)
     }
 
     /// Returns the words for outcomes that the arguments in a file contain. This needs no valid history.

@@ -86,7 +86,7 @@ pub(super) fn parse(
 
     let omissions = std::mem::take(&mut reader.dialect.omissions);
     let notes = result
-        .and_then(|notes| omissions.confirm(history, guesses.has_zero_lookup).map(|()| notes))
+        .and_then(|notes| omissions.confirm(history, guesses).map(|()| notes))
         // A stored word such as `ok` contradicts the other fields of its line if it is taken for an outcome.
         .inspect_err(|_| settled.extend(guesses.explain_error(source)))?;
     let mut decisions = guesses.decide(Some(history), &options.names);

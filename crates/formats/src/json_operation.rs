@@ -14,11 +14,12 @@ use anachron_vocabulary::{Operation, Outcome, Reply, Step, Value};
 use super::conditions::Condition;
 use super::details::{Role, is_zero_value, word};
 use super::dialect::{Dialect, Timing};
+use super::guesses::Look;
 use super::guesses::times::may_name_duration;
 use super::json_argument::parse_operation;
 use super::json_fields::{Field, Fields, ReportedOutcome};
 use super::keys::key_name;
-use super::naming::{Form, Naming, advise, candidates, names_option, option, quote_value};
+use super::naming::{Form, advise, candidates, names_option, option, quote_path, quote_value};
 use super::nemesis::FaultEvent;
 use super::operands;
 use super::pairer::{Caller, Pairer};
@@ -526,15 +527,16 @@ impl<'r> Completion<'_, 'r> {
                 parse_result(verb, operation, ret, dialect)?
             }
             (_, ResultShape::Value | ResultShape::Values, None) => {
-                return Err(self.missing_result(verb, dialect.naming()));
+                return Err(self.missing_result(verb, dialect));
             }
             (.., None) => Outcome::Ok(Reply::Done),
         })
     }
 
     #[cold]
-    fn missing_result(&self, verb: Verb, naming: &Naming) -> RawError {
-        let mut advice = Vec::from_iter(candidates::for_result(self.row, self.fields, verb, naming, true));
+    fn missing_result(&self, verb: Verb, dialect: &Dialect) -> RawError {
+        let mut advice =
+            Vec::from_iter(candidates::for_result(self.row, self.fields, verb, dialect.naming()));
         if verb.result_shape() == ResultShape::Bool {
             advice.push(format!(
                 "if every `{verb}` returned `false`, pass {}",
@@ -543,6 +545,10 @@ impl<'r> Completion<'_, 'r> {
         } else if advice.is_empty() {
             let example = names_option(&candidates::result_rule(verb, "FIELD"));
             advice.push(format!("name the field and the value that it has if omitted, as in {example}"));
+        }
+        if let Some((Look::EmptyError, name)) = self.fields.look {
+            let rule = names_option(&format!("unknown if {} is \"\"", quote_path(dialect.path(name))));
+            advice.push(format!("if an empty error means an unknown outcome, pass {rule}"));
         }
         let advice = advice.join("; ");
         self.row.missing("ret", &format!(" for `{verb}`")).note(advice)
@@ -569,10 +575,10 @@ impl<'r> Completion<'_, 'r> {
             }
             // Only the rest of the file can show whether it omits `false`.
             _ if dialect.takes_details => {
-                dialect.omitted_answer = Some(Err(self.missing_result(verb, dialect.naming())));
+                dialect.omitted_answer = Some(Err(self.missing_result(verb, dialect)));
                 Ok(false)
             }
-            _ => Err(self.missing_result(verb, dialect.naming())),
+            _ => Err(self.missing_result(verb, dialect)),
         }
     }
 

@@ -225,6 +225,11 @@ impl Updates {
             })
         });
         let is_stored_type = |zero: &Value| (!is_flag(zero) || stored[0]) && (!is_number(zero) || stored[1]);
+        // Without a successful update of another kind, nothing shows which fields all updates have.
+        let has_other_updates = history
+            .records
+            .iter()
+            .any(|record| is_ok(record) && !matches!(record.operation, Operation::Read | Operation::Delete));
         let mut ambiguous: Option<Detail> = None;
         self.entries.retain(|_, entry| {
             let (verb, is_conditional) = (entry.verb, entry.is_conditional());
@@ -236,7 +241,7 @@ impl Updates {
                     _ if is_conditional || verb.is_command() => false,
                     _ if verb == Verb::Delete => {
                         (detail.side == Side::Response || detail.side == Side::Line && is_shared_flag(detail))
-                            && on_writes.contains(&detail.path)
+                            && (on_writes.contains(&detail.path) || !has_other_updates)
                             || detail.path.eq_ignore_ascii_case("value")
                                 && !matches!(detail.role, Role::Flag(_) | Role::Previous)
                                 && is_stored_type(&detail.value)

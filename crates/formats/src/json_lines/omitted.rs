@@ -5,6 +5,7 @@ use anachron_sorted::SortedMap;
 use anachron_syntax::error::{ParseResult, RawError};
 use anachron_syntax::node::Row;
 
+use crate::guesses::Guesses;
 use crate::json_fields::Fields;
 use crate::naming::{Naming, candidates, names_option, quote_path};
 use crate::values::KeyEvidence;
@@ -30,7 +31,7 @@ impl Omissions {
     pub(crate) fn add(&mut self, verb: Verb, row: &Row<'_>, fields: &Fields<'_>, naming: &Naming) {
         self.first.get_or_insert_with(|| (verb, row.missing("ret", &format!(" for `{verb}`"))));
         if !self.results.contains_key(&verb) && self.candidates.is_none() {
-            self.candidates = candidates::for_result(row, fields, verb, naming, false);
+            self.candidates = candidates::for_result(row, fields, verb, naming);
         }
         if self.flag.is_none() || fields.found == Some(true) {
             self.flag = candidates::true_flag(row, fields);
@@ -38,8 +39,8 @@ impl Omissions {
         self.lacks_found_value |= fields.found == Some(true);
     }
 
-    /// Requires the file to show that the lookups found nothing. If it `has_zeros` as results, it does not omit those.
-    pub(super) fn confirm(self, history: &History, has_zeros: bool) -> ParseResult<()> {
+    /// Requires the file to show that the lookups found nothing. If it has zeros as results, it does not omit those.
+    pub(super) fn confirm(self, history: &History, guesses: &Guesses) -> ParseResult<()> {
         let Some((verb, error)) = self.first else { return Ok(()) };
         let result = self.results.get(&verb);
 
@@ -47,12 +48,18 @@ impl Omissions {
         let is_optional = result.is_some_and(|(path, is_alias)| *is_alias && !path.contains('.'));
         if is_optional
             && !self.lacks_found_value
-            && (has_zeros || !KeyEvidence::of(history).explains_any_zero())
+            && (guesses.has_zero_lookup || !KeyEvidence::of(history).explains_any_zero())
         {
             return Ok(());
         }
 
-        let mut advice = Vec::from_iter(self.candidates.filter(|_| result.is_none()));
+        let mut advice = Vec::new();
+        if result.is_none() {
+            advice.extend(
+                guesses.field_of_stored_word(history).and_then(|path| candidates::for_result_at(verb, path)),
+            );
+            advice.extend(self.candidates);
+        }
         let (rule, premise) = match result {
             Some((path, _)) => {
                 (format!("{verb}.ret={} or ", quote_path(path)), "the operation found no value".to_owned())

@@ -48,21 +48,18 @@ fn advise(
 }
 
 /// Returns the paths of the unused members that may hold an argument or a result, with the likeliest first.
-fn value_paths(row: &Row<'_>, fields: &Fields<'_>, field: Field, allows_null: bool) -> Vec<String> {
+fn value_paths(row: &Row<'_>, fields: &Fields<'_>, field: Field) -> Vec<String> {
     let mut members = leaves(&row.members, "", fields);
-    members.retain(|(_, node)| !node.is(fields.at(Field::F)) && (allows_null || !node.is_null()));
+    members.retain(|(_, node)| !node.is(fields.at(Field::F)));
     // Serde writes the value of a `Result` in the member `Ok`.
     let is_named = |(path, node): &(String, &Node<'_>)| {
         is_named_like(field, path) || field == Field::Ret && path.ends_with(".Ok") && node.flag().is_none()
     };
-    if members.iter().any(is_named) {
-        members.retain(is_named);
-    } else {
-        members.retain(|(path, _)| {
-            let name = path.rsplit('.').next().unwrap_or(path);
-            !is_typical_of_metadata(name) && ranks(name).is_none()
-        });
-    }
+    let has_named_value = members.iter().any(|member| is_named(member) && !member.1.is_null());
+    members.retain(|member| {
+        let name = member.0.rsplit('.').next().unwrap_or(&member.0);
+        is_named(member) || !has_named_value && !is_typical_of_metadata(name) && ranks(name).is_none()
+    });
     anachron_sorted::by_cached_key(&mut members, |(_, node)| (node.is_null(), node.flag().is_some()));
     members.into_iter().map(|(path, _)| path).collect()
 }
@@ -79,7 +76,7 @@ pub(crate) fn for_argument(
     verb: Verb,
     naming: &Naming,
 ) -> Option<String> {
-    let paths = value_paths(row, fields, Field::Arg, true)
+    let paths = value_paths(row, fields, Field::Arg)
         .into_iter()
         .chain(hidden_argument(naming).filter(|_| verb == Verb::CompareAndSet));
     let members = leaves(&row.members, "", &Fields::default());
@@ -102,20 +99,19 @@ pub(crate) fn result_rule(verb: Verb, path: &str) -> String {
     format!("{verb}.ret={path} or {default}")
 }
 
-/// Proposes the members that may hold the result of an operation. They may be `null` if that is allowed.
-pub(crate) fn for_result(
-    row: &Row<'_>,
-    fields: &Fields<'_>,
-    verb: Verb,
-    naming: &Naming,
-    allows_null: bool,
-) -> Option<String> {
-    let paths = value_paths(row, fields, Field::Ret, allows_null);
+/// Proposes the members that may hold the result of an operation.
+pub(crate) fn for_result(row: &Row<'_>, fields: &Fields<'_>, verb: Verb, naming: &Naming) -> Option<String> {
+    let paths = value_paths(row, fields, Field::Ret);
     advise(
         paths.into_iter().chain(hidden_argument(naming).filter(|_| verb.is_lookup())),
         "the result",
         |path| result_rule(verb, path),
     )
+}
+
+/// Proposes the member at `path` as the result of an operation.
+pub(crate) fn for_result_at(verb: Verb, path: &str) -> Option<String> {
+    advise([path.to_owned()].into_iter(), "the result", |path| result_rule(verb, path))
 }
 
 /// Returns the path of a member that is `true`, preferably of one that is named like `found`.
