@@ -28,10 +28,11 @@ pub(super) use screen::apply_status;
 use survey::Unfamiliar;
 pub(super) use survey::{MAX_NAMES, MAX_WRITTEN, Survey};
 
-use super::aliases::http_outcome;
+use super::aliases::{http_outcome, parse_outcome_word};
 use super::conditions::Condition;
 use super::error_words::{suggests_absence, suggests_trouble};
 use super::ignored::Usage;
+use super::json_fields::ReportedOutcome;
 use super::keys::key_name;
 use super::naming::{Naming, advise, names_option, quote_path};
 use super::verb::Verb;
@@ -91,7 +92,8 @@ impl Detail {
                 ));
             }
         }
-        if role::names_status(path) && matches!(self.value, Value::Integer(_)) {
+        let is_code = role::names_status(path) && matches!(self.value, Value::Integer(_));
+        if is_code || word(&self.value).and_then(parse_outcome_word) > Some(ReportedOutcome::Ok) {
             let rule = names_option(&format!("unknown if {} is {}", quote_path(path), self.value));
             advice.push(format!("if {} marks an unknown outcome, pass {rule}", self.value));
         }

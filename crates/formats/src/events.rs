@@ -123,14 +123,16 @@ fn is_completed_operation(row: &Row<'_>, naming: &Naming) -> bool {
     // A first event without a value would be an invocation, so beside a status the argument has an unfamiliar name.
     let is_argument =
         |node: &Node<'_>| ranks(&node.name).is_some_and(|ranks| ranks[Field::Arg as usize].is_some());
-    let mut has_operand = row.get("status").is_some() && !row.members.iter().any(is_argument);
+    let declared_f = naming.field("f");
+    let mut has_operand =
+        row.get("status").is_some() && (declared_f.is_some() || !row.members.iter().any(is_argument));
     let (mut has_operation, mut is_event) = (false, false);
     for node in &row.members {
         let name = normalize_name(&node.name);
         let is = |field: EventField| NAMES[field as usize].2.contains(&&*name);
         let kind = is(EventField::Type).then(|| parse_event_type(node, naming)).flatten();
         is_event |= kind == Some(EventType::Invoke) || kind == Some(EventType::Info) && name == "type";
-        has_operation |= is(EventField::F) && kind.is_none();
+        has_operation |= is(EventField::F) && kind.is_none() || declared_f == Some(&node.name);
         has_operand |= is(EventField::Value) && !matches!(&*name, "value" | "val" | "v");
     }
     has_operation && (has_operand || naming.is_partial("ret")) && !is_event
@@ -627,16 +629,12 @@ impl<'n> EventParser<'n> {
         let (mut kind, mut found_nothing) =
             if is_neutral { self.completion_type(row, &fields)? } else { (kind, false) };
         let verb = Verb::from_alias(&f);
-        let names_operation = |object: &Node<'_>| {
-            object.is_map()
-                && object
-                    .children()
-                    .iter()
-                    .filter_map(Node::text)
-                    .any(|word| Verb::from_alias(word).is_some())
+        let names_operation = |member: &Node<'_>| {
+            let mut words = member.children().iter().chain([member]).filter_map(Node::text);
+            words.any(|word| Verb::from_alias(word).is_some())
         };
         match (verb, f_field) {
-            // The first record completes no call, so it is an entire operation whose request has an unfamiliar name.
+            // The first record completes no call, so it is an entire operation whose name is in an unfamiliar field.
             (_, None)
                 if self.count <= 1 && kind == EventType::Ok && row.members.iter().any(names_operation) =>
             {

@@ -344,7 +344,9 @@ impl<'r> Completion<'_, 'r> {
                     .time_format
                     .read(node, "a number, an RFC 3339 date or `null` as the return time")
                 {
-                    Err(_) if !is_native && is_never(node) && !is_answered() => return Ok(None),
+                    Err(_) if (!is_native || dialect.has_naming()) && is_never(node) && !is_answered() => {
+                        return Ok(None);
+                    }
                     time => time.inspect_err(|_| dialect.has_time_overflow = node.is_number())?,
                 };
                 // A program may leave the return time of an operation without a response at 0 or -1.
