@@ -65,7 +65,7 @@ const FIELD_ALIASES: [FieldAliases; Field::COUNT] = [
         field: Field::Outcome,
         strong: "outcome status",
         weak: "ok success succeeded successful failed failure error err exception timeout timedout unknown \
-                indeterminate uncertain ambiguous found exists exist present missing notfound absent empty isempty type \
+                indeterminate uncertain ambiguous found exists exist present hit missing notfound absent empty isempty type \
                 result state statuscode responsecode httpstatus httpcode",
     },
     FieldAliases { field: Field::Event, strong: "event", weak: "" },
@@ -310,7 +310,7 @@ impl FlagMeaning {
             "ok" | "success" | "succeeded" | "successful" => Self::Success,
             "failed" | "failure" | "error" | "err" | "exception" => Self::Error,
             "timeout" | "timedout" | "unknown" | "indeterminate" | "uncertain" | "ambiguous" => Self::Unknown,
-            "found" | "exists" | "exist" | "present" => Self::Found,
+            "found" | "exists" | "exist" | "present" | "hit" => Self::Found,
             "missing" | "notfound" | "absent" | "empty" | "isempty" => Self::NotFound,
             _ => Self::Word,
         }

@@ -97,6 +97,10 @@ impl Detail {
             let rule = names_option(&format!("unknown if {} is {}", quote_path(path), self.value));
             advice.push(format!("if {} marks an unknown outcome, pass {rule}", self.value));
         }
+        if verb == Verb::Write && self.value == Value::Integer(0) && self.role != Role::Other {
+            let rule = names_option(&format!("write.fail if {} is 0", quote_path(path)));
+            advice.push(format!("if 0 means that nothing was written, pass {rule}"));
+        }
         advice.push(advise("depends on neither the stored data nor the outcome", "ignore", path));
         RawError::expected(self.at, format!("a result of `{verb}` that can be checked"))
             .found(format!("{} in the field {}", quoted(&self.value.to_string()), quoted(path)))

@@ -309,13 +309,13 @@ pub(super) fn ambiguities(
     }
     let spellings = unwritten.into_iter().map(|(value, key)| spelling(value, history.key_name(key)));
     let mut found = describe(field, &spellings.collect(), &digits, naming);
-    if naming.result_field().is_some() && !naming.declares_outcome() {
+    if !naming.declares_outcome() {
         found.extend(outcome_word(history, field));
     }
     found
 }
 
-/// Returns the readings of a word such as `timeout` in a declared field of results, unless the history stores that word.
+/// Returns the readings of a word such as `timeout` in the field of results, unless the history stores that word.
 fn outcome_word(history: &History, field: &ResultField) -> Option<Ambiguity> {
     let results = history.records.iter().filter_map(lookup_result);
     let mut words: BTreeSet<&Value> = results

@@ -148,13 +148,18 @@ impl Evaluator<'_> {
         let is_other_failure =
             |finding: &&Finding| finding.kind.severity() == Severity::Failure && !settings.only_clients;
         let other = assessment.findings().iter().find(is_other_failure).filter(|_| anomaly.is_none());
-        if anomaly.is_none() && other.is_none() {
+        let has_false_statement = !run.observed.account.false_statements().is_empty();
+        if anomaly.is_none() && other.is_none() && !has_false_statement {
             return Ok(None);
         }
 
         let script = scenario.script();
         let steps = script.as_ref().map(|script| &script.steps[..]).unwrap_or_default();
-        let other_text = other.filter(|finding| finding.kind != Kind::Invariant).map(Finding::label);
+        let other_text = match other {
+            Some(finding) if finding.kind == Kind::Invariant => None,
+            Some(finding) => Some(finding.label()),
+            None => Some("false statement".to_owned()),
+        };
         let search = output::Search {
             outcome: output::Outcome::Wrong {
                 length: steps.len(),
@@ -176,6 +181,11 @@ impl Evaluator<'_> {
         if !scenario.has_steps() {
             let own = scenario.with_only_variant(variant.clone());
             return Ok(Some(Exploration::new(scenario, variant, scope, search, Some(own))));
+        }
+        if anomaly.is_none() && other.is_none() {
+            let mut exploration = Exploration::new(scenario, variant, scope, search, None);
+            exploration.script = Some(Err("`run` already shows the false statement in this one".to_owned()));
+            return Ok(Some(exploration));
         }
         let written = Runner::with_experiment(source, variant, experiment).write_own_run(self.interrupted);
         Ok(Some(with_script(Exploration::new(scenario, variant, scope, search, None), Some(written))))

@@ -202,9 +202,7 @@ impl Row<'_> {
 
     /// Returns the scenario that a seed has drawn as JSON, if it was the first to fail in its way.
     pub fn kept_scenario(self, seed: u64) -> Option<String> {
-        let tally = self.tally();
-        let mut first = tally.causes.iter().filter(|(_, (_, first_seed))| *first_seed == seed);
-        first.find_map(|(cause, _)| tally.scenarios.get(cause).cloned())
+        self.tally().scenarios.get(&seed).cloned()
     }
 
     /// Returns the arguments of `anachron run` that replay a seed, quoted for a shell, or `None` if the sweep has not recorded them.

@@ -79,8 +79,8 @@ pub struct Tally {
     pub identities: BTreeMap<String, String>,
     /// The [`RunRecord::saved`] of the first seed of each cause and milestone.
     pub saved: Vec<SavedCase>,
-    /// The [`RunRecord::scenario`] of the first seed of each cause as JSON, by cause. A later release may draw another for that seed.
-    pub scenarios: BTreeMap<String, String>,
+    /// The [`RunRecord::scenario`] of each cause's first seed, and of the first violation, as JSON. A later release may draw others.
+    pub scenarios: BTreeMap<u64, String>,
 }
 
 impl Tally {
@@ -96,7 +96,6 @@ impl Tally {
         if header.stated_criterion.is_some() {
             self.add_samples(&[Sample::of(entry)]);
         }
-        self.keep_scenario(entry);
         self.add_totals(entry);
 
         let expectation = header.policy().expectation;
@@ -115,6 +114,11 @@ impl Tally {
         ];
         for (example, _) in self.examples.iter_mut().zip(problems).filter(|(_, occurred)| *occurred) {
             example.get_or_insert((entry.seed, entry.fingerprint));
+        }
+        if let Some(scenario) = entry.scenario.as_ref().filter(|_| self.is_first_failure(entry.seed))
+            && let Ok(document) = Document::of_scenario(scenario)
+        {
+            self.scenarios.insert(entry.seed, document.fields().to_string());
         }
     }
 
@@ -147,14 +151,10 @@ impl Tally {
         self.failed_and_vacuous += u64::from(entry.ending.is_empty && entry.has_run_failure());
     }
 
-    /// Keeps the scenario of a run that is the first of its cause.
-    fn keep_scenario(&mut self, entry: &RunRecord) {
-        if let Some((cause, scenario)) = entry.cause.as_ref().zip(entry.scenario.as_ref())
-            && !self.causes.contains_key(cause)
-            && let Ok(document) = Document::of_scenario(scenario)
-        {
-            self.scenarios.insert(cause.clone(), document.fields().to_string());
-        }
+    /// Returns whether a seed is the first of its cause, or the first example of a problem.
+    fn is_first_failure(&self, seed: u64) -> bool {
+        self.causes.values().any(|&(_, first)| first == seed)
+            || self.examples.iter().flatten().any(|&(first, _)| first == seed)
     }
 
     /// Adds the samples of the seeds that follow those counted so far.
@@ -185,12 +185,8 @@ impl Tally {
         self.coverage.merge(&later.coverage);
         self.pairs.merge(&later.pairs);
         self.binaries.extend(&later.binaries);
-        for (own, later) in
-            [(&mut self.identities, &later.identities), (&mut self.scenarios, &later.scenarios)]
-        {
-            let first = later.iter().filter(|(cause, _)| !self.causes.contains_key(*cause));
-            own.extend(first.map(|(cause, text)| (cause.clone(), text.clone())));
-        }
+        let first = later.identities.iter().filter(|(cause, _)| !self.causes.contains_key(*cause));
+        self.identities.extend(first.map(|(cause, text)| (cause.clone(), text.clone())));
         for (cause, &(runs, first_seed)) in &later.causes {
             self.causes.entry(cause.clone()).or_insert((0, first_seed)).0 += runs;
         }
@@ -206,6 +202,11 @@ impl Tally {
         self.keep_first_cases(&later.saved);
         for (example, later) in self.examples.iter_mut().zip(later.examples) {
             *example = example.or(later);
+        }
+        for (&seed, scenario) in &later.scenarios {
+            if self.is_first_failure(seed) {
+                self.scenarios.insert(seed, scenario.clone());
+            }
         }
     }
 }
@@ -280,7 +281,7 @@ pub(super) struct StoredTally {
     #[serde(default, skip_serializing_if = "is_default")]
     samples: Vec<Sample>,
     #[serde(default, skip_serializing_if = "is_default")]
-    scenarios: BTreeMap<String, String>,
+    scenarios: BTreeMap<u64, String>,
 }
 
 fn is_default<T: Default + PartialEq>(value: &T) -> bool {

@@ -4,6 +4,7 @@ use std::sync::OnceLock;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use anachron_analysis::Replayer;
+use anachron_checker::VerdictKind;
 use anachron_experiment::assess::{Assessor, Recording};
 use anachron_experiment::campaign::{Case, NamedSubjects, Runner};
 use anachron_experiment::shrink::{Settings, ShrinkError, Size, declare_results};
@@ -96,7 +97,7 @@ impl DrawnRow {
         let Origin::Scenario { own, named, .. } = &self.origin else {
             let mut entry = record_of_mode(&case, seed, &run, settings.policy);
             modes::add_gaps(&mut entry, &self.runner, &case);
-            return Some(with_scenario(entry, &case));
+            return Some(with_scenario(entry, &case, self.own().is_some()));
         };
         let mut entry = record_of_drawn(seed, &run, settings.policy);
         if let Ok(run) = run {
@@ -108,7 +109,8 @@ impl DrawnRow {
             let replayer = Replayer { scenario, variant, experiment, limits, interrupted };
             own.census.measure(&replayer, &run.result, &mut entry.metrics);
         }
-        (!settings.interrupted.load(Ordering::Relaxed)).then(|| with_scenario(entry, &case))
+        (!settings.interrupted.load(Ordering::Relaxed))
+            .then(|| with_scenario(entry, &case, self.own().is_some()))
     }
 
     /// A mode falls back to a classic scenario, which would ignore what a user has named.
@@ -159,9 +161,9 @@ impl DrawnRow {
     }
 }
 
-/// Adds its scenario to the record of a run that has a cause.
-fn with_scenario(mut entry: RunRecord, case: &Case<'_>) -> RunRecord {
-    if entry.cause.is_some() {
+/// Adds its scenario to the record of a run that fails its search. Any violation fails a sweep, whose row has its `own` scenario.
+fn with_scenario(mut entry: RunRecord, case: &Case<'_>, has_own: bool) -> RunRecord {
+    if entry.cause.is_some() || has_own && entry.verdict_kind() == VerdictKind::NotLinearizable {
         let mut scenario = case.scenario.clone();
         scenario.variants[0].seed = entry.seed;
         entry.scenario = Some(Box::new(scenario));

@@ -151,10 +151,12 @@ impl Campaign {
         Self { declared, ..self }
     }
 
-    /// Takes the mode and the promises from the description that the command line uses, in place of [`mode`](Self::mode) and
+    /// Takes the mode, its costs and the promises from the description that the command line uses, in place of [`mode`](Self::mode) and
     /// [`declare`](Self::declare). The campaign's configuration must match the defaults of its options, which are not drawn.
     pub fn description(self, description: &'static Description) -> Self {
-        self.mode(description.entry.campaign_modes()[0]).declare(Declared::of_defaults(description))
+        let described @ Mode { write, read, asks, .. } = description.entry.campaign_modes()[0];
+        let campaign = self.mode(described).declare(Declared::of_defaults(description));
+        Self { mode: Mode { write, read, asks, ..campaign.mode }, ..campaign }
     }
 
     /// Sets the time limit for checking one history. The default is one minute.

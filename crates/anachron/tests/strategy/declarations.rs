@@ -121,6 +121,9 @@ impl Replica for Push {
 
 const MODE: Mode = Mode { name: "push", goes_on: Some(RequiredLinks::All), ..Mode::BASE };
 const DIVERGENT: Mode = Mode { at_rest: Convergence::MayDiffer, ..MODE };
+/// The second node forwards a read, which takes one delay.
+const FORWARDED: Mode =
+    Mode { asks: RequestTargets { write: NodePosition::First, read: NodePosition::Second }, ..DIVERGENT };
 
 macro_rules! push {
     ($variant:ident, $mode:expr) => {
@@ -155,6 +158,8 @@ macro_rules! described {
 described!(CLAIMS_CONVERGENCE, MODE, catches_up: true);
 described!(DISCLAIMS_IN_PROMISES, MODE, catches_up: false);
 described!(DISCLAIMS_IN_MODE, DIVERGENT, catches_up: true);
+described!(READS_IN_A_ROUND, Mode { read: PaperCost::ROUND, ..FORWARDED }, catches_up: false);
+described!(READS_LOCALLY, Mode { read: PaperCost::LOCAL, ..FORWARDED }, catches_up: false);
 
 fn table(entry: StrategyEntry) -> &'static [StrategyEntry] {
     strategy_table(&[entry]).unwrap().leak()
@@ -233,9 +238,6 @@ fn a_sweep_replays_only_a_divergence_that_the_mode_forbids() {
 
 #[test]
 fn a_mode_is_held_to_the_costs_that_it_declares() {
-    // The second node forwards a read, which takes one delay.
-    const FORWARDED: Mode =
-        Mode { asks: RequestTargets { write: NodePosition::First, read: NodePosition::Second }, ..DIVERGENT };
     for (entry, passes) in [
         (push!(Correct, FORWARDED), true),
         (push!(Correct, Mode { read: PaperCost::ROUND, ..FORWARDED }), true),
@@ -243,6 +245,10 @@ fn a_mode_is_held_to_the_costs_that_it_declares() {
     ] {
         let (status, text) = search(entry, Generator::Chaos, 3);
         assert_eq!(status == Status::Pass, passes, "{text}");
+    }
+    for (description, passes) in [(&READS_IN_A_ROUND, true), (&READS_LOCALLY, false)] {
+        let findings = campaign::<Push>(Variant::Correct).description(description).seeds(0..3).run().unwrap();
+        assert_eq!(findings.failures.is_empty(), passes, "{findings}");
     }
 }
 

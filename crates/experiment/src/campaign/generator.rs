@@ -61,10 +61,12 @@ impl Generator {
         }
     }
 
-    /// Returns the generator that has this [`name`](Self::name). `chaos3` is another spelling of `chaos`.
+    /// Returns the generator that has this [`name`](Self::name). `chaos3` and its stored name are other spellings of `chaos`.
     pub fn from_name(name: &str) -> Option<Self> {
         let mut names = Self::NAMED.into_iter().chain([("chaos3", Self::Chaos)]);
-        names.find_map(|(known, generator)| (known == name).then_some(generator))
+        names
+            .find_map(|(known, generator)| (known == name).then_some(generator))
+            .or_else(|| Self::from_stored_name(name))
     }
 
     /// Returns the name under which a file records the generator. It changes whenever the runs do.

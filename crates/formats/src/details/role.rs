@@ -322,7 +322,7 @@ pub(crate) fn is_unfamiliar(path: &str, side: Side) -> bool {
 pub(super) fn names_error(path: &str) -> bool {
     is_one_of(
         &last_name(path),
-        "errno errcode errorcode errmsg errormsg errormessage errortype errorkind failurereason sqlstate",
+        "errno errcode errorcode errmsg errormsg errormessage errortype errorkind exctype exceptiontype failurereason sqlstate",
     )
 }
 

@@ -12,9 +12,9 @@ use anachron_syntax::error::quoted;
 use anachron_vocabulary::Value;
 
 use super::{Guesses, Sign, is_zero, names_stored_value};
-use crate::aliases::parse_outcome_word;
+use crate::aliases::{parse_outcome_word, ranks};
 use crate::ambiguity::{Ambiguities, Ambiguity, Effect, Interpretation};
-use crate::json_fields::ReportedOutcome;
+use crate::json_fields::{Field, ReportedOutcome};
 use crate::naming::{FalseMeans, FlagRule, Naming, quote_path, quote_value};
 use crate::source::Source;
 use crate::values::stored_value;
@@ -107,6 +107,10 @@ fn is_plain_update(verb: Verb) -> bool {
     is_update(verb) && !FalseMeans::Result.suits(verb)
 }
 
+fn names_result(path: &str) -> bool {
+    ranks(path).is_some_and(|ranks| ranks[Field::Ret as usize].is_some())
+}
+
 /// Returns whether a field is a member of a response object, all of which Go writes whether or not they were set.
 fn is_nested(path: &str) -> bool {
     path.contains('.')
@@ -171,6 +175,15 @@ impl Decider<'_> {
         // An acquire that lacks the flag was denied, or may have been.
         if matches!(verb, Verb::Acquire | Verb::AcquireAs | Verb::AcquirePermits) {
             return;
+        }
+        // A bounded queue answers `false` if it is full.
+        if verb.adds_elements() && names_result(path) && !self.naming.tests(path) {
+            let readings = [("an unknown outcome", "unknown"), ("that the element was rejected", "fail")];
+            let describe = |(meaning, outcome)| {
+                let rule = format!("{verb}.{outcome} if {} is false", quote_path(path));
+                Interpretation::new(format!("`false` in {} means {meaning}", quoted(path)), rule)
+            };
+            self.add(path, readings.map(describe), Effect::Stricter, false);
         }
         if !self.has(verb, Sign::FlagIsTrue) {
             self.add_flag(verb, path, [FalseMeans::Unknown, FalseMeans::Nothing], false);

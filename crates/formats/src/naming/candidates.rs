@@ -149,6 +149,9 @@ pub(crate) fn for_times(row: &Row<'_>, fields: &Fields<'_>) -> Option<String> {
     times.retain(|(_, node)| is_time(node));
     // Times are usually the greatest numbers of a record.
     anachron_sorted::by_cached_key(&mut times, |(_, node)| size(node));
+    if let Some(advice) = for_duration(&times, fields) {
+        return Some(advice);
+    }
     let latest_first = times.iter().rev();
     match (fields.at(Field::Call), fields.at(Field::Return)) {
         (Some(call), _) => {
@@ -175,6 +178,26 @@ pub(crate) fn for_times(row: &Row<'_>, fields: &Fields<'_>) -> Option<String> {
             advice.reduce(|text, more| text + "; " + &more)
         }
     }
+}
+
+/// Proposes a member of `times`, which ends with the greatest, that is named like a duration. It then stands for the return time.
+fn for_duration(times: &[(String, &Node<'_>)], fields: &Fields<'_>) -> Option<String> {
+    let is_duration = |word: &String| ["duration", "elapsed", "latency", "took"].contains(&word.as_str());
+    let (duration, _) = times.iter().find(|(path, _)| words(path).iter().any(is_duration))?;
+    // A member that may be the return time is the better choice.
+    let others = times.iter().filter(|(path, node)| {
+        path != duration && !is_typical_of_metadata(path) && !node.is(fields.at(Field::Ret))
+    });
+    if fields.at(Field::Return).is_some() || others.count() > usize::from(fields.at(Field::Call).is_none()) {
+        return None;
+    }
+    let call = fields.at(Field::Call).map_or(&*times.last()?.0, |node| &node.name);
+    let rules = names_option(&format!("call={},duration={}", quote_path(call), quote_path(duration)));
+    Some(format!(
+        "if {} is the call time, and {} the duration in the same unit, pass {rules}",
+        quoted(call),
+        quoted(duration)
+    ))
 }
 
 /// Adds advice to the `error` for a record without a known operation. The record `is_event` if it has one value for both directions.

@@ -172,7 +172,26 @@ impl Case {
 }
 
 /// Logs as real programs write them. Each has a legal and an illegal version.
-const PROGRAMS: [&str; 10] = [
+const PROGRAMS: [&str; 16] = [
+    // Java's bounded queue
+    r#"{"thread":1,"op":"offer","value":1,"result":true,"start":1,"end":2}
+{"thread":1,"op":"offer","value":2,"result":«true|false»,"start":3,"end":4}
+{"thread":2,"op":"poll","result":1,"start":5,"end":6}
+{"thread":2,"op":"poll","result":2,"start":7,"end":8}"#,
+    // Python, with the class of the exception, or with a word in the place of the value
+    "client,op,value,exc_type,start,end\n1,put,1,,1,2\n1,put,2,«TimeoutError|»,3,4\n2,get,1,,5,6\n",
+    "client,op,key,value,start,end\n1,put,a,1,1,2\n2,get,a,TIMEOUT,3,4\n2,get,a,«1|2»,5,6\n",
+    // A cache
+    r#"{"client":1,"op":"put","key":"a","value":0,"start":1,"end":2}
+{"client":1,"op":"del","key":"a","start":3,"end":4}
+{"client":2,"op":"get","key":"a","value":0,"hit":«false|true»,"start":5,"end":6}"#,
+    // Node's `pino`
+    r#"{"level":30,"time":1000,"pid":7,"client":1,"op":"set","key":"a","value":1,"durationMs":5}
+{"level":30,"time":1100,"pid":7,"client":2,"op":"get","key":"a","value":«1|null»,"durationMs":5}"#,
+    // SQL
+    r#"{"client":1,"op":"write","key":"a","value":1,"rows_affected":1,"start":1,"end":2}
+{"client":1,"op":"write","key":"a","value":2,"rows_affected":0,"start":3,"end":4}
+{"client":2,"op":"read","key":"a","value":«1|2»,"start":5,"end":6}"#,
     // Rust, with serde's `Result`
     r#"{"id":1,"op":"put","key":"a","value":1,"result":{"Ok":null},"start":0,"end":5}
 {"id":2,"op":"put","key":"a","value":2,"result":{"Err":"Timeout"},"start":6,"end":9}

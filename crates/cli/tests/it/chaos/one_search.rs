@@ -3,7 +3,7 @@
 use std::sync::atomic::AtomicBool;
 
 use anachron::Scenario;
-use anachron_environment::Fault;
+use anachron_environment::{AfterTimeout, ClientPlan, Fault, NodeChoice};
 use anachron_experiment::campaign::{Generator, Runner, find};
 use anachron_experiment::check::Limits;
 use anachron_experiment::shrink::Settings;
@@ -60,9 +60,12 @@ fn named_faults_are_sometimes_long_enough_for_an_election() {
 #[test]
 fn a_file_replays_its_first_failure_after_the_search_has_changed() {
     let dir = TestDir::new();
-    for command in ["campaign abd", "sweep --strategy abd --chaos"] {
-        let search =
-            format!("{command} --inject-bug abd-writer-skips-query --seeds 20 --out all.jsonl --replace");
+    for command in [
+        "campaign abd --inject-bug abd-writer-skips-query",
+        "sweep --strategy abd --chaos --inject-bug abd-writer-skips-query",
+        "sweep --strategy lamport --chaos",
+    ] {
+        let search = format!("{command} --seeds 20 --out all.jsonl --replace");
         dir.anachron(&search).run().assert_code(1);
         let run = |file: &str| {
             let records =
@@ -158,4 +161,25 @@ fn explore_fails_a_scenario_that_run_fails() {
         dir.anachron("explore s.json").run().assert_code(code);
     }
     dir.anachron("run s-found.json").run().assert_code(1);
+
+    for (value, code) in [(2, 1), (1, 0)] {
+        dir.write("t.steps", format!("strategy abd\nA writes X=1\nB reads X: returns {value}\n"));
+        dir.anachron("run t.steps").run().assert_code(code);
+        dir.anachron("explore t.steps --timeouts 0 --budget 60s").run().assert_code(code);
+    }
+}
+
+#[test]
+fn only_one_client_retries_at_other_nodes_without_deduplication() {
+    for (name, has_one) in [("leaderless-siblings", true), ("raft-log", false)] {
+        let (entry, mode) = find(name).unwrap();
+        let runner = Runner::new(entry, mode, None, Generator::Chaos).unwrap();
+        let retrying = |seed| {
+            let clients = runner.case(seed).scenario.clients.clone();
+            let moves = |client: &&ClientPlan| matches!(client.choice, NodeChoice::RoundRobin(_));
+            let retries = |client: &&ClientPlan| client.retry.after_timeout == AfterTimeout::SameRequest;
+            clients.iter().filter(moves).filter(retries).count()
+        };
+        assert_eq!((0..120).map(retrying).max() == Some(1), has_one, "{name}");
+    }
 }

@@ -36,7 +36,7 @@ impl Chaos<'_> {
         }
     }
 
-    /// Loses a third of the responses, and lets each client retry at the next node.
+    /// Loses a third of the responses, and lets their clients retry at the next node.
     pub(super) fn add_overtaken_retries(&self, draft: &mut Draft) {
         let rng = &mut draft.rng(Stream::Liveness);
         draft.window.end = draft.window.start + rng.millis(500, 1_200);
@@ -54,17 +54,24 @@ impl Chaos<'_> {
         let scenario = &mut draft.scenario;
         let mut nodes: Vec<NodeId> = scenario.node_ids().collect();
         let timeout = rng.millis(40, 100);
-        for client in &mut scenario.clients {
-            client.timeout = timeout;
-            client.retry.attempts = ATTEMPTS;
-            client.retry.after_timeout = AfterTimeout::SameRequest;
+        // Without deduplication, the second attempts of two clients could each follow the other's first, and neither write would be later.
+        let retrying =
+            if self.full.mode.retries == Retries::SameRequest { scenario.clients.len() } else { 1 };
+        for (index, client) in scenario.clients.iter_mut().enumerate() {
+            if index < retrying {
+                client.timeout = timeout;
+                client.retry.attempts = ATTEMPTS;
+                client.retry.after_timeout = AfterTimeout::SameRequest;
+            }
             client.choice = NodeChoice::RoundRobin(nodes.clone());
             nodes.rotate_left(1);
         }
 
+        let mut to = random_clients(scenario);
+        to.truncate(retrying);
         let from = scenario.node_ids().map(Endpoint::Node).collect();
         let drop = Ratio::new(1, 3).expect("a third is a probability");
-        schedule(scenario, Fault::Lossy { from, to: random_clients(scenario), drop }, span[0], Some(span[1]));
+        schedule(scenario, Fault::Lossy { from, to, drop }, span[0], Some(span[1]));
         if rng.percent(LATE_PERCENT) {
             delay_requests(scenario, span, rng);
         }

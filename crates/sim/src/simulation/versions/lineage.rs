@@ -3,6 +3,7 @@
 //! Vectors are never compared. A write's causal past is the versions that it has seen, and their pasts (Lamport 1978).
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 
 use anachron_node::{AuditedVersion, Request, RequestId};
 use anachron_sorted::SortedMap;
@@ -17,8 +18,10 @@ pub(super) struct Origin {
     pub(super) coordinator: NodeId,
     /// The versions of any key that a node must apply first.
     pub(super) dependencies: Vec<(Key, VersionIndex)>,
+    /// The number of the write. One that keeps unseen values creates a version for each, and they share their parents.
+    pub(super) write: u64,
     /// The versions that the write has seen.
-    pub(super) parents: Vec<VersionIndex>,
+    pub(super) parents: Arc<[VersionIndex]>,
     /// False if the write may have seen only some of them, because several nodes answered its client's last read.
     pub(super) has_seen_all: bool,
     /// The writer and its sequence number, if the version may supersede that writer's earlier ones.
@@ -148,11 +151,11 @@ impl Lineage {
         oldest: VersionIndex,
         follows: fn(&Origin) -> bool,
     ) -> BTreeSet<VersionIndex> {
-        let mut past = BTreeSet::new();
+        let (mut past, mut writes) = (BTreeSet::new(), BTreeSet::new());
         let mut unvisited = versions.to_vec();
         while let Some(index) = unvisited.pop() {
             let Entry { origin, written_at, .. } = &self.entries[index];
-            if *written_at > oldest && follows(origin) {
+            if *written_at > oldest && follows(origin) && writes.insert(origin.write) {
                 unvisited.extend(origin.parents.iter().filter(|&&parent| past.insert(parent)));
             }
         }

@@ -43,6 +43,7 @@ mod storage;
 mod tests;
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 
 use anachron_environment::{CausalContext, Precision, Supersession, VersionRules};
 use anachron_node::{AuditedVersion, Clock, Names, Position, Request, RequestId, VersionFact};
@@ -259,6 +260,7 @@ impl VersionAudit {
             self.check_timestamp(node, request, versions)?;
         }
 
+        let (write, parents) = (self.writes, Arc::from(parents));
         for version in new {
             let dependencies = self.dependencies_at(node);
             let lineage = &mut self.history(key).lineage;
@@ -269,7 +271,8 @@ impl VersionAudit {
                     request: request.clone(),
                     coordinator: node,
                     dependencies,
-                    parents: parents.clone(),
+                    write,
+                    parents: Arc::clone(&parents),
                     has_seen_all,
                     sequence,
                 },
@@ -398,17 +401,21 @@ impl VersionAudit {
         };
         let lineage = &self.keys[&key].lineage;
 
-        let holders = |index| {
+        let holders = |wanted: &[VersionIndex]| {
             let nodes = (0..self.nodes.len()).map(NodeId::from_index);
             nodes
                 .filter(|&other| {
-                    self.rules.counts_towards_quorum(other, key) && self.has_synced(other, key, &[index])
+                    self.rules.counts_towards_quorum(other, key) && self.has_synced(other, key, wanted)
                 })
                 .count()
         };
         let needed = self.rules.write_quorum;
+        // There may be hundreds of siblings, which one quorum usually has together.
+        if versions.len() > 1 && holders(&versions) >= needed {
+            return Ok(());
+        }
         let Some((count, index)) =
-            versions.into_iter().map(|index| (holders(index), index)).find(|&(count, _)| count < needed)
+            versions.into_iter().map(|index| (holders(&[index]), index)).find(|&(count, _)| count < needed)
         else {
             return Ok(());
         };
