@@ -105,15 +105,15 @@ impl PrimaryBackup {
 
     /// On the primary: assigns a sequence number to a write and replicates it.
     fn sequence_write(&mut self, request: Request, cx: &mut Context<'_, Self>) {
-        // A retry keeps its sequence number, and the backup responds to it again.
+        // A retry keeps its sequence number, and the backup responds to it again. It must not postpone the timer.
         let existing = self.log.iter().position(|write| write.id == request.id);
         let number = existing.map_or(self.last_number() + 1, |index| index as u64 + 1);
         let id = request.id;
         if existing.is_none() {
             self.persist(request.clone(), cx);
+            cx.set_timer(Resend, self.config.resend_interval);
         }
         cx.send_after_sync(cx.appended(), BACKUP, Message::Update { number, request });
-        cx.set_timer(Resend, self.config.resend_interval);
         if self.config.reply_at_primary {
             cx.reply_after_sync(cx.appended(), id, Answer::Ok(Reply::Done));
         }

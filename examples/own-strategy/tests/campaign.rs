@@ -16,3 +16,8 @@ fn reading_unsynced_writes_is_detected() {
     assert_eq!(findings.failures.len(), 3);
     assert!(findings.failures.iter().all(|failure| failure.kind == FailureKind::NotLinearizable));
 }
+
+#[test]
+fn frequent_retries_do_not_starve_the_resend_timer() {
+    campaign::<PrimaryBackup>(Config::default()).nodes(2).seeds(7_002_743..7_002_744).assert();
+}
