@@ -1,9 +1,9 @@
 //! Writes random histories whose keys and values could be mistaken for numbers in every format that can hold them. Each file
-//! must get the verdict of the naive checker on the original, or be refused for two spellings of one value.
+//! must get the verdict of the naive checker on the original, or have an ambiguous field whose other reading gives it.
 
 use anachron_checker::testing::TestRng;
 use anachron_checker::{CheckOptions, Model, VerdictKind, check, naive};
-use anachron_formats::{ReadOptions, parse_with};
+use anachron_formats::{ReadOptions, Reading, read};
 use anachron_history::{History, Record, Timestamp};
 use anachron_vocabulary::{ClientId, Key, Operation, Outcome, Reply, Value};
 use serde_json::json;
@@ -229,18 +229,23 @@ fn every_format_gives_the_verdict_of_the_original() {
             options.names = mapping.parse().unwrap_or_default();
             options.keys =
                 if text.contains("\t:invoke") { anachron_formats::Keys::Tuples } else { options.keys };
-            match parse_with(text.as_bytes(), &options) {
-                Ok(parsed) => {
-                    let verdict =
-                        check(&parsed.history, &CheckOptions::new(Model::CasRegister)).expect("a register");
-                    assert_eq!(verdict.kind() == VerdictKind::Linearizable, expected, "{text}");
-                    counts[usize::from(expected)] += 1;
-                }
-                Err(error) => {
-                    assert_eq!(error.expected, "one spelling of each value", "{error}\n{text}");
-                    counts[2] += 1;
-                }
+            let read = |options: &ReadOptions| {
+                read(text.as_bytes(), options).unwrap_or_else(|error| panic!("{error}\n{text}"))
+            };
+            let passes = |reading: &Reading| {
+                let verdict = check(reading.history(), &CheckOptions::new(Model::CasRegister));
+                verdict.expect("a register").kind() == VerdictKind::Linearizable
+            };
+            let reading = read(&options);
+            if passes(&reading) == expected {
+                counts[usize::from(expected)] += 1;
+                continue;
             }
+            // The command refuses a file whose readings disagree, and offers the right one.
+            let mut others =
+                reading.ambiguities.open.iter().map(|field| read(&field.other.options(&options)));
+            assert!(others.any(|other| passes(&other) == expected), "{text}");
+            counts[2] += 1;
         }
     }
     assert!(counts.iter().all(|&[violations, passes, _]| violations > 150 && passes > 300), "{counts:?}");
