@@ -250,21 +250,36 @@ impl Table<'_> {
             && !self.header.columns.iter().zip(row).any(is_against)
     }
 
-    /// Decides whether quotes belong to the values, as in an `ETag`. They do if a compare-and-set lists a value with them.
+    /// Decides whether quotes belong to the values, as in an `ETag`. They do if a compare-and-set lists a cell as it is spelled.
+    /// If it also lists what a quoted cell contains, the type is in doubt.
     fn type_of_quoted_cells(&self) -> ParseResult<ValueType> {
-        let (mut listed, mut cells) = (BTreeSet::new(), Vec::new());
+        let (mut listed, mut spellings, mut contents) = (BTreeSet::new(), Vec::new(), Vec::new());
         self.header.for_each_row(self.text, |_, row, _| {
             let values = self.header.columns.iter().zip(row).filter(|(column, _)| column.holds_values());
-            for (_, cell) in values.filter(|(_, cell)| !cell.text.is_empty()) {
+            for (column, cell) in values.filter(|(_, cell)| !cell.text.is_empty()) {
                 let mut node = read_json(cell.at, &cell.text);
-                node.open(1)?;
-                listed
-                    .extend(node.children().iter().filter_map(Node::text).map(|text| hash(text.as_bytes())));
-                cells.extend(cell.text.starts_with('"').then(|| hash(cell.spelling().as_bytes())));
+                if self.verb(row) == Some(Verb::CompareAndSet) {
+                    node.open(1)?;
+                    listed.extend(
+                        node.children().iter().filter_map(Node::text).map(|text| hash(text.as_bytes())),
+                    );
+                    continue;
+                }
+                spellings.push(hash(cell.spelling().as_bytes()));
+                if let Some(text) = node.text().filter(|_| cell.text.starts_with('"')) {
+                    contents.push((hash(text.as_bytes()), column));
+                }
             }
             Ok(())
         })?;
-        Ok(if cells.iter().any(|cell| listed.contains(cell)) { ValueType::Text } else { ValueType::Json })
+        if !spellings.iter().any(|spelling| listed.contains(spelling)) {
+            return Ok(ValueType::Json);
+        }
+        let Some((_, column)) = contents.iter().find(|(text, _)| listed.contains(text)) else {
+            return Ok(ValueType::Text);
+        };
+        self.doubtful_column.get_or_init(|| column.name.clone());
+        Ok(ValueType::Json)
     }
 }
 
