@@ -67,15 +67,17 @@ const START_MS: usize = 2_000;
 /// The time between operations. It is coprime to the heartbeat intervals, so that the samples cover many phases.
 const INTERVAL_MS: usize = 117;
 
-/// Returns the largest number of nodes, up to five, that a strategy accepts. With three, a majority is the same as any one other node.
+/// The preferred size of a measured cluster. With three nodes, a majority is the same as any one other node.
+pub(crate) const LARGEST_CLUSTER: u16 = 5;
+
+/// Returns the largest number of nodes, up to [`LARGEST_CLUSTER`], that a strategy accepts.
 pub(crate) fn cluster_size(entry: &StrategyEntry, mode: &Mode) -> u16 {
-    const LARGEST: u16 = 5;
     let [_, read] = mode.object.operations();
     let accepts = |&nodes: &u16| {
         let operations = [operation(read, START_MS, &mode.cluster.entry_nodes(nodes)[0])];
         simulate(entry, mode, nodes, &operations, &[]).is_ok()
     };
-    (1..=LARGEST).rev().find(accepts).unwrap_or(LARGEST)
+    (1..=LARGEST_CLUSTER).rev().find(accepts).unwrap_or(LARGEST_CLUSTER)
 }
 
 /// Measures a mode in a cluster of `nodes` nodes.

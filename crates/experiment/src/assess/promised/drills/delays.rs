@@ -42,11 +42,13 @@ pub(super) fn check_delays(experiment: &Experiment) -> Option<Finding> {
 
 /// Describes an operation that takes too many delays. The options are the mode's own, because it declares nothing about others.
 fn excess_delays(entry: &StrategyEntry, mode: &Mode) -> Option<String> {
-    let nodes = cost::cluster_size(entry, mode);
-    let [write_limit, read_limit] = [mode.write, mode.read].map(|cost| (cost.delays.of)(nodes.into()));
-    if write_limit.min(read_limit) == u64::MAX {
+    let limits = |nodes: u16| [mode.write, mode.read].map(|cost| (cost.delays.of)(nodes.into()));
+    // Finding the cluster's size starts nodes, which a mode without declared costs should not pay for.
+    if limits(cost::LARGEST_CLUSTER) == [u64::MAX; 2] {
         return None;
     }
+    let nodes = cost::cluster_size(entry, mode);
+    let [write_limit, read_limit] = limits(nodes);
     let costs = match cost::measure(entry, mode, nodes) {
         Ok(costs) => costs,
         Err(error) => return Some(error.message()),
