@@ -54,8 +54,8 @@ pub enum Effect {
     Weaker,
     /// It can change the verdict in both directions.
     Either,
-    /// It divides the history into several objects. Almost any field would break a pass that way, so only a violation is in doubt.
-    Divides,
+    /// It would break almost any pass, as dividing a history by an arbitrary field does, so only a violation is in doubt.
+    Disruptive,
 }
 
 impl Effect {

@@ -63,6 +63,8 @@ enum Sign {
     AnswerField,
     /// The flag is true, and another field has the boolean result `false`.
     DenialBesideTrue,
+    /// A compare-and-set has an integer as its only result.
+    NumberAsAnswer,
     /// The result is 0 or `""`.
     Zero,
     NonZero,
@@ -153,6 +155,12 @@ impl Guesses {
             for sign in flag_signs(observation, is_true) {
                 self.add(verb, sign, path);
             }
+        }
+
+        if let (Verb::CompareAndSet, None, None, Some(path), Some(Value::Integer(_))) =
+            (verb, flag, answer, result_path, &observation.result)
+        {
+            self.add(verb, Sign::NumberAsAnswer, path);
         }
 
         let is_zero_lookup = verb.is_lookup() && observation.result.as_ref().is_some_and(is_zero);

@@ -52,7 +52,7 @@ impl Interpreter {
     }
 
     pub(super) fn finish(
-        self,
+        mut self,
         notes: Vec<Note>,
         is_clockless: bool,
         options: &ReadOptions,
@@ -68,6 +68,7 @@ impl Interpreter {
                 records.filter_map(|record| values::apply_rules(&options.names, record)).collect();
             reading.parsed.facts.absent_values.extend(absent);
         }
+        self.rewriter.may_have_offsets &= self.updates.has_entries();
         self.updates.finish(&mut reading, options)?;
         let super::Parsed { history, notes, initial_hint, facts, .. } = &mut reading.parsed;
         let doubt_results = |history: &History, may_doubt_zeros| {

@@ -33,6 +33,7 @@ use std::collections::BinaryHeap;
 
 use anachron_history::record::{ClientOrder, OrderCheck};
 use anachron_history::{History, Malformed, Names, Record, Servers, TimeUnit, Timestamp};
+use anachron_sorted::SortedSet;
 use anachron_syntax::error::{ParseResult, RawError, count_newlines, quoted};
 use anachron_syntax::node::Row;
 use anachron_syntax::template::{Captures, Slot, Templates};
@@ -486,7 +487,8 @@ impl Reader {
         let mut reading = out.finish(notes, is_clockless, options)?;
         let Parsed { history, initial_hint, facts, .. } = &mut reading.parsed;
         facts.has_invented_clients = has_invented_clients;
-        open.extend(dialect.survey.ambiguities(history.keys.iter().ne([""]), &options.names));
+        let lacks_order = || dialect.has_clients == Some(false) && has_ties(history);
+        open.extend(dialect.survey.ambiguities(history.keys.iter().ne([""]), &lacks_order, &options.names));
         // A lookup that may have timed out does not show how the file reports a miss.
         let has_timeouts = open.iter().any(|field| field.effect == Effect::Weaker);
         open.extend(dialect.errors.ambiguities(|| !has_timeouts && reports_misses(history), &options.names));
@@ -504,6 +506,12 @@ impl Reader {
         reading.inferred = dialect.inferred;
         Ok(reading)
     }
+}
+
+/// Returns whether an operation is called at the time at which another returns.
+fn has_ties(history: &History) -> bool {
+    let calls: SortedSet<Timestamp> = history.records.iter().map(|record| record.call).collect();
+    history.records.iter().filter_map(Record::returned).any(|end| calls.contains(&end))
 }
 
 /// Returns whether the history looks like Porcupine's key-value data, in which every key is initially `""`.

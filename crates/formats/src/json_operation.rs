@@ -111,12 +111,17 @@ pub(super) fn parse_fields<'r>(
         let has_client = fields.at(Field::Client).is_some() || row.owner.is_some();
         if *dialect.has_clients.get_or_insert(has_client) != has_client {
             let offset = fields.at(Field::Client).map_or(row.end, |node| node.at);
+            let name =
+                fields.at(Field::Client).map(|node| &*node.name).or(dialect.inferred.path_of("client"));
             let expected = if has_client {
                 "no client, because earlier operations have none"
             } else {
                 "a field `client`, because earlier operations have one"
             };
-            return Err(RawError::expected(offset, expected));
+            let rule = names_option(&format!("client={} or 0", quote_path(name.unwrap_or("client"))));
+            return Err(
+                RawError::expected(offset, expected).note(format!("if the client 0 is omitted, pass {rule}"))
+            );
         }
     }
     if !fields.remaining.is_empty() {

@@ -114,7 +114,7 @@ use std::str::FromStr;
 
 pub use ambiguity::{Ambiguities, Ambiguity, Effect, Interpretation};
 use anachron_history::{History, Servers, Successes, TimeUnit};
-pub use anachron_syntax::encoding::Decoder;
+pub use anachron_syntax::encoding::{Decoder, read_whole};
 pub use anachron_syntax::error::ParseError;
 use anachron_syntax::error::{ParseResult, RawError};
 pub use anachron_syntax::template::SharedTrie;

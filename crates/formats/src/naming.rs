@@ -26,7 +26,7 @@ use anachron_vocabulary::{Diagnostic, Value};
 pub(super) use convention::Convention;
 pub use propose::propose_mapping;
 pub(super) use propose::{Form, Inferred};
-pub(super) use rule::{AS_NUMBER, AS_TEXT, FalseMeans, FlagRule, IF_VERSION, is_inside};
+pub(super) use rule::{AS_NUMBER, AS_TEXT, FalseMeans, FlagRule, IF_VERSION, NAMESPACE, is_inside};
 use rule::{FIELDS, IGNORE, Rule, Source, Statement, Word};
 pub(super) use suggest::{suggest_process, unmatched_rule};
 pub(super) use syntax::{advise, advise_or_ignore, quote_path, quote_value, statements};

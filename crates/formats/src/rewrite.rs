@@ -35,7 +35,8 @@ pub(super) struct Rewriter {
     log_operations: Vec<(usize, Verb)>,
     /// The state of the consumer for each operation that may poll, if the file records it.
     pub(super) consumers: SortedMap<usize, Consumer>,
-    has_appends: bool,
+    /// Whether there are appends and, once all records are known, whether some update has a result.
+    pub(super) may_have_offsets: bool,
 }
 
 impl Rewriter {
@@ -44,7 +45,7 @@ impl Rewriter {
     pub(super) fn record_call(&mut self, index: usize, verb: Verb, operation: &Operation, at: usize) {
         match (verb, operation) {
             (Verb::Read | Verb::CompareAndSet, _) => {}
-            (Verb::Append | Verb::AppendAll | Verb::GetAndAppend, _) => self.has_appends = true,
+            (Verb::Append | Verb::AppendAll | Verb::GetAndAppend, _) => self.may_have_offsets = true,
             (Verb::Write | Verb::GetAndSet | Verb::PutIfAbsent, _) => {
                 _ = self.unversioned_write_at.get_or_insert(at);
             }
@@ -127,7 +128,7 @@ impl Rewriter {
         }
         let mut notes = Vec::new();
         if self.log_operations.is_empty() {
-            if self.has_appends && records.iter().any(returns_offset) {
+            if self.may_have_offsets && records.iter().any(returns_offset) {
                 let verb = |record: &Record| {
                     if record.operation == Operation::Read { Verb::Read } else { Verb::Append }
                 };

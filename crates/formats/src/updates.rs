@@ -95,6 +95,10 @@ impl Updates {
         self.entries.contains_key(&index)
     }
 
+    pub(super) fn has_entries(&self) -> bool {
+        !self.entries.is_empty()
+    }
+
     fn entry(&mut self, index: usize, verb: Verb, at: usize) -> &mut Entry {
         self.entries.entry(index).or_insert_with(|| Entry { verb, at, details: Details::default() })
     }

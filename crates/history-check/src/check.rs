@@ -65,5 +65,7 @@ pub use certificate::{CertificateReport, verify};
 pub use checker::{Checker, Detail, Pace, Phase};
 pub use error::{Error, describe_unsupported};
 pub use input::Input;
+#[doc(hidden)] // for the command line
+pub use input::{read_history_bytes, read_input};
 pub use report::{Report, Verdict};
 pub use syntax::{Setting, Syntax};

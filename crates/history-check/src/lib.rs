@@ -24,7 +24,9 @@ pub mod stream;
 
 /// The memory available to this process, for command-line tools that derive their limits from it.
 pub mod memory {
-    pub use anachron_budget::memory::{ARENA_MAX_VAR, memory_allowance, should_share_arena};
+    pub use anachron_budget::memory::{
+        ARENA_MAX_VAR, free_memory, memory_allowance, resident_memory, should_share_arena,
+    };
 
     pub use crate::stream::memory::{
         Fit, can_check_history, can_parse_file, estimate_check_fit, estimate_fit, may_be_json_lines,

@@ -9,6 +9,8 @@
 //! Further decimal places are truncated. This never reverses the order of two timestamps; at worst they
 //! become equal, which makes their operations concurrent.
 
+use std::borrow::Cow;
+
 use super::error::{ParseResult, RawError};
 use super::json::Json;
 use super::node::{Data, Node};
@@ -78,7 +80,7 @@ impl TimeFormat {
 
     fn read_slow(&mut self, node: &Node<'_>, expected: &'static str) -> ParseResult<i64> {
         let invalid = || RawError::expected(node.at, expected);
-        let time = node.word();
+        let time = time_text(node);
         // Some writers quote numbers, for example when they convert a table to JSON.
         if !node.is_number() && !is_number(&time) {
             let time = parse_date(&time).ok_or_else(invalid)?;
@@ -107,6 +109,20 @@ impl TimeFormat {
         }
         let decimals = if let Self::Decimals(decimals) = *self { decimals } else { 0 };
         number.scaled(decimals).ok_or_else(overflow)
+    }
+}
+
+/// Returns a time as it is written, or in seconds if it is Rust's `{"secs":1,"nanos":5}` or the like of Protocol Buffers.
+pub fn time_text<'a>(node: &'a Node<'_>) -> Cow<'a, str> {
+    let part = |prefix| node.children().iter().find(|member| member.name.starts_with(prefix));
+    let (seconds, nanoseconds) = (part("sec"), part("nano"));
+    let parse =
+        |member: Option<&Node<'_>>| member.map_or(Some(0), |member| member.word().parse::<u64>().ok());
+    match parse(seconds).zip(parse(nanoseconds)) {
+        Some((whole, fraction @ ..1_000_000_000)) if seconds.or(nanoseconds).is_some() => {
+            format!("{whole}.{fraction:09}").into()
+        }
+        _ => node.word(),
     }
 }
 

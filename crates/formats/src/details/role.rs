@@ -270,6 +270,12 @@ pub(crate) fn names_origin(path: &str) -> bool {
     words.first().is_some_and(is_origin) || words.last().is_some_and(|word| word != "id" && is_origin(word))
 }
 
+/// Returns whether a field is named like a set of keys.
+pub(super) fn names_namespace(path: &str) -> bool {
+    let names = "table bucket namespace ns collection keyspace database db tenant account";
+    matches!(&words(path)[..], [first, rest @ ..] if is_one_of(first, names) && rest.iter().all(|word| is_one_of(word, "id name")))
+}
+
 /// Returns whether a field is named like a sequence number.
 pub(super) fn names_number(path: &str) -> bool {
     words(path).last().is_some_and(|word| is_one_of(word, NUMBERS))

@@ -7,7 +7,7 @@
 //! ```
 //!
 //! Metadata accompanies every kind of operation, whereas a condition or a result belongs to particular updates. Such a field is an
-//! error until the user declares or ignores it. A field that may instead be the key, the outcome or the result of reads is an
+//! error until the user declares or ignores it. A field that may instead be the key, the client, the outcome or the result of reads is an
 //! [`Ambiguity`]. Memory is bounded, so that streams follow the same rules as files.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -19,12 +19,12 @@ use anachron_vocabulary::{Operation, Outcome, Reply, Value};
 
 use super::marks::Marks;
 use super::resemblance::{Occurrence, Resemblance, advice};
-use super::role::{names_number, names_origin, names_unchecked_data, names_value_size};
+use super::role::{names_namespace, names_number, names_origin, names_unchecked_data, names_value_size};
 use super::{Details, is_zero_value, word};
 use crate::ambiguity::{Ambiguity, Effect, Interpretation};
 use crate::ignored::{Ledger, Usage};
 use crate::naming::candidates::result_rule;
-use crate::naming::{Naming, is_inside, option, quote_path};
+use crate::naming::{NAMESPACE, Naming, is_inside, option, quote_path};
 use crate::verb::{ResultShape, Verb};
 
 /// The number of field names that are classified. A history has more only if it uses data as names.
@@ -166,8 +166,15 @@ impl Survey {
         })
     }
 
-    /// Returns the readings of the fields that may be the outcome, the result of lookups or, unless the file `has_keys`, the key.
-    pub(crate) fn ambiguities(&self, has_keys: bool, naming: &Naming) -> Vec<Ambiguity> {
+    /// Returns the readings of the fields that may be the outcome, the result of lookups, a part of the key or the client.
+    /// `lacks_order` says whether the file has no clients, although their order could separate equal timestamps.
+    pub(crate) fn ambiguities(
+        &self,
+        has_keys: bool,
+        lacks_order: &dyn Fn() -> bool,
+        naming: &Naming,
+    ) -> Vec<Ambiguity> {
+        let lacks_order = !self.profiles.is_empty() && lacks_order();
         let mut found = Vec::new();
         for (path, profile) in &self.profiles {
             // A rule cannot test the members of a list's elements, so the list stands for them.
@@ -190,10 +197,19 @@ impl Survey {
             // One object for each server or client would hide any stale read.
             let Profile { on_updates: Samples(updated), on_observers: Samples(observed), .. } = profile;
             let is_shared = updated.len() > 1 && updated.iter().any(|value| observed.contains(value));
-            if !has_keys && self.has_result && is_shared && profile.flags == [false; 2] && !names_origin(path)
-            {
-                let key = Interpretation::new(format!("{name} names the object"), format!("key={field}"));
-                readings.push((key, Effect::Divides));
+            let is_namespace = names_namespace(path);
+            let may_name_object = is_namespace || !(names_origin(path) || has_keys && profile.is_typical);
+            if self.has_result && is_shared && profile.flags == [false; 2] && may_name_object {
+                let rule = format!("{}={field}", if has_keys { NAMESPACE } else { "key" });
+                // Only a short history of several objects can pass as that of one.
+                let is_short = !has_keys && !profile.is_typical && self.updates < MANY_UPDATES;
+                let effect = if is_namespace || is_short { Effect::Either } else { Effect::Disruptive };
+                readings.push((Interpretation::new(format!("{name} names the object"), rule), effect));
+            }
+            if lacks_order && profile.flags == [false; 2] && !profile.marks.is_named {
+                let client =
+                    Interpretation::new(format!("{name} names the client"), format!("client={field}"));
+                readings.push((client, Effect::Either));
             }
 
             let assumed = Interpretation::new(format!("{name} is metadata"), format!("ignore={field}"));

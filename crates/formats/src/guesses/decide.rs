@@ -42,6 +42,7 @@ impl Guesses {
                 (Sign::FlagIsTrue, _) if is_update(verb) && !is_plain_update(verb) => {
                     decider.true_flag_of_update(verb, path);
                 }
+                (Sign::NumberAsAnswer, _) => decider.number_of_cas(path),
                 (Sign::Zero, ResultShape::Bool) => decider.zero_of_condition(verb, path),
                 (Sign::Zero, _) => decider.zero_of_update(verb, path),
                 _ => {}
@@ -242,6 +243,18 @@ impl Decider<'_> {
                 self.add(path, [result, unset], Effect::Either, false);
             }
             _ => {}
+        }
+    }
+
+    /// Handles the results 0 and 1 of a compare-and-set, which may also be the values that it found.
+    fn number_of_cas(&mut self, path: &str) {
+        let values = || self.records().flat_map(|record| record.operation.arguments());
+        let is_bit = |value: Value| matches!(value, Value::Integer(0 | 1));
+        if values().any(is_bit) {
+            let effect = if values().all(is_bit) { Effect::Either } else { Effect::Disruptive };
+            let premise = format!("{} is the value that `cas` found", quoted(path));
+            let previous = Interpretation::new(premise, format!("cas.previous={}", quote_path(path)));
+            self.add(path, [as_result(Verb::CompareAndSet, path), previous], effect, false);
         }
     }
 

@@ -58,7 +58,10 @@ fn value_paths(row: &Row<'_>, fields: &Fields<'_>, field: Field) -> Vec<String> 
     let has_named_value = members.iter().any(|member| is_named(member) && !member.1.is_null());
     members.retain(|member| {
         let name = member.0.rsplit('.').next().unwrap_or(&member.0);
-        is_named(member) || !has_named_value && !is_typical_of_metadata(name) && ranks(name).is_none()
+        is_named(member)
+            || !has_named_value
+                && (!is_typical_of_metadata(name) || name.starts_with("member"))
+                && ranks(name).is_none()
     });
     anachron_sorted::by_cached_key(&mut members, |(_, node)| (node.is_null(), node.flag().is_some()));
     members.into_iter().map(|(path, _)| path).collect()
@@ -193,6 +196,14 @@ fn for_duration(times: &[(String, &Node<'_>)], fields: &Fields<'_>) -> Option<St
     }
     let call = fields.at(Field::Call).map_or(&*times.last()?.0, |node| &node.name);
     let rules = names_option(&format!("call={},duration={}", quote_path(call), quote_path(duration)));
+    let unit = |path: &str| words(path).pop().filter(|word| ["s", "ms", "us", "ns"].contains(&word.as_str()));
+    if unit(call).zip(unit(duration)).is_some_and(|(first, second)| first != second) {
+        return Some(format!(
+            "convert {} to the unit of {}, and pass {rules}",
+            quoted(duration),
+            quoted(call)
+        ));
+    }
     Some(format!(
         "if {} is the call time, and {} the duration in the same unit, pass {rules}",
         quoted(call),
@@ -205,6 +216,14 @@ fn for_duration(times: &[(String, &Node<'_>)], fields: &Fields<'_>) -> Option<St
 pub(crate) fn for_operation(error: RawError, row: &Row<'_>, naming: &Naming, is_event: bool) -> RawError {
     let members = leaves(&row.members, "", &Fields::default());
     let is_operation = |word: &str| Verb::from_alias(naming.operation(word)).is_some();
+    // Serde writes an enumeration as `{"Put":{"key":1}}`.
+    let is_variant =
+        |node: &&Node<'_>| matches!(node.children(), [only] if only.is_map() && is_operation(&only.name));
+    if let Some(node) = row.members.iter().find(is_variant).filter(|_| !is_event) {
+        let rules = |path: &str| format!("f={path},key={path}.*.key,arg={path}.*.value");
+        return error
+            .note(advise([node.name.to_string()].into_iter(), "the operation", rules).unwrap_or_default());
+    }
     let names = members.iter().filter(|(path, node)| {
         node.text().is_some_and(is_operation)
             && !is_named_like(Field::Arg, path)

@@ -65,6 +65,11 @@ impl Inferred {
         }
     }
 
+    /// Returns the path at which a standard field was found.
+    pub(crate) fn path_of(&self, field: &'static str) -> Option<&str> {
+        self.rules.iter().find(|(_, form, _)| *form == Form::Field(field)).map(|(.., path)| &**path)
+    }
+
     /// Returns the outcome that the mapping gives to all words without another meaning, and records that `word` is one.
     pub(crate) fn other_outcome(&mut self, naming: &Naming, word: &str) -> Option<ReportedOutcome> {
         let outcome = naming.other_outcome()?;

@@ -14,11 +14,25 @@ pub(super) const FIELDS: [&str; 16] = [
 ];
 
 /// The other names that a rule can have on its left side, besides [`ROLES`].
-pub(super) const OTHER_TARGETS: [&str; 10] =
-    ["expected", "new", "id", "duration", "revision", "operations", UNSET, IGNORE, AS_NUMBER, AS_TEXT];
+pub(super) const OTHER_TARGETS: [&str; 11] = [
+    "expected",
+    "new",
+    "id",
+    "duration",
+    "revision",
+    "operations",
+    NAMESPACE,
+    UNSET,
+    IGNORE,
+    AS_NUMBER,
+    AS_TEXT,
+];
 
 /// The field that holds the version which a conditional write requires.
 pub(crate) const IF_VERSION: &str = "if-version";
+
+/// A field such as `table`, which names the object together with the key.
+pub(crate) const NAMESPACE: &str = "namespace";
 
 /// Declares that a field does not affect the meaning of an operation.
 pub(super) const IGNORE: &str = "ignore";
@@ -189,7 +203,7 @@ impl Rule {
             && self.tests.is_empty()
             && other.tests.is_empty()
             && !self.is_role()
-            && !matches!(self.target, IGNORE | UNSET)
+            && !matches!(self.target, IGNORE | UNSET | NAMESPACE)
     }
 
     pub(super) fn left_side(&self) -> &str {

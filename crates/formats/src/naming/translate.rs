@@ -16,12 +16,13 @@ mod write;
 use anachron_syntax::edn::Pool;
 use anachron_syntax::error::{ParseResult, RawError};
 use anachron_syntax::node::{Data, Node, Row};
+use anachron_syntax::timestamp::time_text;
 use events::{Events, Header, standard_kind};
 use record::{Found, NameCache, Record};
 use tree::{Mark, Tree};
 use write::Built;
 
-use super::rule::{AS_NUMBER, AS_TEXT, FIELDS, IGNORE, Part, Rule, SKIP, Step, UNSET};
+use super::rule::{AS_NUMBER, AS_TEXT, FIELDS, IGNORE, NAMESPACE, Part, Rule, SKIP, Step, UNSET};
 use super::{Naming, Original};
 use crate::Note;
 use crate::ignored::add_ignored;
@@ -201,8 +202,8 @@ impl Translator {
                 !is_in_call && (matches!(target, "ret" | "outcome" | "revision") || group[0].is_role());
             match (target, record.is_call) {
                 (
-                    "f" | "client" | "type" | "id" | "event" | "operations" | "duration" | IGNORE | UNSET
-                    | SKIP,
+                    "f" | "client" | "type" | "id" | "event" | "operations" | "duration" | NAMESPACE | IGNORE
+                    | UNSET | SKIP,
                     _,
                 )
                 | ("call" | "return" | "time", Some(_)) => {}
@@ -228,6 +229,7 @@ impl Translator {
                 }
             }
         }
+        qualify_key(&mut record, &mut built)?;
         let stated = match event.filter(|_| !self.events.is_jepsen) {
             Some(EventType::Fail) => Some(("outcome", Found::text("fail"))),
             Some(EventType::Info) => Some(("outcome", Found::text("unknown"))),
@@ -279,6 +281,27 @@ fn prepare(record: &mut Record<'_>, has_kind: bool) -> ParseResult<bool> {
     Ok(is_skipped)
 }
 
+/// Puts the record's namespaces before its key, as in `users/7`.
+fn qualify_key<'a>(record: &mut Record<'a>, built: &mut Vec<(&str, Built<'a>)>) -> ParseResult<()> {
+    let mut parts = Vec::new();
+    for rule in record.rules.iter().filter(|rule| rule.target == NAMESPACE) {
+        parts.extend(record.evaluate(0, [rule].into_iter())?);
+    }
+    if parts.is_empty() {
+        return Ok(());
+    }
+
+    let key = match built.extract_if(.., |(name, _)| *name == "key").next() {
+        Some((_, Built::Value(key))) => Some(key),
+        _ => record.infer_key(),
+    };
+    record.take(key.as_ref());
+    let escape = |part| record.word(&record.convert("key", part)).replace('\\', "\\\\").replace('/', "\\/");
+    let name = parts.into_iter().chain(key).map(escape).collect::<Vec<_>>().join("/");
+    built.extend((record.is_call != Some(false)).then(|| ("key", Built::Value(Found::text(name)))));
+    Ok(())
+}
+
 /// Returns the sum of the call time and the declared duration.
 fn end_time(record: &mut Record<'_>) -> ParseResult<Option<Data<'static>>> {
     const SCALE: i128 = 1_000_000_000;
@@ -289,7 +312,7 @@ fn end_time(record: &mut Record<'_>) -> ParseResult<Option<Data<'static>>> {
     let mut sum = 0;
     for found in record.time(Field::Call)?.into_iter().chain([duration]) {
         let at = record.at(&found);
-        let text = record.word(&record.convert("duration", found));
+        let text = time_text(record.value(&found));
         let text = if text.contains(['e', 'E']) {
             text.parse::<f64>().map_or(text, |number| number.to_string().into())
         } else {

@@ -104,7 +104,7 @@ impl HistoryBuilder {
         let mut reading = self.out.finish(notes, is_clockless, options)?;
         reading.parsed.facts.failed_cas = self.cas_failures_without_reason;
         let has_keys = reading.history().keys.iter().ne([""]);
-        reading.ambiguities.open.extend(self.survey.ambiguities(has_keys, &self.naming));
+        reading.ambiguities.open.extend(self.survey.ambiguities(has_keys, &|| false, &self.naming));
         Ok(reading)
     }
 

@@ -168,9 +168,9 @@ impl Search<'_> {
         while let Some((switched, mut open)) = pending.pop() {
             open.retain(|field| may_be_empty || field.effect.may_change(verdict == Verdict::Violation));
             // The fields that can change the verdict in only one direction need one check, unless they contradict each other.
-            let (mut singles, together): (Vec<_>, Vec<_>) = open
-                .into_iter()
-                .partition(|field| may_be_empty || matches!(field.effect, Effect::Either | Effect::Divides));
+            let (mut singles, together): (Vec<_>, Vec<_>) = open.into_iter().partition(|field| {
+                may_be_empty || matches!(field.effect, Effect::Either | Effect::Disruptive)
+            });
             let mut steps = vec![together];
             while let Some(step) = steps.pop().or_else(|| singles.pop().map(|field| vec![field])) {
                 let next = [&*switched, &*step].concat();

@@ -589,7 +589,7 @@ impl Checker {
         let infer = || {
             infer_model(parsed, examples, self.initial.is_some(), self.syntax).map_err(Error::UnknownModel)
         };
-        self.model.map_or_else(infer, |model| Ok(widen_model(&parsed.history, model)))
+        self.model.map_or_else(infer, |model| Ok(widen_model(examples, model)))
     }
 
     pub(crate) fn notify_phase(&self, phase: Phase) {

@@ -380,16 +380,23 @@ impl Hints<'_> {
     fn type_mismatch(&self) -> Option<String> {
         let (subhistory, counterexample) = self.verdict.first_violation(self.history)?;
         self.checks.remaining()?;
-        let object_records = || self.history.records.iter().filter(|record| record.key == subhistory.key);
-        let written: SortedSet<Value> = object_records()
-            .filter(|record| !record.operation.is_read())
-            .flat_map(|record| written_values(&record.operation))
-            .collect();
-        let values = counterexample
-            .operations
-            .iter()
-            .flat_map(|operation| observed_values(self.history, operation.id));
-        let mut unwritten = values.filter(|value| !written.contains(value) && *value != Value::Null);
+        let ids = || counterexample.operations.iter().map(|operation| operation.id);
+        let written_by = |records: &mut dyn Iterator<Item = &Record>| -> SortedSet<Value> {
+            records
+                .filter(|record| !record.operation.is_read())
+                .flat_map(|record| written_values(&record.operation))
+                .collect()
+        };
+        // The counterexample usually has the writes of its values, which spares a pass over the history.
+        let explained = written_by(&mut ids().map(|id| self.history.record(id)));
+        let observed = ids().flat_map(|id| observed_values(self.history, id));
+        let mut values =
+            observed.filter(|value| !explained.contains(value) && *value != Value::Null).peekable();
+        values.peek()?;
+
+        let written =
+            written_by(&mut self.history.records.iter().filter(|record| record.key == subhistory.key));
+        let mut unwritten = values.filter(|value| !written.contains(value));
         let (observed, similar) = unwritten.find_map(|observed| {
             self.checks.remaining()?;
             let similar = written.iter().find(|value| untyped(value) == untyped(&observed))?;

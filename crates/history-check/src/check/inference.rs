@@ -110,8 +110,8 @@ fn distinct_kinds<'h>(examples: &[&'h Record]) -> Vec<&'h Operation> {
 
 /// Returns the model that checks a history for which the caller chose `model`. A counter that is also written is a
 /// key, and the keys of a store with a size form one object.
-pub(super) fn widen_model(history: &History, model: Model) -> Model {
-    let mut commands = history.records.iter().filter_map(|record| record.operation.as_command());
+pub(super) fn widen_model(examples: &[&Record], model: Model) -> Model {
+    let mut commands = examples.iter().filter_map(|record| record.operation.as_command());
     match model {
         Model::Counter if commands.any(|command| matches!(command.base, Operation::Increment(_))) => {
             Model::KeyValue

@@ -7,8 +7,8 @@ use std::io::{self, ErrorKind, Read as _, Seek as _, SeekFrom};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use anachron_budget::memory::{can_read_history, free_memory};
-use anachron_formats::{Note, Reading, Workload, read_merged};
+use anachron_budget::memory::{can_read_history, free_memory, max_history_bytes};
+use anachron_formats::{Note, Reading, Workload, read_merged, read_whole};
 use anachron_report::notice::Notice;
 
 use super::account::reader_notices;
@@ -85,7 +85,7 @@ impl Input {
         {
             return Ok(Self::with_source_on_disk(reading, path.as_ref(), options));
         }
-        Self::parse(&read_file(path.as_ref())?, options)
+        Self::parse(&read_history_bytes(Some(path.as_ref()))?, options)
     }
 
     /// Reads a large file for as long as the process stays within `limit` and half of the free memory, which needs no
@@ -209,9 +209,20 @@ pub(crate) fn is_shown(note: &Note) -> bool {
     !matches!(note, Note::NotRead(_) | Note::DeclaredIgnored(_))
 }
 
-pub(super) fn read_file(path: &Path) -> Result<Vec<u8>, Error> {
-    std::fs::read(path).map_err(|source| match source.kind() {
-        ErrorKind::OutOfMemory => Error::TooLarge,
-        _ => Error::Read { path: path.to_owned(), source },
+/// Reads the bytes of a file or, without a `file`, of standard input, unless there is too little memory to parse them.
+pub fn read_input(file: Option<&Path>) -> io::Result<Vec<u8>> {
+    let Some(path) = file else { return read_whole(io::stdin().lock(), 0, max_history_bytes() as u64) };
+    let file = File::open(path)?;
+    let metadata = file.metadata()?;
+    let is_safe =
+        metadata.is_file() && can_read_history(usize::try_from(metadata.len()).unwrap_or(usize::MAX));
+    read_whole(&file, metadata.len(), if is_safe { u64::MAX } else { max_history_bytes() as u64 })
+}
+
+/// Like [`read_input`], for a history.
+pub fn read_history_bytes(file: Option<&Path>) -> Result<Vec<u8>, Error> {
+    read_input(file).map_err(|source| match source.kind() {
+        ErrorKind::OutOfMemory | ErrorKind::FileTooLarge => Error::TooLarge,
+        _ => Error::Read { path: file.unwrap_or("-".as_ref()).to_owned(), source },
     })
 }

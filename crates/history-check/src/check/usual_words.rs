@@ -1,4 +1,4 @@
-//! The names that libraries give to the operations of a collection. They mean other things without its model.
+//! The names that libraries give to the operations of a collection or a counter. They mean other things without its model.
 
 use super::Model;
 
@@ -14,6 +14,7 @@ pub(super) fn of(model: Model) -> &'static [(&'static str, &'static str)] {
         Model::Set | Model::Multiset => {
             &[("add", "insert"), ("remove", "delete erase discard"), ("contains", "has member find")]
         }
+        Model::Counter => &[("increment", "add")],
         _ => &[],
     }
 }

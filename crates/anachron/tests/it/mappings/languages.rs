@@ -172,7 +172,7 @@ impl Case {
 }
 
 /// Logs as real programs write them. Each has a legal and an illegal version.
-const PROGRAMS: [&str; 16] = [
+const PROGRAMS: [&str; 25] = [
     // Java's bounded queue
     r#"{"thread":1,"op":"offer","value":1,"result":true,"start":1,"end":2}
 {"thread":1,"op":"offer","value":2,"result":«true|false»,"start":3,"end":4}
@@ -227,6 +227,29 @@ const PROGRAMS: [&str; 16] = [
     r#"{"threadId":1,"operation":"PUT","key":"k","value":0,"fetched":0,"found":false,"startNanos":1,"endNanos":2}
 {"threadId":1,"operation":"PUT","key":"k","value":«0|4»,"fetched":0,"found":false,"startNanos":3,"endNanos":4}
 {"threadId":2,"operation":"GET","key":"k","value":null,"fetched":0,"found":true,"startNanos":5,"endNanos":6}"#,
+    // Several tables or accounts
+    "client,op,table,key,value,start,end\n1,put,a,k,1,1,2\n1,put,b,k,2,3,4\n2,get,a,k,«1|2»,5,6\n",
+    r#"{"client":1,"input":{"op":"put","shelf":"a/b","key":"c","value":1},"output":{},"start":1,"end":2}
+{"client":1,"input":{"op":"put","shelf":"a","key":"c","value":2},"output":{},"start":3,"end":4}
+{"client":1,"input":{"op":"put","shelf":"a","key":"b/c","value":3},"output":{},"start":5,"end":6}
+{"client":2,"input":{"op":"get","shelf":"a/b","key":"c"},"output":{"value":«1|3»},"start":7,"end":8}"#,
+    "client,op,account,value,start,end\n1,put,a,1,1,2\n1,put,b,2,3,4\n2,get,a,«1|2»,5,6\n",
+    // A coarse clock, and an unfamiliar name for the client
+    "tid,op,value,start,end\n7,put,1,1,2\n«8|7»,get,,2,3\n",
+    // C's `__sync_val_compare_and_swap`
+    r#"{"client":1,"op":"write","value":0,"start":1,"end":2}
+{"client":1,"op":"cas","expected":0,"new":1,"result":«0|1»,"start":3,"end":4}
+{"client":2,"op":"read","result":1,"start":5,"end":6}"#,
+    // Go's `atomic.Add`, and Redis's sets
+    "client,op,value,result,start,end\n1,add,2,2,1,2\n2,add,3,«5|3»,3,4\n",
+    r#"{"client":1,"op":"sadd","member":1,"start":1,"end":2}
+{"client":2,"op":"smembers","members":«[1]|[]»,"start":3,"end":4}"#,
+    // Rust's enumerations and durations
+    r#"{"client":1,"op":{"Put":{"key":"a","value":1}},"start":{"secs":1,"nanos":5},"end":{"secs":1,"nanos":9}}
+{"client":2,"op":{"Get":{"key":"a"}},"result":«1|null»,"start":{"secs":2,"nanos":0},"end":{"secs":2,"nanos":9}}"#,
+    // Protocol Buffers, which omit the client 0
+    r#"{"clientId":1,"op":"put","value":1,"start":1,"end":2}
+{"op":"get","value":«1|null»,"start":3,"end":4}"#,
     // A gRPC client
     r#"{"client":1,"rpc":"Put","key":"k","value":"a","grpc_code":"OK","sent_at":1,"end":2}
 {"client":2,"rpc":"Put","key":"k","value":"b","grpc_code":"«Unavailable|OK»","sent_at":3,"end":4}

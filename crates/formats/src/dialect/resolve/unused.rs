@@ -185,7 +185,11 @@ impl Line<'_, '_> {
                 Some(ResultShape::OptionalInteger) => "an integer",
                 _ => "`true` or `false`",
             };
-            RawError::expected(extra.node.at, format!("{expected} as the result in {name}"))
+            let error = RawError::expected(extra.node.at, format!("{expected} as the result in {name}"));
+            if self.verb == Some(Verb::Add) && extra.node.integer().is_some() {
+                return error.note("if `add` returns a count, pass `--names increment=add`");
+            }
+            error
         } else {
             RawError::expected(extra.node.at, format!("a valid {} in {name}", field.description()))
                 .note(format!("if {name} means something else, pass `--names {standard}=` to ignore it"))

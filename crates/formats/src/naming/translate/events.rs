@@ -69,8 +69,24 @@ impl<'a> Record<'a> {
             .map(Found::Node))
     }
 
+    /// Returns the member that may be an object with the request.
+    fn infer_request(&mut self) -> Option<usize> {
+        self.infer(0, |name, tree, node| {
+            let is_named = name.scope == Some(Scope::Input);
+            (tree.value(node).is_map() && (is_named || may_hold_request(&name.ranks))).then_some(!is_named)
+        })
+    }
+
+    /// Returns the member that is named like the key, in the record or in its request.
+    pub(super) fn infer_key(&mut self) -> Option<Found<'a>> {
+        let mut parents = [Some(0), self.infer_request()].into_iter().flatten();
+        parents
+            .find_map(|parent| self.infer(parent, |name, _, _| name.ranks[Field::Key as usize]))
+            .map(Found::Node)
+    }
+
     /// Marks a node that was inferred rather than declared.
-    fn take(&mut self, found: Option<&Found<'a>>) {
+    pub(super) fn take(&mut self, found: Option<&Found<'a>>) {
         if let Some(&Found::Node(node)) = found.filter(|found| !self.value(found).is_map()) {
             self.tree.mark(node, Mark::Used);
         }
@@ -163,10 +179,7 @@ impl Events {
 
     /// Finds the member that names the operation, in the record or in its request.
     fn infer_operation<'a>(&mut self, naming: &Naming, record: &mut Record<'a>) -> Option<Found<'a>> {
-        let request = record.infer(0, |name, tree, node| {
-            let is_named = name.scope == Some(Scope::Input);
-            (tree.value(node).is_map() && (is_named || may_hold_request(&name.ranks))).then_some(!is_named)
-        });
+        let request = record.infer_request();
         let rules = record.rules;
         let node = [Some(0), request].into_iter().flatten().find_map(|parent| {
             record.infer(parent, |name, tree, node| {

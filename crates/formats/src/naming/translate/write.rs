@@ -70,23 +70,6 @@ impl<'a> Record<'a> {
                 Found::text(self.tree.word(node))
             }
             "key" | "client" => value.value().map_or(found, |value| Found::text(key_name(&value))),
-            // Rust's `Duration` and `SystemTime`, and the `Timestamp` of Protocol Buffers.
-            "call" | "return" | "time" | "duration" => {
-                let part = |prefix: &str| {
-                    let mut members = self.tree.children(node);
-                    members
-                        .find(|&member| self.tree.name(member).starts_with(prefix))
-                        .map(|member| self.tree.word(member))
-                };
-                let (seconds, nanoseconds) = (part("sec"), part("nano"));
-                let parse = |text: Option<&str>| text.unwrap_or("0").parse::<u64>().ok();
-                match parse(seconds.as_deref()).zip(parse(nanoseconds.as_deref())) {
-                    Some((whole, fraction @ ..1_000_000_000)) if seconds.or(nanoseconds).is_some() => {
-                        Found::constant(Data::Number(format!("{whole}.{fraction:09}").into()))
-                    }
-                    _ => found,
-                }
-            }
             _ => found,
         }
     }

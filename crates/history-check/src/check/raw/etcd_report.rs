@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use anachron_formats::raw::{RawModel, raw_model};
 use anachron_vocabulary::Diagnostic;
 
-use crate::check::input::read_file;
+use crate::check::input::read_history_bytes;
 use crate::check::{Error, Input, ReadOptions};
 
 /// The number of bytes to decode at a time. Compressed data can expand a thousandfold.
@@ -45,7 +45,8 @@ pub(in crate::check) fn read_etcd_report(path: &Path, options: &ReadOptions) -> 
             && let Ok(files) = Input::etcd_files(report)
             && files.contains(&file)
             && files.iter().any(|other| *other != file && other.ends_with("operations.json"))
-            && raw_model(Input::parse(&read_file(path)?, options)?.history()) == Some(RawModel::Etcd)
+            && raw_model(Input::parse(&read_history_bytes(Some(path))?, options)?.history())
+                == Some(RawModel::Etcd)
         {
             let hint = format!("check the directory `{}`", report.display());
             return Err(Error::Model(
@@ -61,7 +62,7 @@ pub(in crate::check) fn read_etcd_report(path: &Path, options: &ReadOptions) -> 
     // The number of lines before each file.
     let (mut text, mut starts, mut lines) = (Vec::new(), Vec::new(), 0);
     for file in &files {
-        let bytes = read_file(file)?;
+        let bytes = read_history_bytes(Some(file))?;
         let failed = |error: &dyn ToString| Error::Read {
             path: file.clone(),
             source: io::Error::new(ErrorKind::InvalidData, error.to_string()),
