@@ -81,32 +81,24 @@ pub fn extent_within(
     verdict: &HistoryVerdict,
     budget: &mut Budget<'_>,
 ) -> Option<Extent> {
-    let (anomalies, complete) = find_anomalies(history, options, verdict, budget);
+    let objects = violated_objects(history, options, verdict);
+    let (anomalies, complete) = anomalies_in(&objects, options, verdict, usize::MAX, budget);
     if anomalies.is_empty() {
         return None;
     }
     let returns = || anomalies.iter().filter_map(|&id| history.record(id).returned());
     let reads = anomalies.iter().all(|&id| history.record(id).operation.is_read());
-    let successful = history.records.iter().filter(|record| matches!(record.outcome, Outcome::Ok(_)));
+    let is_answer =
+        |record: &Record| matches!(record.outcome, Outcome::Ok(_)) & (!reads | record.operation.is_read());
     Some(Extent {
         wrong: anomalies.len(),
-        stale: count_stale_reads(history, options, &anomalies),
+        stale: count_stale_reads(&objects, options, &anomalies),
         reads,
-        answers: successful.filter(|record| !reads || record.operation.is_read()).count(),
+        answers: history.records.iter().map(|record| usize::from(is_answer(record))).sum(),
         first: returns().min()?,
         last: returns().max()?,
         complete,
     })
-}
-
-/// Returns the operations with anomalous results, and whether that list is complete.
-pub(crate) fn find_anomalies(
-    history: &History,
-    options: &CheckOptions,
-    verdict: &HistoryVerdict,
-    budget: &mut Budget<'_>,
-) -> (Vec<OperationId>, bool) {
-    first_anomalies(history, options, verdict, usize::MAX, budget)
 }
 
 /// Returns up to `limit` of the operations that an [`Extent`] counts, and whether there are certainly no others.
@@ -117,19 +109,41 @@ pub fn first_anomalies(
     limit: usize,
     budget: &mut Budget<'_>,
 ) -> (Vec<OperationId>, bool) {
+    anomalies_in(&violated_objects(history, options, verdict), options, verdict, limit, budget)
+}
+
+fn violated_objects<'h>(
+    history: &'h History,
+    options: &CheckOptions,
+    verdict: &HistoryVerdict,
+) -> Vec<Subhistory<'h>> {
+    let mut is_violated = Vec::new();
+    for result in verdict.parts.iter().filter(|result| result.verdict.kind() == VerdictKind::NotLinearizable)
+    {
+        is_violated.resize(is_violated.len().max(result.key.index() + 1), false);
+        is_violated[result.key.index()] = true;
+    }
+    partition_keys(history, options, |key| is_violated.get(key.index()) == Some(&true)).unwrap_or_default()
+}
+
+/// Like [`first_anomalies`], given the `objects` that have a violation.
+fn anomalies_in(
+    objects: &[Subhistory<'_>],
+    options: &CheckOptions,
+    verdict: &HistoryVerdict,
+    limit: usize,
+    budget: &mut Budget<'_>,
+) -> (Vec<OperationId>, bool) {
     // The streaming checker does not support commands.
-    if history.records.iter().any(|record| record.operation.is_command()) {
+    if objects.iter().any(Subhistory::has_commands) {
         return (Vec::new(), false);
     }
     let (mut anomalies, mut complete) = (Vec::new(), true);
-    let violated =
-        verdict.parts.iter().filter(|result| result.verdict.kind() == VerdictKind::NotLinearizable);
-    let is_violated = membership_test(violated.map(|result| result.key));
-    let objects = partition_keys(history, options, is_violated).unwrap_or_default();
     // A step examines one operation or explores one configuration.
     let mut steps_left = budget.configurations;
     // A count that is cut short should include the violation that the report shows.
-    let first = verdict.first_violation(history).map(|(result, _)| result);
+    let first =
+        objects.first().and_then(|object| verdict.first_violation(object.history)).map(|(result, _)| result);
     let others = verdict.parts.iter().filter(|result| first.is_none_or(|first| first.key != result.key));
     for result in first.into_iter().chain(others) {
         match result.verdict.kind() {
@@ -166,32 +180,17 @@ pub fn first_anomalies(
     (anomalies, complete)
 }
 
-/// Returns a test for being one of `keys`, which is fast enough to apply to every record.
-fn membership_test(keys: impl Iterator<Item = Key>) -> impl Fn(Key) -> bool {
-    let mut is_member = Vec::new();
-    for key in keys {
-        is_member.resize(is_member.len().max(key.index() + 1), false);
-        is_member[key.index()] = true;
-    }
-    move |key| is_member.get(key.index()) == Some(&true)
-}
-
 /// Counts the anomalies that are stale reads of a register or key-value store. Returns 0 for other models,
-/// and for histories that contain appends.
-fn count_stale_reads(history: &History, options: &CheckOptions, anomalies: &[OperationId]) -> usize {
+/// and if one of the `objects` has appends.
+fn count_stale_reads(objects: &[Subhistory<'_>], options: &CheckOptions, anomalies: &[OperationId]) -> usize {
     let is_register = matches!(options.model, Model::Register | Model::CasRegister | Model::KeyValue);
-    let is_append = |operation: &Operation| matches!(operation, Operation::Append(_));
-    let may_append = options.model == Model::KeyValue;
-    if !is_register || may_append && history.records.iter().any(|record| is_append(&record.operation)) {
+    let all =
+        || objects.iter().flat_map(|object| object.ids.iter().map(|&id| (id, object.history.record(id))));
+    if !is_register || all().any(|(_, record)| matches!(record.operation, Operation::Append(_))) {
         return 0;
     }
-    let mut anomalies = anomalies.to_vec();
-    anachron_sorted::ascending(&mut anomalies);
-    let is_anomalous = |id: OperationId| anomalies.binary_search(&id).is_ok();
-    let has_anomaly = membership_test(anomalies.iter().map(|&id| history.record(id).key));
-    let relevant = history
-        .iter()
-        .filter(|(id, record)| has_anomaly(record.key) && (!record.operation.is_read() || is_anomalous(*id)));
+    let anomalies: SortedSet<OperationId> = anomalies.iter().copied().collect();
+    let relevant = all().filter(|(id, record)| !record.operation.is_read() || anomalies.contains(id));
     let records: Vec<Record> = relevant.map(|(_, record)| record.clone()).collect();
     let lag = staleness::measure_reads(&records, |key| options.initial_of(key));
     lag.into_iter().filter(|lag| lag.versions > 0).count()

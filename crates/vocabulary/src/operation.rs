@@ -291,8 +291,16 @@ impl Operation {
     /// Returns whether the operation is read-only, regardless of its result.
     #[inline]
     pub fn is_read(&self) -> bool {
+        // Reads and writes alternate at random, so a branch between them would be mispredicted.
+        if matches!(self, Self::Read | Self::Write(_) | Self::Append(_)) {
+            return matches!(self, Self::Read);
+        }
+        self.is_other_read()
+    }
+
+    fn is_other_read(&self) -> bool {
         match self {
-            Self::Read | Self::MultiRead(_) | Self::Contains(_) | Self::Peek | Self::PeekAt(_) => true,
+            Self::MultiRead(_) | Self::Contains(_) | Self::Peek | Self::PeekAt(_) => true,
             Self::Transaction(steps) => steps.iter().all(|step| matches!(step, Step::Read(_))),
             Self::Interactive(interactive) => interactive.is_read(),
             Self::Command(command) => command.base.is_read(),
