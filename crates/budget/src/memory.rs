@@ -85,7 +85,12 @@ const SMALL_FILE_BYTES: usize = 16 << 20;
 
 /// Returns whether there is enough memory to parse a history file of `file_bytes` bytes.
 pub fn can_read_history(file_bytes: usize) -> bool {
-    file_bytes < SMALL_FILE_BYTES || free_memory() / PARSE_BYTES_PER_INPUT_BYTE >= file_bytes
+    file_bytes < SMALL_FILE_BYTES || file_bytes <= max_history_bytes()
+}
+
+/// Returns the size of the largest history file that there is enough memory to parse.
+pub fn max_history_bytes() -> usize {
+    (free_memory() / PARSE_BYTES_PER_INPUT_BYTE).max(SMALL_FILE_BYTES)
 }
 
 /// The files that state limits, which are read only once.

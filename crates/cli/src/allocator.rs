@@ -10,8 +10,8 @@ use std::{env, fs};
 use anachron::check::Limits;
 use anachron::memory::{ARENA_MAX_VAR, memory_allowance, should_share_arena};
 
-/// The number of non-worker threads: the main thread, and one each for signals, progress, input and analysis.
-const AUXILIARY_THREADS: usize = 5;
+/// The number of non-worker threads: the main thread, and one each for signals, memory, progress, input and analysis.
+const AUXILIARY_THREADS: usize = 6;
 
 const TUNABLES_VAR: &str = "GLIBC_TUNABLES";
 

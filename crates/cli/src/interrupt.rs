@@ -11,6 +11,7 @@ use std::time::{Duration, Instant};
 
 use crate::exit::Exit;
 use crate::output::status;
+use crate::stale_results::Requested;
 
 /// Set by the first signal, or by [`request_stop`].
 pub(crate) static INTERRUPTED: AtomicBool = AtomicBool::new(false);
@@ -44,6 +45,7 @@ pub(crate) fn install_handler() {
 /// Terminates the process after an interrupt. The caller's shell sees exit code 130, whichever signal caused
 /// the interrupt.
 pub(crate) fn terminate() -> ! {
+    Requested::of_process().remove_stale_junit();
     #[cfg(unix)]
     if RECEIVED_SIGINT.load(Ordering::Relaxed) {
         use nix::sys::signal::{SigSet, Signal, raise};
@@ -97,9 +99,9 @@ pub(crate) fn interrupted() -> bool {
 
 /// Runs a blocking call, such as a read from a pipe, during which a signal terminates the process immediately.
 pub(crate) fn exit_on_signal<T>(blocking_call: impl FnOnce() -> T) -> T {
-    EXIT_IMMEDIATELY.store(true, Ordering::Relaxed);
+    let was_immediate = EXIT_IMMEDIATELY.swap(true, Ordering::Relaxed);
     let result = blocking_call();
-    EXIT_IMMEDIATELY.store(false, Ordering::Relaxed);
+    EXIT_IMMEDIATELY.store(was_immediate, Ordering::Relaxed);
     result
 }
 

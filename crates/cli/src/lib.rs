@@ -40,6 +40,7 @@ mod diagnostic;
 mod exit;
 mod features;
 mod interrupt;
+mod memory_guard;
 mod output;
 mod output_target;
 mod program;
@@ -134,10 +135,7 @@ pub fn main_with(custom: &[StrategyEntry]) -> ExitCode {
         output::status(&format!("scenarios parsed and resolved: {} {}", PARSED.get(), RESOLVED.get()));
     }
     match exit {
-        Exit::Interrupted => {
-            Requested::of_process().remove_stale_junit();
-            interrupt::terminate()
-        }
+        Exit::Interrupted => interrupt::terminate(),
         Exit::Success => {}
         _ => Requested::of_process().remove_stale_results(),
     }
@@ -235,6 +233,15 @@ fn dispatch(cli: &Cli, output: &mut Output) -> Result<Exit, CliError> {
         return Err(
             CliError::internal(message).with_hint("free some memory, or raise the process's memory limit")
         );
+    }
+    // The checker keeps to its own limit.
+    if needed > 0
+        && !matches!(
+            cli.command,
+            Some(Command::Check(_) | Command::Verify(_) | Command::Cluster(_) | Command::Test(_))
+        )
+    {
+        memory_guard::start();
     }
     match &cli.command {
         None => commands::welcome(output),

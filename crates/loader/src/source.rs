@@ -2,9 +2,9 @@
 
 use std::collections::BTreeSet;
 use std::ffi::OsStr;
+use std::fmt;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
-use std::{fmt, fs};
 
 use anachron_checker::explain::AnomalyKind;
 use anachron_experiment::campaign::find_mode;
@@ -232,7 +232,8 @@ impl Source {
 
     fn read(path: &Path) -> Result<Self, Error> {
         let name = quote_path(path, Style::default());
-        let bytes = fs::read(path).map_err(|source| Error::Read { path: path.to_owned(), source })?;
+        let bytes = anachron_files::text_file::read_bytes(path)
+            .map_err(|source| Error::Read { path: path.to_owned(), source })?;
         let bytes = anachron_files::text_file::decode(bytes);
         let text = str::from_utf8(&bytes).map_err(|error| {
             let before = String::from_utf8_lossy(&bytes[..error.valid_up_to()]);

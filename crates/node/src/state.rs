@@ -124,14 +124,17 @@ impl State {
         }
         let mut changes = Vec::new();
         // Most steps leave the reported state unchanged.
-        if self.facts != self.previous {
+        let has_changed = self.facts != self.previous;
+        if has_changed {
             let modified =
                 self.facts.iter().filter(|(property, datum)| self.previous.get(property) != Some(datum));
             changes.extend(modified.map(|(property, datum)| (*property, Some(datum.clone()))));
         }
         changes.append(&mut self.log_changes);
-        let removed = self.previous.iter().filter(|(property, _)| !self.facts.contains_key(property));
-        changes.extend(removed.map(|(property, _)| (*property, None)));
+        if has_changed {
+            let removed = self.previous.iter().filter(|(property, _)| !self.facts.contains_key(property));
+            changes.extend(removed.map(|(property, _)| (*property, None)));
+        }
         self.previous.clear();
         changes
     }

@@ -67,6 +67,15 @@ impl Change {
         })
     }
 
+    /// Returns whether this sets one field of `scenario`, to a value that cannot be or contain a shorthand or an earlier name.
+    pub(crate) fn keeps_canonical_form(&self, scenario: &Json) -> bool {
+        let is_scalar = !self.value.is_object() && !self.value.is_array();
+        let section = self.path.split(['.', '[']).next().unwrap_or_default();
+        let is_plain = matches!(section, "cluster" | "duration" | "fault_plan" | "model" | "recovery")
+            || section == "clients" && is_scalar;
+        is_plain && scenario["settings"][&self.path].is_null()
+    }
+
     fn set_field(&self, scenario: &mut Json) -> Result<(), Diagnostic> {
         if let Some(canonical) = canonical_form(scenario) {
             *scenario = canonical;

@@ -87,11 +87,20 @@ impl Document {
     /// # Errors
     /// Returns the index of a change whose path or setting cannot be resolved, and the reason.
     pub fn with_changes(&self, changes: &[Change]) -> Result<Self, (usize, Diagnostic)> {
-        let mut written = self.written.clone();
+        let mut written = self.fields().clone();
+        // Finding the canonical form costs much more than a change.
+        let mut is_canonical = true;
         for (index, change) in changes.iter().enumerate() {
-            change.apply(&mut written).map_err(|reason| (index, reason))?;
+            let is_plain = change.keeps_canonical_form(&written);
+            let result = if is_canonical && is_plain {
+                change.apply_to_canonical(&mut written)
+            } else {
+                change.apply(&mut written)
+            };
+            result.map_err(|reason| (index, reason))?;
+            is_canonical = is_plain;
         }
-        Ok(Self::from_json(written))
+        Ok(if is_canonical { Self { written, ..Self::default() } } else { Self::from_json(written) })
     }
 
     /// Validates the fields, and returns their scenario. `name` provides the default ID.

@@ -174,6 +174,8 @@ pub struct Header {
     /// Whether the results were merged from files that lack some of their seeds. A file tells that by its last checkpoint.
     #[serde(skip)]
     pub is_partial: bool,
+    #[serde(skip)]
+    pub scales: crate::scales::Scales,
 }
 
 /// A shard, and the seed range that it is a part of.

@@ -43,6 +43,7 @@ pub mod results;
 pub mod run_record;
 pub mod samples;
 pub mod saved_notes;
+mod scales;
 mod seeds;
 mod selection;
 pub mod tally;

@@ -28,7 +28,6 @@ use style::names_metric;
 
 use super::header::{Case, Header};
 use super::metrics::{Statistic, Unit, counts, display_unit, missing};
-use super::records::parameter_number;
 use super::{Criterion, Results, Row, text};
 
 /// The name of the variant of a scenario that has only a strategy.
@@ -385,14 +384,12 @@ pub(super) fn omission_note(results: &Results) -> Option<String> {
 /// Groups the rows that agree in some dimensions, in order of their first rows.
 fn group_by<'r, 'a>(rows: &[&'r RowValues<'a>], dimensions: &[Dimension<'_>]) -> Vec<Vec<&'r RowValues<'a>>> {
     let mut groups: Vec<Vec<&RowValues<'_>>> = Vec::new();
+    let mut positions = BTreeMap::new();
     for &row in rows {
-        let own = groups
-            .iter_mut()
-            .find(|group| dimensions.iter().all(|dimension| dimension.is_same(group[0].case(), row.case())));
-        match own {
-            Some(group) => group.push(row),
-            None => groups.push(vec![row]),
-        }
+        let key: Vec<String> = dimensions.iter().map(|dimension| dimension.key(row.case())).collect();
+        let position = *positions.entry(key).or_insert(groups.len());
+        groups.resize_with(groups.len().max(position + 1), Vec::new);
+        groups[position].push(row);
     }
     groups
 }
@@ -416,11 +413,9 @@ fn distinct<T: PartialEq>(items: impl Iterator<Item = T>) -> Vec<T> {
 /// Sorts rows by their parameters, first by the first one. Values that are not numbers keep the order in which they were given.
 fn sort_by_parameters(header: &Header, cases: &mut [&Case]) {
     for path in header.parameters().collect::<Vec<_>>().into_iter().rev() {
-        let mut values = distinct(header.cases.iter().map(|case| &case.parameters[path]));
-        let number = |value| parameter_number(header, path, value).map_or(0.0, |number| number.value);
-        anachron_sorted::by(&mut values, |&a, &b| number(a).total_cmp(&number(b)));
-        anachron_sorted::by_key(cases, |case| {
-            values.iter().position(|&value| *value == case.parameters[path])
-        });
+        let field = Dimension::Field(path);
+        let ranks: BTreeMap<String, usize> =
+            field.positions(header).into_iter().map(|case| field.key(case)).zip(0..).collect();
+        anachron_sorted::by_cached_key(cases, |case| ranks[&field.key(case)]);
     }
 }

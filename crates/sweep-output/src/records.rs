@@ -11,13 +11,11 @@
 use anachron_checker::VerdictKind;
 use anachron_findings::Severity;
 use anachron_report::jsonl;
-use anachron_scenario::Number;
 use serde_json::Value as Json;
 
 use super::fields::{self, Column, Field};
 use super::header::{Case, Header};
 use super::metrics::{self, Statistic};
-use super::varied_faults::VariedSize;
 use super::{Criterion, Row, RunRecord};
 
 /// The record of a run, together with its row of the sweep.
@@ -190,28 +188,12 @@ pub(super) fn case_cells<'a>(header: &'a Header, case: &'a Case) -> impl Iterato
 }
 
 fn parameter_cells<'a>(header: &'a Header, case: &'a Case) -> impl Iterator<Item = String> + 'a {
-    case.parameters.iter().map(|(path, value)| match parameter_number(header, path, value) {
+    case.parameters.iter().map(|(path, value)| match header.parameter_number(path, value) {
         // A program's argument `1.10` is not `1.1`.
         Some(_) if header.program.is_some() && unquoted(value).parse::<f64>().is_ok() => unquoted(value),
         Some(number) if value.is_string() => number.value.to_string(),
         _ => unquoted(value),
     })
-}
-
-/// Returns a parameter's value as a number, provided that all its values are durations or all are plain numbers. That of
-/// `--faults` is the one size in which its rows differ.
-pub(super) fn parameter_number(header: &Header, path: &str, value: &Json) -> Option<Number> {
-    let size = VariedSize::find(header, path);
-    let parse = |value: &Json| match size {
-        Some(size) => Number::parse(&size.value(value)?),
-        None => Number::parse(&unquoted(value.get("constant").unwrap_or(value))),
-    };
-    let number = parse(value)?;
-    let is_alike = |case: &Case| {
-        parse(&case.parameters[path]).is_some_and(|other| other.is_duration == number.is_duration)
-    };
-    // One size has the same unit in every row.
-    (size.is_some() || header.cases.iter().all(is_alike)).then_some(number)
 }
 
 /// Formats a JSON value, omitting the quotes around a string.

@@ -14,7 +14,7 @@ use super::header::Header;
 const FAULTS: &str = "faults";
 
 /// The one size in which the rows of `--faults` differ.
-#[derive(Clone, Copy, PartialEq)]
+#[derive(Clone, Copy, PartialEq, Debug)]
 pub(crate) struct VariedSize {
     /// The position of the fault in each row.
     fault: usize,

@@ -232,8 +232,12 @@ impl Sweep {
                 own.experiment.update_coverage(&mut tally.coverage);
             }
         }
+        // A commit determines the runs of strategies, so the same build need not confirm a sweep to which it adds nothing.
+        let is_current =
+            options.commit.is_some() && header.host.is_none() && header.build == stored.header.build;
         self.loaded = match programs {
             Some(programs) => Loaded::of_programs(stored, programs)?,
+            None if is_current && stored.is_complete() => None,
             None => Loaded::of_strategies(stored, header.build.as_deref()),
         };
 

@@ -12,7 +12,7 @@
 //! UTF-16 and UTF-32. [`Decoder`] passes UTF-8 through without validating it.
 
 use std::borrow::Cow;
-use std::io::Read;
+use std::io::{self, Read};
 
 use super::error::{ParseError, ParseResult, RawError, binary_format_error, not_utf8};
 use super::gzip::Decompressor;
@@ -44,6 +44,29 @@ pub fn remove_inner_marks(text: Cow<'_, str>) -> Cow<'_, str> {
         return text;
     }
     text.split_inclusive(['\n', '\r']).map(|line| line.trim_start_matches(MARK)).collect::<String>().into()
+}
+
+/// Reads a whole input of about `length` bytes. One that starts with zeros is no text, so its start is enough for an error.
+///
+/// # Errors
+/// Fails with `FileTooLarge` if it has more than `limit` bytes.
+pub fn read_whole(mut input: impl Read, length: u64, limit: u64) -> io::Result<Vec<u8>> {
+    const START_BYTES: u64 = 64;
+    let too_large = || {
+        io::Error::new(io::ErrorKind::FileTooLarge, format!("it exceeds the limit of {} MiB", limit >> 20))
+    };
+    let mut bytes = Vec::new();
+    input.by_ref().take(START_BYTES).read_to_end(&mut bytes)?;
+    if bytes.iter().all(|&byte| byte == 0) {
+        return Ok(bytes);
+    }
+    if length > limit {
+        return Err(too_large());
+    }
+
+    bytes.try_reserve_exact(usize::try_from(length).unwrap_or(usize::MAX))?;
+    input.take(limit).read_to_end(&mut bytes)?;
+    if bytes.len() as u64 > limit { Err(too_large()) } else { Ok(bytes) }
 }
 
 fn decode_verbatim(bytes: &[u8]) -> Result<Text<'_>, ParseError> {

@@ -286,7 +286,7 @@ pub(crate) struct InputArgs {
 }
 
 fn read_mapping(path: PathBuf) -> Result<(PathBuf, Naming), String> {
-    let bytes = std::fs::read(&path).map_err(|error| describe_io_error(&path, &error))?;
+    let bytes = anachron::text_file::read_bytes(&path).map_err(|error| describe_io_error(&path, &error))?;
     Ok((path, Naming::from_file_contents(&bytes).map_err(|error| error.to_string())?))
 }
 

@@ -21,9 +21,13 @@ use crate::output::Output;
 use crate::{source, study};
 
 pub(crate) fn merge(args: &MergeArgs, output: &mut Output) -> Result<Exit, CliError> {
+    // A merge has no partial result, and opening a named pipe can block.
+    exit_on_signal(|| merge_files(args, output))
+}
+
+fn merge_files(args: &MergeArgs, output: &mut Output) -> Result<Exit, CliError> {
     super::sweep::set_detail(args.verbose, output);
-    // A path may be a named pipe, and opening one can block, so let a signal exit immediately.
-    let mut merge = exit_on_signal(|| Merge::open(&args.files))?;
+    let mut merge = Merge::open(&args.files)?;
     if let Some(path) = &args.scenario {
         merge.set_scenario_path(path);
     }
@@ -43,7 +47,7 @@ pub(crate) fn merge(args: &MergeArgs, output: &mut Output) -> Result<Exit, CliEr
 
     merge.select(&args.variant, &args.against)?;
     if let Some(path) = &args.out {
-        exit_on_signal(|| merge.set_output(path, args.replace)).map_err(|error| match error {
+        merge.set_output(path, args.replace).map_err(|error| match error {
             Error::Occupied(error) => CliError::from(*error)
                 .with_hint("choose another path for `--out`, or pass `--replace` to overwrite the file"),
             error => error.into(),

@@ -103,7 +103,8 @@ fn print(
 }
 
 fn load(path: &Path, name: &str) -> Result<Certificate, Refusal> {
-    let (message, error) = match exit_on_signal(|| std::fs::read(path)).map(|bytes| Certificate::read(&bytes))
+    let (message, error) = match exit_on_signal(|| anachron::check::read_input(Some(path)))
+        .map(|bytes| Certificate::read(&bytes))
     {
         Ok(Ok(certificate)) => return Ok(certificate),
         Ok(Err(message)) => (message.clone(), CliError::usage(format!("{name}: {message}"))),

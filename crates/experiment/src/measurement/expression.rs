@@ -9,6 +9,9 @@
 use anachron_scenario::{nearest, parse_duration};
 use anachron_vocabulary::Diagnostic;
 
+/// The longest expression. This bounds the recursion of parsing, evaluating and dropping one.
+const MAX_TOKENS: usize = 1_000;
+
 /// The type of a value.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum Kind {
@@ -142,6 +145,11 @@ pub(crate) fn tokenize(text: &str) -> Result<Vec<String>, String> {
             '=' | '!' | '<' | '>' => 1 + usize::from(rest[1..].starts_with('=')),
             _ => rest.find(|c: char| c.is_whitespace() || "()+=!<>'\"".contains(c)).unwrap_or(rest.len()),
         };
+        if tokens.len() == MAX_TOKENS {
+            return Err(format!(
+                "the expression exceeds the limit of {MAX_TOKENS} words, operators and parentheses"
+            ));
+        }
         tokens.push(rest[..length].to_owned());
         rest = rest[length..].trim_start();
     }

@@ -11,7 +11,7 @@
 //! that had already ended.
 
 use anachron_node::Context;
-use anachron_sorted::SortedMap;
+use anachron_sorted::{SortedMap, SortedSet};
 use anachron_vocabulary::NodeId;
 
 use super::messages::Have;
@@ -28,6 +28,10 @@ pub(super) struct Links {
     targets: SortedMap<NodeId, Progress>,
     /// The outstanding probe of each neighbour.
     probes: SortedMap<NodeId, Probe>,
+    /// This leader's own updates at the end of its latest step, and the targets that may lack some of them. Comparing every
+    /// target in every step would make a run cubic in the number of nodes.
+    own: VersionVector,
+    lagging: SortedSet<NodeId>,
     /// Whether the `Resend` timer is set.
     resend_timer_set: bool,
 }
@@ -53,7 +57,17 @@ struct Progress {
 impl Links {
     pub(super) fn new(targets: Vec<NodeId>) -> Self {
         let targets = targets.into_iter().map(|target| (target, Progress::default())).collect();
-        Self { targets, probes: SortedMap::new(), resend_timer_set: false }
+        let (own, lagging) = Default::default();
+        Self { targets, probes: SortedMap::new(), own, lagging, resend_timer_set: false }
+    }
+
+    /// Updates [`Self::lagging`] after the progress of a node has changed.
+    fn compare(&mut self, node: NodeId) {
+        if self.targets.get(&node).is_some_and(|progress| !progress.complete.covers_all(&self.own)) {
+            self.lagging.insert(node);
+        } else {
+            self.lagging.remove(&node);
+        }
     }
 
     /// Records a neighbour's status. `probe_id` is set if the status is a response to a probe.
@@ -119,6 +133,7 @@ impl<V: Versioning> MultiLeader<V> {
         if !self.links.record_status(from, status, probe_id) {
             self.start_probe(from, Some(status.life), cx);
         }
+        self.links.compare(from);
     }
 
     /// Sends a new update to the neighbours that should receive it from this leader.
@@ -146,6 +161,7 @@ impl<V: Versioning> MultiLeader<V> {
                 cx.send_after_sync(cx.appended(), target, message);
             }
         }
+        self.links.compare(origin);
     }
 
     /// Handles updates from a neighbour and acknowledges them.
@@ -205,9 +221,16 @@ impl<V: Versioning> MultiLeader<V> {
 
     /// Keeps the `Resend` timer set while a probe is outstanding or a neighbour may be missing updates.
     pub(super) fn update_resend_timer(&mut self, cx: &mut Context<'_, Self>) {
-        let complete = self.log.complete();
-        let is_behind = |progress: &Progress| !progress.complete.covers_all(complete);
-        let waiting = !self.links.probes.is_empty() || self.links.targets.values().any(is_behind);
+        let Links { targets, own, lagging, .. } = &mut self.links;
+        if own != self.log.complete() {
+            own.clone_from(self.log.complete());
+            *lagging = targets
+                .iter()
+                .filter(|(_, progress)| !progress.complete.covers_all(own))
+                .map(|(&node, _)| node)
+                .collect();
+        }
+        let waiting = !self.links.probes.is_empty() || !self.links.lagging.is_empty();
         if waiting && !self.links.resend_timer_set {
             cx.set_timer(Timer::Resend, self.config.resend_interval);
         } else if !waiting && self.links.resend_timer_set {

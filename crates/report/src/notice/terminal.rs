@@ -6,6 +6,8 @@
 //! hint: run for longer
 //! ```
 
+use std::collections::BTreeMap;
+
 use anachron_vocabulary::Diagnostic;
 
 use super::{Account, Level, Notice, Shown, Subject};
@@ -103,10 +105,14 @@ impl Account {
     /// Returns each distinct notice once, with the names of the subjects that have it, or an empty string if all do.
     pub(super) fn distinct(&self) -> Vec<(String, &Notice)> {
         let mut groups: Vec<(&Notice, Vec<&Subject>)> = Vec::new();
+        let mut by_text: BTreeMap<&str, Vec<usize>> = BTreeMap::new();
         for (subject, notice) in self.all() {
-            match groups.iter_mut().find(|(other, _)| *other == notice) {
-                Some((_, subjects)) => subjects.extend(subject),
-                None => groups.push((notice, Vec::from_iter(subject))),
+            let similar = by_text.entry(&notice.text).or_default();
+            if let Some(&index) = similar.iter().find(|&&index| groups[index].0 == notice) {
+                groups[index].1.extend(subject);
+            } else {
+                similar.push(groups.len());
+                groups.push((notice, Vec::from_iter(subject)));
             }
         }
         groups.into_iter().map(|(notice, subjects)| (self.name_subjects(&subjects), notice)).collect()

@@ -1,6 +1,6 @@
 //! Shows the nodes' state as a lecture does: logs as a table, timestamps as `2@B`, and version vectors as `[3, 1]`.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use anachron_history::Record;
 use anachron_node::{Clock, Datum, Naming as _, Property, Version};
@@ -140,7 +140,16 @@ fn initial_values<'a>(phrases: &Phrases<'a>, node: NodeId, facts: &Facts<'_>, at
 
 /// Returns whether a node's log had an entry at a time.
 pub(super) fn has_entries(phrases: &Phrases<'_>, node: NodeId, at: VirtualTime) -> bool {
-    facts_at(phrases, node, at).into_iter().any(|fact| matches!(fact, (Property::Entry(_), Datum::Entry(_))))
+    let trace = phrases.trace;
+    let end = trace.steps.partition_point(|step| step.at <= at);
+    let mut latest_first =
+        trace.steps_of(node, ..end).rev().flat_map(|(_, input)| input.changes.iter().rev());
+    let mut superseded = BTreeSet::new();
+    trace.has_log
+        && latest_first.any(|&(property, _, after)| {
+            matches!(property, Property::Entry(index) if superseded.insert(index))
+                && matches!(after, Some(Datum::Entry(_)))
+        })
 }
 
 /// Describes a node's role and term, or says that it is down.

@@ -30,9 +30,9 @@ const MAX_UNZOOMED: usize = 40;
 ///
 /// A run continues after its last operation to check that the replicas converge. That part is excluded.
 pub(crate) fn full_range(input: &TimelineInput<'_>) -> Option<(i64, i64)> {
-    let records = &input.history.records;
-    let first = records.iter().map(|record| record.call.0).min()?;
-    let last = records.iter().map(|record| record.end.unwrap_or(record.call).0).max()?;
+    let intervals =
+        input.history.records.iter().map(|record| (record.call.0, record.end.unwrap_or(record.call).0));
+    let (first, last) = intervals.reduce(|(first, last), (call, end)| (first.min(call), last.max(end)))?;
     // Add a small margin at the end. With a trace, add one at the start too, and include any faults or
     // operator commands before the first operation.
     let margin = last.saturating_sub(first) / 20;

@@ -2,6 +2,7 @@
 
 use std::cmp::Ordering;
 
+use anachron_history::Record;
 use anachron_node::Datum;
 use anachron_vocabulary::{NodeId, Operation, OperationId, Outcome, Reply, Value, VirtualTime};
 
@@ -108,15 +109,20 @@ impl<'a> TraceIndex<'a> {
                 && matches!(record.outcome, Outcome::Ok(ref reply) if *reply != Reply::Answer(false))
                 && record.returned().is_some_and(|end| virtual_time(end.0) <= at)
         };
-        let writes: Vec<OperationId> = self.operations.iter().copied().filter(is_acknowledged).collect();
-        let replaces = |later: OperationId, id: OperationId| {
-            let adds = matches!(
-                record(later).operation,
+        let mut writes: Vec<OperationId> = self.operations.iter().copied().filter(is_acknowledged).collect();
+
+        // For each key, the write that was called last among those that replace the value.
+        let mut latest = vec![None; self.history.keys.len()];
+        for Record { key, operation, call, .. } in writes.iter().map(|&id| record(id)) {
+            if !matches!(
+                operation,
                 Operation::Append(_) | Operation::Add(_) | Operation::Enqueue(_) | Operation::Push(_)
-            );
-            !adds && record(later).key == record(id).key && record(id).precedes(record(later))
-        };
-        writes.iter().copied().filter(|&id| !writes.iter().any(|&later| replaces(later, id))).collect()
+            ) {
+                latest[key.index()] = latest[key.index()].max(Some(*call));
+            }
+        }
+        writes.retain(|&id| latest[record(id).key.index()] <= record(id).returned());
+        writes
     }
 
     /// Returns whether some node had a write, but none has it from `at` on.

@@ -16,6 +16,7 @@ use crate::samples::SavedRun;
 use crate::tally::StoredTally;
 use crate::{Error, migrate, records};
 
+const MAX_LINE_BYTES: usize = 1 << 30;
 const RUN_LINE_START: &[u8] = br#"{"v":1,"kind":"seed","#;
 const SUMMARY_LINE_START: &[u8] = br#"{"v":1,"kind":"sweep","#;
 
@@ -82,6 +83,9 @@ impl StoredSweep {
             Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(None),
             result => result.map_err(Error::reading(path))?,
         };
+        if format == Format::JsonLines && !start.starts_with(b"{") {
+            return Err(Error::NotASweep(path.to_owned()));
+        }
         if format == Format::JsonLines || start == b"# " {
             return Ok(Some(Self::read_log(path, format)?.0));
         }
@@ -265,7 +269,21 @@ pub(super) fn for_each_run(
 /// Reads a line without its end. Returns `None` at the end of the input.
 fn read_line(reader: &mut impl BufRead, line: &mut Vec<u8>) -> io::Result<Option<LineEnd>> {
     line.clear();
-    let length = reader.read_until(b'\n', line)?;
+    // Growing a line in steps turns a lack of memory into an error.
+    const STEP_BYTES: usize = 1 << 16;
+    loop {
+        line.try_reserve(STEP_BYTES)?;
+        if reader.take(STEP_BYTES as u64).read_until(b'\n', line)? < STEP_BYTES || line.ends_with(b"\n") {
+            break;
+        }
+        if line.len() > MAX_LINE_BYTES {
+            return Err(io::Error::other(format!(
+                "a line exceeds the limit of {} MiB",
+                MAX_LINE_BYTES >> 20
+            )));
+        }
+    }
+    let length = line.len();
     let has_line_feed = line.pop_if(|last| *last == b'\n').is_some();
     let has_carriage_return = line.pop_if(|last| *last == b'\r').is_some();
     Ok((length > 0).then_some(LineEnd { has_carriage_return, has_line_feed }))

@@ -1,5 +1,7 @@
 //! Builds the chart of one statistic from the rows of one panel.
 
+use std::collections::BTreeMap;
+
 use anachron_report::Style;
 use anachron_report::plot::{
     Axes, Axis, Chart, Curve, Dot, Measured, Panel, PanelSettings, Steps, tick_label,
@@ -11,8 +13,6 @@ use super::style::{CUMULATIVE_SHARE, names_metric, names_parameter};
 use super::{Plotter, RowValues, group_by};
 use crate::header::Case;
 use crate::metrics::{Unit, display_unit, missing};
-use crate::records::parameter_number;
-use crate::varied_faults::VariedSize;
 
 impl Plotter<'_> {
     /// Plots a statistic as the roles require.
@@ -64,7 +64,7 @@ impl Plotter<'_> {
     }
 
     fn curves(&self, name: &str, rows: &[&RowValues<'_>], axis: Dimension<'_>) -> Chart {
-        let positions = self.positions(axis);
+        let positions = axis.positions(self.header);
         let curves = group_by(rows, &self.roles.curves).into_iter().map(|curve| Curve {
             name: self.curve_name(curve[0].case(), &self.roles.curves),
             points: measured_along(name, &curve, axis, &positions),
@@ -72,7 +72,7 @@ impl Plotter<'_> {
 
         let ticks = positions.iter().map(|case| self.tick(axis, case)).collect();
         let has_durations = matches!(axis, Dimension::Field(path) if
-            parameter_number(self.header, path, &positions[0].parameters[path]).is_some_and(|number| number.is_duration));
+            self.header.parameter_number(path, &positions[0].parameters[path]).is_some_and(|number| number.is_duration));
         let over = self.style.dimension_label(self.header, axis) + if has_durations { " (ms)" } else { "" };
         Chart::Curves { over, ticks, curves: curves.collect() }
     }
@@ -83,11 +83,11 @@ impl Plotter<'_> {
         let Dimension::Field(path) = axis else { return (label, None) };
         let value = &case.parameters[path];
         // The name of the axis has the fault.
-        let size = VariedSize::find(self.header, path)
-            .filter(|_| self.style.find_value_label(path, value).is_none());
+        let size =
+            self.header.varied_size(path).filter(|_| self.style.find_value_label(path, value).is_none());
         let label =
             size.and_then(|size| size.value(value)).map_or(label, |size| sanitize(&size, Style::default()));
-        match parameter_number(self.header, path, value) {
+        match self.header.parameter_number(path, value) {
             // The name of the axis has the unit.
             Some(time) if time.is_duration && self.style.find_value_label(path, value).is_none() => {
                 (tick_label(time.value), Some(time.value))
@@ -103,8 +103,8 @@ impl Plotter<'_> {
         across: Dimension<'_>,
         vertical: Dimension<'_>,
     ) -> Chart {
-        let columns = self.positions(across);
-        let lines = self.positions(vertical).into_iter().map(|case| {
+        let columns = across.positions(self.header);
+        let lines = vertical.positions(self.header).into_iter().map(|case| {
             let line: Vec<_> =
                 rows.iter().copied().filter(|row| vertical.is_same(row.case(), case)).collect();
             let cells = measured_along(name, &line, across, &columns).into_iter();
@@ -116,29 +116,15 @@ impl Plotter<'_> {
             rows: lines.collect(),
         }
     }
-
-    /// Returns a row for each value of a dimension: ascending if they are numbers, and otherwise as given.
-    pub(super) fn positions(&self, dimension: Dimension<'_>) -> Vec<&Case> {
-        let rows: Vec<&RowValues<'_>> = self.rows.iter().collect();
-        let mut cases: Vec<&Case> =
-            group_by(&rows, &[dimension]).iter().map(|group| group[0].case()).collect();
-        if let Dimension::Field(path) = dimension {
-            let number = |case: &Case| {
-                parameter_number(self.header, path, &case.parameters[path]).map_or(0.0, |number| number.value)
-            };
-            anachron_sorted::by(&mut cases, |a, b| number(a).total_cmp(&number(b)));
-        }
-        cases
-    }
 }
 
-/// Returns a statistic of the rows of one curve, at each of the [positions](Plotter::positions) of an axis.
+/// Returns a statistic of the rows of one curve, at each of the [positions](Dimension::positions) of an axis.
 pub(super) fn measured_along(
     name: &str,
     curve: &[&RowValues<'_>],
     axis: Dimension<'_>,
     positions: &[&Case],
 ) -> Vec<Measured> {
-    let rows = positions.iter().map(|position| curve.iter().find(|row| axis.is_same(row.case(), position)));
-    rows.map(|row| row?.measured(name)).collect()
+    let rows: BTreeMap<String, _> = curve.iter().rev().map(|row| (axis.key(row.case()), row)).collect();
+    positions.iter().map(|position| rows.get(&axis.key(position))?.measured(name)).collect()
 }

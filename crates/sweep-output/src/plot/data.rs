@@ -3,6 +3,10 @@
 //! The selected statistics come first. Other kinds of failure and the steps of distributions follow them, in further
 //! lines and columns.
 
+use std::collections::{BTreeMap, BTreeSet};
+
+use serde_json::json;
+
 use super::series::{Window, over_time};
 use super::{distinct, problem_names, selected_names, sort_by_parameters};
 use crate::header::Case;
@@ -126,7 +130,11 @@ fn statistic_columns(results: &Results, selected: &[String]) -> (Vec<String>, Ve
     let mut cases: Vec<&Case> =
         header.cases.iter().filter(|case| !is_varied || case.variant == variants[0]).collect();
     sort_by_parameters(header, &mut cases);
-    let cases = distinct(cases.into_iter());
+    let key = |variant: &str, case: &Case| json!([variant, case.parameters]).to_string();
+    let mut seen = BTreeSet::new();
+    cases.retain(|case| seen.insert(key(&case.variant, case)));
+    let rows: BTreeMap<String, Row<'_>> =
+        results.rows().map(|row| (key(row.variant(), row.case()), row)).collect();
 
     let mut keys: Vec<String> =
         header.parameters().map(|path| cases[0].short_path(path).to_owned()).collect();
@@ -143,10 +151,7 @@ fn statistic_columns(results: &Results, selected: &[String]) -> (Vec<String>, Ve
     for group in [selected, &problem_names(results)] {
         for &owner in &owners {
             let values_at = |case: &&Case| {
-                let variant = owner.unwrap_or(&case.variant);
-                let row = results
-                    .rows()
-                    .find(|row| row.variant() == variant && *row.parameters() == case.parameters);
+                let row = rows.get(&key(owner.unwrap_or(&case.variant), case)).copied();
                 statistic_values(group, &row.map(|row| statistics(row, group)).unwrap_or_default()).concat()
             };
             let lines: Vec<Vec<Option<f64>>> = cases.iter().map(values_at).collect();

@@ -4,7 +4,7 @@ use anachron_findings::metrics::distribution_name;
 
 use crate::header::Header;
 use crate::text::capitalize;
-use crate::varied_faults::{VariedSize, is_mean};
+use crate::varied_faults::is_mean;
 
 /// The segments of a path that only say where a file keeps a field.
 const CONTAINERS: [&str; 7] = ["cluster", "variants", "strategy", "options", "workload", "kinds", "*"];
@@ -67,7 +67,7 @@ pub(super) fn field(path: &str) -> String {
 
 /// Like [`field`], but names the size in which faults differ, and says if a time is a mean.
 pub(super) fn varied_field(header: &Header, path: &str) -> String {
-    match VariedSize::find(header, path).and_then(|size| size.name(&header.cases[0].parameters[path])) {
+    match header.varied_size(path).and_then(|size| size.name(&header.cases[0].parameters[path])) {
         Some(size) => capitalize(&size),
         None if is_mean(header, path) => field(path) + ", mean",
         None => field(path),

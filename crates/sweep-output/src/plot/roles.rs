@@ -1,14 +1,14 @@
 //! Decides what each varied field of a sweep becomes in its plot: the horizontal axis, the curves or the panels.
 
+use std::collections::BTreeSet;
+
 use anachron_report::{Style, text};
 use anachron_scenario::did_you_mean;
 use anachron_vocabulary::Diagnostic;
-use serde_json::Value as Json;
 
-use super::{PlotStyle, distinct};
+use super::PlotStyle;
 use crate::Error;
 use crate::header::{Case, Header, last_segment};
-use crate::records::parameter_number;
 
 /// The names by which options refer to [`Dimension::Variant`].
 pub(super) const VARIANT_NAMES: [&str; 2] = ["variant", "strategy"];
@@ -70,13 +70,30 @@ impl<'a> Dimension<'a> {
 
     /// Returns whether all the values are numbers, or all are durations.
     pub(super) fn is_numeric(self, header: &Header) -> bool {
-        matches!(self, Self::Field(path) if parameter_number(header, path, &header.cases[0].parameters[path]).is_some())
+        matches!(self, Self::Field(path) if header.parameter_number(path, &header.cases[0].parameters[path]).is_some())
     }
 
-    /// Returns the distinct values of a field, in the order in which they were given.
-    pub(super) fn values(self, header: &Header) -> Vec<&Json> {
-        let Self::Field(path) = self else { return Vec::new() };
-        distinct(header.cases.iter().map(|case| &case.parameters[path]))
+    /// Returns a text that is equal for the rows that agree in this dimension.
+    pub(super) fn key(self, case: &Case) -> String {
+        match self {
+            Self::Variant => case.variant.clone(),
+            Self::Field(path) => case.parameters[path].to_string(),
+        }
+    }
+
+    /// Returns a row for each value: ascending if they are numbers, and otherwise as given.
+    pub(super) fn positions(self, header: &Header) -> Vec<&Case> {
+        let mut seen = BTreeSet::new();
+        let number = |case: &Case| match self {
+            Self::Variant => 0.0,
+            Self::Field(path) => {
+                header.parameter_number(path, &case.parameters[path]).map_or(0.0, |number| number.value)
+            }
+        };
+        let distinct = header.cases.iter().filter(|case| seen.insert(self.key(case)));
+        let mut cases: Vec<(f64, &Case)> = distinct.map(|case| (number(case), case)).collect();
+        anachron_sorted::by(&mut cases, |a, b| a.0.total_cmp(&b.0));
+        cases.into_iter().map(|(_, case)| case).collect()
     }
 }
 
@@ -170,7 +187,7 @@ impl<'a> Roles<'a> {
         }
 
         // The field with the most numbers gives the longest lines. Among equals, the first one wins.
-        fields.into_iter().rev().max_by_key(|field| (field.is_numeric(header), field.values(header).len()))
+        fields.into_iter().rev().max_by_key(|field| (field.is_numeric(header), field.positions(header).len()))
     }
 
     /// Gives a heatmap its vertical axis, which is a field if possible. All other dimensions become panels.

@@ -83,7 +83,7 @@ impl Plotter<'_> {
         let mut positions = Positions::default();
         let mut curves = Vec::new();
         if let Some(field) = self.roles.axis.filter(|axis| axis.is_numeric(self.header)) {
-            let along = self.positions(field);
+            let along = field.positions(self.header);
             for curve in group_by(rows, &self.roles.curves) {
                 let name = self.curve_name(curve[0].case(), &self.roles.curves);
                 positions.curves.push(measured_along(x, &curve, field, &along));

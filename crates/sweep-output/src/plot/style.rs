@@ -11,7 +11,7 @@ use super::roles::{Dimension, Roles, VARIANT_NAMES};
 use super::{Figure, distinct, names, selected_names, series, shows_problems, survival};
 use crate::header::{BUILT_IN_STRATEGIES, Case, Header, last_segment};
 use crate::metrics::{Unit, counts, display_unit};
-use crate::records::{parameter_number, unquoted};
+use crate::records::unquoted;
 use crate::{Error, Results};
 
 /// The description of a plot: the roles of the varied fields, and the title, labels and axes.
@@ -91,9 +91,7 @@ impl PlotStyle {
                 Some(path) if axis_path != Some(path) || roles.is_heatmap => {
                     "it is not the horizontal axis of a line chart"
                 }
-                Some(path)
-                    if parameter_number(header, path, &header.cases[0].parameters[*path]).is_none() =>
-                {
+                Some(path) if header.parameter_number(path, &header.cases[0].parameters[*path]).is_none() => {
                     "its values are not all numbers or all durations"
                 }
                 None if is_time(key) => return None,
@@ -138,7 +136,7 @@ impl PlotStyle {
             let Some(path) = axis_path else { return false };
             !roles.is_heatmap
                 && is_logarithmic(path)
-                && parameter_number(header, path, &case.parameters[path]).is_some_and(|x| x.value == 0.0)
+                && header.parameter_number(path, &case.parameters[path]).is_some_and(|x| x.value == 0.0)
         };
         let text = "a logarithmic axis has no zero, so 0 has a separate tick at its left end";
         let off_axis = header.cases.iter().any(is_zero).then(|| Notice::note("zero-off-axis", text));

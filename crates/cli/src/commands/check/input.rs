@@ -1,9 +1,8 @@
 //! Reads a history from a file or standard input, and words the errors.
 
-use std::io::{self, ErrorKind, Read};
 use std::path::{Path, PathBuf};
 
-use anachron::check::{Checker, Error, Input, ReadOptions};
+use anachron::check::{Checker, Error, Input, ReadOptions, read_history_bytes};
 use anachron_report::{Style, jsonl, text};
 use serde_json::json;
 
@@ -36,7 +35,7 @@ pub(crate) fn read_history(
     let progress = show_progress(path, style);
     let input = exit_on_signal(|| match buffered {
         Some(bytes) => Input::parse(&bytes, options),
-        None if is_stdin(path) => Input::parse(&read_stdin()?, options),
+        None if is_stdin(path) => Input::parse(&read_bytes(path)?, options),
         None => Input::read(path, options),
     });
     drop(progress);
@@ -56,11 +55,7 @@ pub(super) fn read_merged(paths: &[PathBuf], options: &ReadOptions, style: Style
 }
 
 fn read_bytes(path: &Path) -> Result<Vec<u8>, Error> {
-    if is_stdin(path) {
-        read_stdin()
-    } else {
-        std::fs::read(path).map_err(|source| Error::Read { path: path.to_owned(), source })
-    }
+    read_history_bytes((!is_stdin(path)).then_some(path))
 }
 
 /// Prints the mapping with which `checker` reads a history.
@@ -98,14 +93,5 @@ fn refuse(path: &Path, error: Error, style: Style) -> Refusal {
         }
         Error::TooLarge => CliError::internal(format_args!("not enough memory to read {name}")).into(),
         error => CliError::usage(format!("{name}: {error}")).into(),
-    }
-}
-
-fn read_stdin() -> Result<Vec<u8>, Error> {
-    let mut bytes = Vec::new();
-    match io::stdin().lock().read_to_end(&mut bytes) {
-        Ok(_) => Ok(bytes),
-        Err(error) if error.kind() == ErrorKind::OutOfMemory => Err(Error::TooLarge),
-        Err(source) => Err(Error::Read { path: "-".into(), source }),
     }
 }

@@ -81,6 +81,10 @@ impl Search<'_> {
     pub(crate) fn run(mut self, output: &mut Output) -> Result<Exit, CliError> {
         let mut sweep = self.plan(output)?;
         let planned = self.view.of(sweep.results())?;
+        // Reopening a finished sweep simulates nothing, unless `-v` asks for the examples.
+        if planned.is_complete() && self.examples == Examples::First {
+            self.examples = Examples::Command;
+        }
         crate::program::ensure_start_succeeded(planned.criterion(), output.style)?;
         let mut reports = Reports::open(&self.requested, &planned, sweep.outputs(), output)?;
         if reports.needs_seeds() {

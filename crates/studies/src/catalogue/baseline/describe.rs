@@ -31,7 +31,7 @@ const VARIANT_SETS: [&str; 4] =
     ["/strategy/injected_bugs", "/expect/holds", "/expect/violates", "/expect/retains"];
 
 /// Returns the entry for the results of one scenario, in the baseline at this path.
-pub(super) fn entry(results: &[VariantResult<'_>], baseline: &Path) -> Entry {
+pub(super) fn entry(results: &[VariantResult<'_>], receivers: &[Option<NodeId>], baseline: &Path) -> Entry {
     let source = results[0].source;
     let origin = match &source.path {
         Some(path) => Origin::File(paths::relative(path, baseline).replace(char::is_control, "?")),
@@ -55,7 +55,7 @@ pub(super) fn entry(results: &[VariantResult<'_>], baseline: &Path) -> Entry {
     variants.sort_by(|first, second| first.name.cmp(&second.name));
 
     let mut lines = scenario_lines(source, file).0;
-    respell_steps(&mut lines, source);
+    respell_steps(&mut lines, source, receivers);
     Entry { origin, lines, variants }
 }
 
@@ -125,7 +125,7 @@ fn add_claims(lines: &mut Lines, script: &Script, steps: usize) {
 
 /// Gives the lines of [`add_script`], with which an entry ends, their canonical spelling. They stay as they are if they are
 /// no script for the nodes of `source`, in which case the entry differs anyway.
-pub(super) fn respell_steps(lines: &mut Vec<String>, source: &Source) {
+pub(super) fn respell_steps(lines: &mut Vec<String>, source: &Source, receivers: &[Option<NodeId>]) {
     let mut steps: Vec<String> = Vec::new();
     let mut setup_length = 0;
     for line in lines.iter() {
@@ -141,14 +141,27 @@ pub(super) fn respell_steps(lines: &mut Vec<String>, source: &Source) {
         }
     }
 
-    let Some(script) = source.scenario.canonical_script(&steps, receivers(source)) else { return };
+    let Some(script) = source.scenario.canonical_script(&steps, receivers.to_vec()) else { return };
     let mut canonical = Lines::default();
     add_script(&mut canonical, &script);
     lines.splice(setup_length.., canonical.0);
 }
 
+/// Divides the lines of an entry into its setup and its script.
+pub(super) fn split_setup(lines: &[String]) -> (&[String], &[String]) {
+    let is_setup =
+        |line: &&String| !matches!(line.split_once(": "), Some(("step" | "expect" | "outcome", _)));
+    lines.split_at(lines.iter().take_while(is_setup).count())
+}
+
+/// Returns the part of a script's canonical spelling that does not depend on its [`receivers`].
+pub(super) fn outline(lines: &[String]) -> String {
+    let steps = split_setup(lines).1.iter().filter(|line| !line.starts_with("outcome: "));
+    steps.filter_map(|line| line.split(" reaching ").next()).collect()
+}
+
 /// Returns, for each recorded step of a script, the node that gets its request under every variant.
-fn receivers(source: &Source) -> Vec<Option<NodeId>> {
+pub(super) fn receivers(source: &Source) -> Vec<Option<NodeId>> {
     let Some(script) = source.scenario.script() else { return Vec::new() };
     let mut traces = Vec::new();
     for variant in &source.scenario.variants {

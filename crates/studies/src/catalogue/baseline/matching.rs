@@ -10,10 +10,12 @@
 //! | `failover/split.steps` | Is elsewhere, or is gone from there | Not selected, and kept by an update |
 //! | `old/sloppy.steps` | Is gone with `old/`, whose other files have moved to `quorums/` | Missing |
 
+use std::cell::OnceCell;
 use std::path::{Path, PathBuf};
 
 use anachron_loader::Source;
 use anachron_studies_output::catalogue::{Change, Difference};
+use anachron_vocabulary::NodeId;
 
 use super::{Baseline, Entry, Origin, describe, difference, paths};
 use crate::catalogue::CatalogueResults;
@@ -31,19 +33,29 @@ pub(super) struct Matching<'r> {
 pub(super) struct Current<'r> {
     source: &'r Source,
     pub entry: Entry,
+    receivers: Vec<Option<NodeId>>,
+    outline: String,
     /// The baseline's entries for the scenario, [in its present terms](Self::restate). Only a merge leaves more than one.
     recorded: Vec<Entry>,
     /// A sentence for each new name of the file or of a variant.
     pub renamings: Vec<String>,
 }
 
+/// An entry of the baseline that belongs to no scenario yet.
+struct Candidate<'r> {
+    entry: &'r Entry,
+    /// Its [outline](describe::outline), once a scenario with the same setup has compiled its steps.
+    outline: OnceCell<String>,
+}
+
 impl<'r> Matching<'r> {
     pub(super) fn new(baseline: &'r Baseline, results: &'r CatalogueResults<'_>) -> Self {
-        let scenarios = results.by_scenario().map(|results| Current {
-            source: results[0].source,
-            entry: describe::entry(results, &baseline.path),
-            recorded: Vec::new(),
-            renamings: Vec::new(),
+        let scenarios = results.by_scenario().map(|results| {
+            let source = results[0].source;
+            let receivers = describe::receivers(source);
+            let entry = describe::entry(results, &receivers, &baseline.path);
+            let outline = describe::outline(&entry.lines);
+            Current { source, entry, receivers, outline, recorded: Vec::new(), renamings: Vec::new() }
         });
         let mut matching =
             Self { current: scenarios.collect(), missing: Vec::new(), unselected: Vec::new(), unloaded: 0 };
@@ -69,14 +81,15 @@ impl<'r> Matching<'r> {
                 matching.unselected.push(entry);
             }
         }
-        candidates.extend(gone_elsewhere);
+        let candidates = candidates.into_iter().chain(gone_elsewhere);
+        let mut candidates = candidates.map(|entry| Candidate { entry, outline: OnceCell::new() }).collect();
 
         let paired = matching.pair(&mut candidates);
 
         // A directory that has been renamed is still selected, so a file that was lost on the way is missing.
         let renamed: Vec<PathBuf> =
             paired.iter().filter_map(|entry| baseline.vanished_directory(entry)).collect();
-        for entry in candidates {
+        for Candidate { entry, .. } in candidates {
             if is_selected(entry) || baseline.is_under(entry, &renamed) {
                 matching.missing.push(entry);
             } else {
@@ -94,15 +107,21 @@ impl<'r> Matching<'r> {
     }
 
     /// Moves the entries of each scenario from `candidates` to that scenario, and returns them.
-    fn pair(&mut self, candidates: &mut Vec<&'r Entry>) -> Vec<&'r Entry> {
+    fn pair(&mut self, candidates: &mut Vec<Candidate<'r>>) -> Vec<&'r Entry> {
         let mut paired = Vec::new();
         // A file that has only been renamed or moved tests the same thing, so content identifies it before its path does.
-        for is_match in [Current::is_identical_to, Current::has_content_of, Current::has_origin_of] {
+        let has_origin_of =
+            |scenario: &Current<'r>, other: &Candidate<'_>| scenario.has_origin_of(other.entry);
+        for is_match in [Current::is_identical_to, Current::has_content_of, has_origin_of] {
             for scenario in self.current.iter_mut().filter(|scenario| scenario.recorded.is_empty()) {
-                let Some(found) = candidates.iter().copied().find(|entry| is_match(scenario, entry)) else {
+                let Some(&Candidate { entry: found, .. }) =
+                    candidates.iter().find(|other| is_match(scenario, other))
+                else {
                     continue;
                 };
-                for entry in candidates.extract_if(.., |entry| entry.origin == found.origin) {
+                for Candidate { entry, .. } in
+                    candidates.extract_if(.., |other| other.entry.origin == found.origin)
+                {
                     scenario.add_record(entry);
                     paired.push(entry);
                 }
@@ -139,18 +158,27 @@ impl Current<'_> {
         self.recorded.iter().flat_map(|recorded| difference::between(recorded, &self.entry, file)).collect()
     }
 
-    fn is_identical_to(&self, recorded: &Entry) -> bool {
-        self.has_origin_of(recorded) && self.has_content_of(recorded)
+    fn is_identical_to(&self, candidate: &Candidate<'_>) -> bool {
+        self.has_origin_of(candidate.entry) && self.has_content_of(candidate)
     }
 
     fn has_origin_of(&self, recorded: &Entry) -> bool {
         self.entry.origin == recorded.origin
     }
 
-    fn has_content_of(&self, recorded: &Entry) -> bool {
+    fn has_content_of(&self, Candidate { entry: recorded, outline }: &Candidate<'_>) -> bool {
         // Restating a script compiles it, which is too slow for every pair of scenarios.
         let is_recorded = |lines: &[String]| recorded.variants.iter().any(|old| old.lines == lines);
-        if !self.entry.variants.iter().all(|variant| is_recorded(&variant.lines)) {
+        let compile = || {
+            let mut lines = recorded.lines.clone();
+            describe::respell_steps(&mut lines, self.source, &[]);
+            describe::outline(&lines)
+        };
+        let is_similar = outline.get().is_none_or(|outline| *outline == self.outline)
+            && self.entry.variants.iter().all(|variant| is_recorded(&variant.lines))
+            && describe::split_setup(&recorded.lines).0 == describe::split_setup(&self.entry.lines).0
+            && (recorded.lines == self.entry.lines || *outline.get_or_init(compile) == self.outline);
+        if !is_similar {
             return false;
         }
         let (restated, _) = self.restate(recorded);
@@ -163,7 +191,7 @@ impl Current<'_> {
         let scenario = &self.source.scenario;
         let mut restated = recorded.clone();
         if restated.lines != self.entry.lines {
-            describe::respell_steps(&mut restated.lines, self.source);
+            describe::respell_steps(&mut restated.lines, self.source, &self.receivers);
         }
 
         let mut renamings = Vec::new();
