@@ -62,7 +62,9 @@ def measure_once(job: Job, size: int) -> Usage:
     with tempfile.TemporaryDirectory() as name:
         directory = Path(name)
         if job in CALLS:
-            usage = execute([sys.executable, "-c", PYTHON_JOB.format(setup=setup, command=command)], directory)
+            usage = execute(
+                [sys.executable, "-c", PYTHON_JOB.format(setup=setup, command=command)], directory
+            )
             return Usage(float((directory / "output").read_text()), usage.megabytes)
 
         if job.write_input:

@@ -111,7 +111,10 @@ COMMANDS = [
     Job("anachron sweep --strategy raft --seeds {n} --resume s.jsonl", "finished seeds", 50,
         "anachron sweep --strategy raft --seeds {n} --out s.jsonl"),
     Job("anachron merge s*.jsonl --out all.jsonl", "files", 20, SHARDS),
-    *(Job(f"anachron merge s.jsonl {flag}", "rows", 100, SAVED_ROWS) for flag in ["--out s.csv", "--plot p.svg", "--report r.html"]),
+    *(
+        Job(f"anachron merge s.jsonl {flag}", "rows", 100, SAVED_ROWS)
+        for flag in ["--out s.csv", "--plot p.svg", "--report r.html"]
+    ),
     Job("anachron compare --strategy raft,abd,lamport --seeds {n} --plot p.svg", "seeds", 10),
     Job("anachron campaign --seeds {n}", "seeds", 2),
     Job("anachron matrix abd --seeds {n}", "seeds", 40),
@@ -142,9 +145,16 @@ COMMANDS = [
 
 RUN = "run = an.run(strategy='lamport', operations={n})"
 SWEEP = "sweep = an.sweep(strategy='lamport', seeds={n}, metric='latency', every_run=True)"
-SWEPT_ROWS = "sweep = an.sweep(strategy='lamport', duration='100ms', seeds=2, metric='latency', clock_skew=[f'{i}us' for i in range({n})])"
-SHARDED = "an.sweep(strategy=['lamport', 'raft'], seeds={n}, executor=ThreadPoolExecutor(2), directory='results')"
-RECORDING = "recorder = an.Recorder()\nfor i in range({n}):\n    with recorder.operation('write', arg=i): pass"
+SKEWS = "[f'{i}us' for i in range({n})]"
+SWEPT_ROWS = (
+    f"sweep = an.sweep(strategy='lamport', duration='100ms', seeds=2, metric='latency', clock_skew={SKEWS})"
+)
+SHARDED = (
+    "an.sweep(strategy=['lamport', 'raft'], seeds={n}, executor=ThreadPoolExecutor(2), directory='results')"
+)
+RECORDING = (
+    "recorder = an.Recorder()\nfor i in range({n}):\n    with recorder.operation('write', arg=i): pass"
+)
 
 CALLS = [
     Job(RUN, "operations", 500),

@@ -1,5 +1,7 @@
 //! Handles Ctrl-C, SIGTERM and SIGHUP. The first signal stops the work and prints a summary; the second exits immediately.
 //!
+//! Not all work can stop halfway, so Ctrl-C also ends a command that is still computing after [`GRACE`].
+//!
 //! Signals that arrive together count as one, because the `timeout` command signals both the process and its group, and a
 //! closing terminal sends several signals. If SIGHUP was ignored at startup, as under `nohup`, it stays ignored.
 //!
@@ -25,6 +27,10 @@ static EXIT_IMMEDIATELY: AtomicBool = AtomicBool::new(false);
 /// Signals within this interval count as one. It is shorter than the time between two key presses.
 const DEBOUNCE: Duration = Duration::from_millis(100);
 
+/// The time that a command has for its summary after Ctrl-C.
+#[cfg(unix)]
+const GRACE: Duration = Duration::from_millis(750);
+
 /// Installs the signal handler. Must be called before any thread is spawned, so that all threads inherit the signal mask.
 pub(crate) fn install_handler() {
     let mut last: Option<Instant> = None;
@@ -37,9 +43,26 @@ pub(crate) fn install_handler() {
         }
         if !is_duplicate {
             status("\nstopping; press Ctrl-C again to exit immediately");
+            #[cfg(unix)]
+            if is_sigint {
+                drop(std::thread::Builder::new().spawn(terminate_after_grace));
+            }
         }
         last = Some(Instant::now());
     });
+}
+
+/// Terminates the process once it has computed for [`GRACE`]. Waiting does not count, so that a pager or a busy machine does not
+/// cost the summary.
+#[cfg(unix)]
+fn terminate_after_grace() {
+    let cpu_time = || nix::time::ClockId::CLOCK_PROCESS_CPUTIME_ID.now().map(Duration::from);
+    let Ok(start) = cpu_time() else { return };
+    std::thread::sleep(GRACE);
+    while cpu_time().is_ok_and(|now| now < start + GRACE) {
+        std::thread::sleep(GRACE / 20);
+    }
+    terminate();
 }
 
 /// Terminates the process after an interrupt. The caller's shell sees exit code 130, whichever signal caused

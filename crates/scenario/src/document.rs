@@ -171,6 +171,41 @@ mod tests {
     }
 
     #[test]
+    fn changes_give_the_same_fields_together_as_one_by_one() {
+        let paths = [
+            "cluster",
+            "cluster.nodes",
+            "cluster.network.latency",
+            "clients",
+            "clients[0].timeout",
+            "clients[0].workload",
+            "duration",
+            "fault_plan",
+            "latency",
+            "model",
+            "recovery",
+            "strategy",
+        ];
+        let values = ["3", "2ms", "raft", "null", r#"["n1"]"#, r#"{"name": "abd"}"#];
+        let changes: Vec<Change> =
+            paths.iter().flat_map(|path| values.map(|value| Change::new(path, value))).collect();
+        let mut compared = 0;
+        for text in TEXTS {
+            let (document, _) = Document::parse(text, "name").expect(text);
+            for (index, first) in changes.iter().enumerate() {
+                let pair = [first.clone(), changes[index * 29 % changes.len()].clone()];
+                let mut written = document.written.clone();
+                let result = pair.iter().try_for_each(|change| change.apply(&mut written));
+                let expected = result.ok().map(|()| Document::from_json(written).fields().clone());
+                compared += usize::from(expected.is_some());
+                let changed = document.with_changes(&pair).ok();
+                assert_eq!(changed.as_ref().map(Document::fields), expected.as_ref(), "{pair:?}");
+            }
+        }
+        assert!(compared > 100, "{compared}");
+    }
+
+    #[test]
     fn an_invalid_document_has_the_errors_of_its_text() {
         let deep = ["a"; 200].join(".");
         for (path, value) in

@@ -2,6 +2,7 @@
 
 use std::fs::File;
 use std::io::Read as _;
+use std::path::Path;
 
 use anachron_files::sha256::sha256;
 
@@ -16,6 +17,13 @@ pub(super) fn build_id(commit: Option<&str>, has_custom_strategy: bool) -> Strin
     let executable = if has_custom_strategy { executable_hash() } else { None };
     let hashes = commit.into_iter().chain(executable.as_deref());
     hashes.fold(env!("CARGO_PKG_VERSION").to_owned(), |id, hash| format!("{id}+{hash:.DIGITS$}"))
+}
+
+/// Returns whether a file was last written after the running executable was.
+pub(super) fn is_newer_than_executable(path: &Path) -> bool {
+    let modified = |path: &Path| path.metadata().and_then(|metadata| metadata.modified()).ok();
+    let built = std::env::current_exe().ok().and_then(|executable| modified(&executable));
+    built.zip(modified(path)).is_some_and(|(built, written)| built < written)
 }
 
 /// Hashes only the header and the length, because an unoptimized executable would take seconds to hash itself in full.

@@ -21,7 +21,7 @@ use anachron_sweep_output::replay::Replay;
 use anachron_sweep_output::saved_notes::When;
 use anachron_vocabulary::Diagnostic;
 
-use super::build_id::build_id;
+use super::build_id::{build_id, is_newer_than_executable};
 use super::census::{self, Census};
 use super::describe::{
     ensure_known_generator, header_of_scenario, header_with_one_row, note_settings, source_of,
@@ -232,9 +232,11 @@ impl Sweep {
                 own.experiment.update_coverage(&mut tally.coverage);
             }
         }
-        // A commit determines the runs of strategies, so the same build need not confirm a sweep to which it adds nothing.
-        let is_current =
-            options.commit.is_some() && header.host.is_none() && header.build == stored.header.build;
+        // A commit determines the runs of strategies, unless they were edited and rebuilt after the sweep.
+        let is_current = options.commit.is_some()
+            && header.host.is_none()
+            && header.build == stored.header.build
+            && is_newer_than_executable(&stored.path);
         self.loaded = match programs {
             Some(programs) => Loaded::of_programs(stored, programs)?,
             None if is_current && stored.is_complete() => None,

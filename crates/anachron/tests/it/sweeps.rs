@@ -61,6 +61,36 @@ fn a_stopped_sweep_resumes_with_its_stored_options() {
     }
 }
 
+/// Only simulating a seed again can reveal that a stored fingerprint is wrong.
+#[test]
+fn a_finished_sweep_is_simulated_again_only_by_another_build() {
+    let directory = tempfile::tempdir().expect("a directory");
+    let path = directory.path().join("all.jsonl");
+    let mut options = options(0..2, &path);
+    options.commit = Some("0123456789ab");
+    let results = sweep(&scenario(), &options).expect("a sweep");
+    let examples = results.rows().flat_map(|row| row.tally().examples.into_iter().flatten());
+    let mut text = fs::read_to_string(&path).expect("a file");
+    for (_, fingerprint) in examples {
+        text = text.replace(&fingerprint.to_string(), &"0".repeat(fingerprint.to_string().len()));
+    }
+    let (without_checksum, _) = text.rsplit_once(",\"checksum\"").expect("a checksum");
+    let reopen = |commit, is_older_than_executable: bool| {
+        fs::write(&path, format!("{without_checksum}}}\n")).expect("a file");
+        if is_older_than_executable {
+            let file = fs::File::options().write(true).open(&path).expect("a file");
+            file.set_modified(std::time::UNIX_EPOCH).expect("a time");
+        }
+        let mut options = options.clone();
+        options.commit = commit;
+        sweep(&scenario(), &options).is_ok()
+    };
+    assert!(reopen(options.commit, false));
+    assert!(!reopen(options.commit, true));
+    assert!(!reopen(Some("ba9876543210"), false));
+    assert!(!reopen(None, false));
+}
+
 #[test]
 fn only_a_complete_sweep_can_pass() {
     let status = |variant: &str, expect: Option<&str>, is_interrupted: bool| {

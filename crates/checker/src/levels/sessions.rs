@@ -113,8 +113,9 @@ fn check_sessions(
     sharing: Sharing,
     budget: &mut Budget<'_>,
 ) -> Result<LevelResult, Limit> {
-    let build = |key| budget.poll().map(|()| VersionGraph::new(registers, order, guarantee, key));
-    let graphs: Vec<VersionGraph> = (0..registers.keys.len()).map(build).collect::<Result<_, _>>()?;
+    let versions = version_numbers(registers);
+    let build = |key| budget.poll().map(|()| VersionGraph::new(registers, &versions, order, guarantee, key));
+    let graphs: Vec<VersionGraph<'_>> = (0..registers.keys.len()).map(build).collect::<Result<_, _>>()?;
     let mut version_orders = Vec::new();
     let mut shared: Vec<Vec<ReadSequence>> = registers.keys.iter().map(|_| Vec::new()).collect();
     for session in 0..to_u32(registers.clients.len()) {
@@ -245,9 +246,30 @@ fn extend_prefix(prefix: &mut (u32, u32), length: u32, via: u32) {
     }
 }
 
+/// Returns the writes of one object, sorted by call time.
+fn writes_in_call_order(registers: &Registers, key: usize) -> Vec<u32> {
+    let mut writes: Vec<u32> =
+        registers.writes[key].iter().flat_map(|group| &group.operations).copied().collect();
+    anachron_sorted::ascending(&mut writes);
+    writes
+}
+
+/// Returns the version that each operation creates in its object, or 0 if it is no write.
+fn version_numbers(registers: &Registers) -> Vec<u32> {
+    let mut versions = vec![0; registers.ops.len()];
+    for key in 0..registers.keys.len() {
+        for (version, write) in (1..).zip(writes_in_call_order(registers, key)) {
+            versions[write as usize] = version;
+        }
+    }
+    versions
+}
+
 /// The versions of one object, and the constraints on their order that do not depend on the observing
 /// session.
-struct VersionGraph {
+struct VersionGraph<'a> {
+    /// The version of each write, by operation.
+    versions: &'a [u32],
     /// Sorted by call time. Version 0 is the initial value, and the write at index i is version i + 1.
     writes: Vec<u32>,
     /// Ordering constraints between versions.
@@ -257,12 +279,17 @@ struct VersionGraph {
     respects_call_order: bool,
 }
 
-impl VersionGraph {
-    fn new(registers: &Registers, order: &Closure<'_>, guarantee: Guarantee, key: usize) -> Self {
+impl<'a> VersionGraph<'a> {
+    fn new(
+        registers: &Registers,
+        versions: &'a [u32],
+        order: &Closure<'_>,
+        guarantee: Guarantee,
+        key: usize,
+    ) -> Self {
         let groups = &registers.writes[key];
-        let mut writes: Vec<u32> = groups.iter().flat_map(|group| &group.operations).copied().collect();
-        anachron_sorted::ascending(&mut writes);
-        let mut graph = Self { writes, edges: Vec::new(), respects_call_order: true };
+        let writes = writes_in_call_order(registers, key);
+        let mut graph = Self { versions, writes, edges: Vec::new(), respects_call_order: true };
         for version in 1..=to_u32(graph.writes.len()) {
             graph.edges.push((0, version, LinkReason::Initial));
         }
@@ -310,7 +337,7 @@ impl VersionGraph {
     }
 
     fn version(&self, write: u32) -> u32 {
-        to_u32(self.writes.binary_search(&write).expect("a write of this object")) + 1
+        self.versions[write as usize]
     }
 
     fn add_edge(&mut self, before: u32, after: u32, reason: LinkReason) {

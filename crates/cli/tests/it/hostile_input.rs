@@ -122,6 +122,20 @@ fn non_utf8_file_name_is_quoted_in_replay_command() {
 }
 
 #[test]
+fn deep_expression_is_refused_with_its_limit() {
+    let define = |expression: String| {
+        let mut command =
+            anachron("run --strategy raft --faults none --operations 1 --define").into_command();
+        let output = command.arg(format!("x = {expression}")).output().expect("the process runs");
+        (output.status.code(), String::from_utf8_lossy(&output.stderr).contains("limit of 1000"))
+    };
+    let nested = |depth: usize| format!("{}took{}", "(".repeat(depth), ")".repeat(depth));
+    assert_eq!(define(nested(490)), (Some(0), false));
+    assert_eq!(define(nested(5_000)), (Some(2), true));
+    assert_eq!(define(format!("{}took > 1ms", "not ".repeat(20_000))), (Some(2), true));
+}
+
+#[test]
 fn huge_value_is_truncated() {
     let value = "y".repeat(10 << 20);
     let history = format!(

@@ -212,6 +212,43 @@ fn simulation_commands_respect_memory_limit() {
     }
 }
 
+/// Each read returns the whole list, so the history grows with the square of the operations.
+#[test]
+fn run_that_outgrows_its_memory_names_the_limit() {
+    let dir = TestDir::new();
+    let run = |operations: usize| {
+        let args =
+            format!("run --strategy raft --model list --faults none --threads 1 --operations {operations}");
+        measure(with_ulimit(400, &dir, &args))
+    };
+    let Measurement { code, printed, .. } = run(30_000);
+    assert_eq!(code, Some(70), "{printed}");
+    assert!(printed.contains("not enough memory") && printed.contains("MiB"), "{printed}");
+    assert_eq!(run(100).code, Some(0));
+}
+
+#[test]
+fn endless_and_huge_inputs_are_refused_unread() {
+    let dir = TestDir::new();
+    dir.write("h.jsonl", register_history(2)).write("huge.json", "{");
+    let file = fs::File::options().write(true).open(dir.path().join("huge.json")).expect("the file exists");
+    file.set_len(1 << 30).expect("a sparse file");
+    for args in [
+        "merge /dev/zero",
+        "run /dev/zero",
+        "check /dev/zero",
+        "verify /dev/zero h.jsonl",
+        "check h.jsonl --mapping /dev/zero",
+        "catalogue lamport-1-5-1 --baseline /dev/zero",
+        "run huge.json",
+    ] {
+        let Measurement { code, peak, printed } = measure(with_ulimit(2_000, &dir, args));
+        assert_eq!(code, Some(2), "{args}: {printed}");
+        assert!(peak < 4 * BASE_MEMORY, "{args}: {} MB", peak / MEGABYTE);
+        assert_eq!(printed.contains("limit of 256 MiB"), args == "run huge.json", "{args}: {printed}");
+    }
+}
+
 /// After a kill, the sweep resumes and finishes under the same limit.
 #[test]
 fn sweep_resumes_under_ulimit() {

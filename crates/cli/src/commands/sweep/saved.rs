@@ -94,7 +94,13 @@ pub(crate) fn load(
     let is_safe = |path: &Path| named == Some(path) || is_self_contained(path);
     let (Some(text), Some(path)) = (text, path) else {
         let can_load = path.is_none_or(|path| is_built_in_name(path) || is_safe(path));
-        return if can_load { load(run.scenario.as_deref(), &|_| {}) } else { Ok(None) };
+        return match can_load.then(|| load(run.scenario.as_deref(), &|_| {})) {
+            // A missing file may have held a built-in scenario, which the sweep's hash confirms.
+            Some(Err(_)) if named.is_none() && path.is_some_and(|path| !path.exists()) => {
+                built_in(results.scenario()).map_or(Ok(None), |entry| load(Some(entry.id.as_ref()), &|_| {}))
+            }
+            loaded => loaded.unwrap_or(Ok(None)),
+        };
     };
 
     // Any other text would be taken for a path.
@@ -160,7 +166,8 @@ pub(crate) fn require(
             Err(error("its flags give other runs in this build")
                 .with_hint("use the build that created it, or repeat the sweep with `--out` and `--replace`"))
         }
-        None => Err(error("its scenario is not available")
-            .with_hint("name the scenario and repeat its `--set` options")),
+        None => Err(error("its scenario is not available").with_hint(
+            "use the directory in which the sweep ran, or name the scenario and repeat its `--set` options",
+        )),
     }
 }

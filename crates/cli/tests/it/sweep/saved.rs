@@ -149,6 +149,26 @@ fn a_file_whose_runs_differ_is_refused() {
     }
 }
 
+/// Files of that release name their scenario's file, and have no copy of it.
+#[test]
+fn a_missing_file_is_replaced_only_by_the_same_built_in_scenario() {
+    let dir = TestDir::new();
+    dir.anachron("sweep lost-acked-write-on-failover --seeds 0..2 --out new.jsonl").run();
+    let text = dir.read("new.jsonl").replace(r#"["lost-acked-write-on-failover"]"#, r#"["gone/s.json"]"#);
+    let (without_checksum, _) = text.rsplit_once(",\"checksum\"").unwrap();
+    assert!(without_checksum.contains("gone/s.json"));
+    dir.write("same.jsonl", format!("{without_checksum}}}\n"));
+    dir.anachron("sweep --resume same.jsonl --seeds 0..4").run().assert_code(1);
+    assert_eq!(summaries(&dir.anachron("merge same.jsonl --output jsonl").run())[0]["judged"], 4);
+
+    let edited = include_str!("../../data/sweeps-by-release/09d7463a-file.jsonl");
+    dir.write("other.jsonl", edited.replace("abd-half-is-majority", "not-built-in"));
+    dir.anachron("sweep --resume other.jsonl")
+        .run()
+        .assert_code(2)
+        .assert_stderr_has("hint: use the directory");
+}
+
 /// `commands.txt` lists each file, whose name starts with its release, and the command that ran seeds 0 to 2 for it.
 #[test]
 fn files_of_every_release_open_merge_and_resume() {
