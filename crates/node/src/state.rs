@@ -122,19 +122,22 @@ impl State {
             let removed = std::mem::take(&mut self.log).into_keys();
             self.log_changes.extend(removed.map(|index| (Property::Entry(index), None)));
         }
-        let mut changes = Vec::new();
+        let (mut changes, mut removed) = (Vec::new(), Vec::new());
         // Most steps leave the reported state unchanged.
-        let has_changed = self.facts != self.previous;
-        if has_changed {
-            let modified =
-                self.facts.iter().filter(|(property, datum)| self.previous.get(property) != Some(datum));
-            changes.extend(modified.map(|(property, datum)| (*property, Some(datum.clone()))));
+        if self.facts != self.previous {
+            let mut previous = self.previous.iter().peekable();
+            for (property, datum) in &self.facts {
+                while let Some((old, _)) = previous.next_if(|(old, _)| *old < property) {
+                    removed.push((*old, None));
+                }
+                if previous.next_if(|(old, _)| *old == property).is_none_or(|(_, old)| old != datum) {
+                    changes.push((*property, Some(datum.clone())));
+                }
+            }
+            removed.extend(previous.map(|(property, _)| (*property, None)));
         }
         changes.append(&mut self.log_changes);
-        if has_changed {
-            let removed = self.previous.iter().filter(|(property, _)| !self.facts.contains_key(property));
-            changes.extend(removed.map(|(property, _)| (*property, None)));
-        }
+        changes.append(&mut removed);
         self.previous.clear();
         changes
     }

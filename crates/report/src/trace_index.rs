@@ -294,7 +294,12 @@ impl<'a> TraceIndex<'a> {
 
     /// Returns what a node stores for a key. For a crashed node, this is the last value before the crash.
     pub(crate) fn value(&self, node: NodeId, key: Key, at: VirtualTime) -> Option<&'a Datum> {
-        self.values(node, key).take_while(|&(since, _)| since <= at).last()?.1
+        let values = &self.nodes.get(node.index())?.values;
+        let earlier = &values[..values.partition_point(|&(since, ..)| since <= at)];
+        earlier
+            .iter()
+            .rfind(|(_, changed_key, _)| changed_key.is_none_or(|changed_key| changed_key == key))?
+            .2
     }
 
     /// Returns every change to what a node stores for a key.

@@ -1,5 +1,7 @@
 //! Turns the lines of a script into its steps, and into the clients, faults and commands that those steps schedule.
 
+use std::collections::BTreeMap;
+
 use anachron_environment::OperationKind;
 use anachron_environment::script::{Attempt, Script, ScriptStep, StepAction};
 use anachron_vocabulary::{ClientId, Endpoint, NodeId, VirtualDuration, VirtualTime};
@@ -42,6 +44,8 @@ pub(super) struct Compiler<'n> {
     pub(super) nodes: &'n [String],
     pub(super) script: Script,
     pub(super) clients: Vec<Client>,
+    /// The first client with each name, in lower case.
+    pub(super) clients_by_name: BTreeMap<String, ClientId>,
     pub(super) keys: Keys,
     /// The kinds of the operations so far.
     pub(super) kinds: Vec<OperationKind>,
@@ -395,8 +399,13 @@ impl Compiler<'_> {
         self.find_client(name).unwrap_or_else(|| {
             let prefix = if self.home(name).is_some() || name.text == LEADER { "client-" } else { "" };
             let typed = name.text.to_owned();
-            self.clients.push(Client { name: format!("{prefix}{typed}"), typed, operations: Vec::new() });
-            ClientId::from_index(self.clients.len() - 1)
+            let client = Client { name: format!("{prefix}{typed}"), typed, operations: Vec::new() };
+            let id = ClientId::from_index(self.clients.len());
+            for name in [&client.typed, &client.name] {
+                self.clients_by_name.entry(name.to_ascii_lowercase()).or_insert(id);
+            }
+            self.clients.push(client);
+            id
         })
     }
 

@@ -3,7 +3,7 @@
 use anachron_environment::script::{Links, MessageChoice, StepAction};
 use anachron_vocabulary::{ClientId, Endpoint, NodeId};
 
-use super::compile::{Client, Compiler};
+use super::compile::Compiler;
 use super::words::{LineError, Mark, Word, Words};
 use crate::suggest::choice_hint;
 
@@ -84,8 +84,7 @@ impl Compiler<'_> {
     }
 
     pub(super) fn find_client(&self, word: Word<'_>) -> Option<ClientId> {
-        let is_named = |client: &Client| word.is(&client.typed) || word.is(&client.name);
-        self.clients.iter().position(is_named).map(ClientId::from_index)
+        self.clients_by_name.get(&word.text.to_ascii_lowercase()).copied()
     }
 
     pub(super) fn name_of(&self, endpoint: Endpoint) -> &str {
