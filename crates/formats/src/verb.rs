@@ -157,7 +157,7 @@ const VERBS: [(Verb, ArgumentShape, ResultShape, &[&str]); 52] = [
 
 /// Abbreviations and other aliases, which only [`Verb::from_alias`] accepts.
 const ALIASES: [(Verb, &[&str]); 31] = [
-    (Verb::Read, &["r", "rd", "load"]),
+    (Verb::Read, &["r", "rd", "load", "smembers"]),
     (Verb::Write, &["w", "wr", "set", "store"]),
     (Verb::CompareAndSet, &["compareandswap", "compareexchange"]),
     (Verb::Append, &["app"]),

@@ -126,10 +126,12 @@ pub fn time_text<'a>(node: &'a Node<'_>) -> Cow<'a, str> {
     }
 }
 
-/// Returns whether a value is a timestamp: a date, or a number that may be quoted.
+/// Returns whether a value is a timestamp: a date, a number that may be quoted, or an object of seconds.
 #[inline]
 pub fn is_time(node: &Node<'_>) -> bool {
-    node.is_number() || node.text().is_some_and(|text| is_number(text) || parse_date(text).is_some())
+    node.is_number()
+        || node.is_map() && is_number(&time_text(node))
+        || node.text().is_some_and(|text| is_number(text) || parse_date(text).is_some())
 }
 
 /// Returns whether a value that is out of the range of timestamps stands for "never", as infinity and Go's zero time do.

@@ -320,7 +320,10 @@ impl Simulation<'_> {
     /// Records a node's quorums after a step, and reports any response of that step that fell short of them.
     pub(super) fn update_quorums(&mut self, replicas: &dyn Replicas, node: NodeId) {
         let Some(obligations) = &mut self.obligations else { return };
-        if let Some((status, _)) = replicas.status(node) {
+        let UsedHooks { applied, audited_log, commit, .. } = obligations.used;
+        if !(applied && audited_log && commit)
+            && let Some((status, _)) = replicas.status(node)
+        {
             obligations.used.applied |= status.applied.is_some();
             obligations.used.audited_log |= status.log.is_some();
             obligations.used.commit |= status.commit > 0;
@@ -374,8 +377,8 @@ impl Simulation<'_> {
             // The step's number picks the promises that saved cases expect, but skips some for good in a periodic run.
             let by_step = usize::try_from(self.step % MAX_PROMISES as u64).expect("the remainder is small");
             *turn = (*turn + 1) % promises.len().max(1);
-            let sample = [0, by_step, *turn].into_iter();
-            ("does not hold", sample.filter_map(|index| promises.get(index)).find(is_broken))
+            let broken_at = |index: usize| promises.get(index).filter(is_broken);
+            ("does not hold", broken_at(0).or_else(|| broken_at(by_step)).or_else(|| broken_at(*turn)))
         };
         if let Some(&Promise { message, to, sent, step, broken_since }) = broken {
             let kind = replicas.summary(message).kind;

@@ -7,8 +7,6 @@
 mod delays;
 mod environment;
 
-use std::sync::atomic::AtomicBool;
-
 use anachron_history::{History, Record};
 use anachron_scenario::{Scenario, Variant};
 use anachron_sim::{Environment, Run};
@@ -35,7 +33,8 @@ pub(super) fn check(experiment: &Experiment, seed: u64, run: &Run) -> Option<Fin
     let text = format!("a drill on a new cluster with these options fails: {}", failure.text);
 
     // The run of a saved failure is the drill's own, so its trace shows what went wrong.
-    let is_own_run = simulate(experiment, &failure.environment).0.fingerprint == run.fingerprint;
+    let (drill, _) = Timeline::record(experiment, with_storm_limit(&failure.environment), VirtualTime::MAX);
+    let is_own_run = drill.fingerprint == run.fingerprint;
     let at = if is_own_run { VirtualTime::ZERO + failure.environment.duration } else { VirtualTime::ZERO };
     Some(finding(DRILL, at, text))
 }
@@ -68,13 +67,6 @@ fn confirmed_failure(experiment: &Experiment, seed: u64) -> Option<Failure> {
     Some(if first.text == second.text { first } else { second })
 }
 
-fn simulate(experiment: &Experiment, environment: &Environment) -> (Run, Timeline) {
-    let mut timeline = Timeline::new(environment.nodes, VirtualTime::ZERO);
-    let run =
-        experiment.strategy.simulate(&with_storm_limit(environment), &mut timeline, &AtomicBool::new(false));
-    (run, timeline)
-}
-
 /// Simulates the steps, and returns the first that fails.
 fn first_failure(
     experiment: &Experiment,
@@ -83,7 +75,9 @@ fn first_failure(
     period: VirtualDuration,
 ) -> Option<Failure> {
     let (environment, ends) = environment::of_steps(&experiment.world, seed, steps, period);
-    let (run, mut timeline) = simulate(experiment, &environment);
+    let expects_voters = steps.iter().any(|step| matches!(step, DrillStep::ExpectVoters(_)));
+    let voters_since = if expects_voters { VirtualTime::ZERO } else { VirtualTime::MAX };
+    let (run, mut timeline) = Timeline::record(experiment, with_storm_limit(&environment), voters_since);
 
     let names = &experiment.nodes;
     for (index, (step, end)) in steps.iter().zip(ends).enumerate() {

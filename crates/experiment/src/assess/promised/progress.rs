@@ -1,7 +1,5 @@
 //! Checks the kinds of progress that a new request after healing does not show.
 
-use std::sync::atomic::AtomicBool;
-
 use anachron_sim::{Environment, Fault, Run};
 use anachron_vocabulary::{Endpoint, NodeId, OperatorCommand, Outcome, VirtualDuration, VirtualTime};
 
@@ -112,8 +110,7 @@ impl<'a> Progress<'a> {
     /// Repeats a run, to observe its nodes.
     fn observe(experiment: &'a Experiment, environment: &'a Environment, time_scale: u64) -> Self {
         let voters_since = environment.duration.0.saturating_sub(MAX_LAG.saturating_mul(time_scale).0);
-        let mut timeline = Timeline::new(environment.nodes, VirtualTime(voters_since));
-        experiment.strategy.simulate(environment, &mut timeline, &AtomicBool::new(false));
+        let (_, timeline) = Timeline::record(experiment, environment.clone(), VirtualTime(voters_since));
         Self { environment, names: &experiment.nodes, timeline, time_scale }
     }
 

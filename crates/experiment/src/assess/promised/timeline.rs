@@ -1,9 +1,13 @@
 //! Records how the nodes' roles, updates and voters change during a run, for the checks of progress and for drills.
 
+use std::sync::atomic::AtomicBool;
+
 use anachron_node::Voters;
-use anachron_sim::PANIC_INVARIANT;
+use anachron_sim::{Environment, PANIC_INVARIANT, Run};
 use anachron_trace::{Audit, Event, EventKind, Observer, TraceLevel};
 use anachron_vocabulary::{NodeId, VirtualTime};
+
+use crate::Experiment;
 
 /// The changes of a run. Each list is in order of time.
 pub(super) struct Timeline {
@@ -38,14 +42,22 @@ pub(super) struct Node {
 }
 
 impl Timeline {
-    pub(super) fn new(nodes: u16, voters_since: VirtualTime) -> Self {
-        Self {
-            nodes: vec![Node::default(); nodes.into()],
+    /// Simulates a run, and returns it with its changes.
+    pub(super) fn record(
+        experiment: &Experiment,
+        mut environment: Environment,
+        voters_since: VirtualTime,
+    ) -> (Run, Self) {
+        // Those checks do not affect the run, and a timeline ignores what they report.
+        environment.settings.check_obligations = false;
+        let mut timeline = Self {
+            nodes: vec![Node::default(); environment.nodes.into()],
             leader_voters: Vec::new(),
             panic: None,
             last_role_change: VirtualTime::ZERO,
             voters_since,
-        }
+        };
+        (experiment.strategy.simulate(&environment, &mut timeline, &AtomicBool::new(false)), timeline)
     }
 }
 
