@@ -97,7 +97,7 @@ impl fmt::Display for VerdictKind {
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 #[non_exhaustive]
 pub enum Algorithm {
-    /// A replay of the operations in call order, which reproduced the recorded results.
+    /// A replay of the operations in call order, or nearly so, which reproduced the recorded results.
     CallOrder,
     /// The zone test for a register whose writes are distinguishable by value or by time (Gibbons and Korach
     /// 1997).

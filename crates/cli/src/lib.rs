@@ -122,14 +122,7 @@ pub fn main_with(custom: &[StrategyEntry]) -> ExitCode {
         );
         std::process::exit(Exit::Undecided as i32);
     });
-    let exit = register_strategies(custom).and_then(|()| parse_and_run()).unwrap_or_else(|error| {
-        let notice = error.notice("no-result");
-        let exit = error.report();
-        if let Some(notice) = notice {
-            Requested::of_process().report_error(notice);
-        }
-        exit
-    });
+    let exit = register_strategies(custom).and_then(|()| parse_and_run()).unwrap_or_else(report_failure);
     if std::env::var_os("ANACHRON_TEST_COUNT_PARSES").is_some() {
         use anachron::scenarios::counts::{PARSED, RESOLVED};
         output::status(&format!("scenarios parsed and resolved: {} {}", PARSED.get(), RESOLVED.get()));
@@ -202,6 +195,16 @@ fn parse_and_run() -> Result<Exit, CliError> {
     // An error matters more than a closed pipe, which a pipeline may treat as harmless.
     let is_result = !matches!(exit, Exit::Usage | Exit::Internal | Exit::Interrupted);
     Ok(if is_result && output.is_stdout_closed() { Exit::BrokenPipe } else { exit })
+}
+
+/// Reports the error that ends the command, also to CI, and returns its exit code.
+fn report_failure(error: CliError) -> Exit {
+    let notice = error.notice("no-result");
+    let exit = error.report();
+    if let Some(notice) = notice {
+        Requested::of_process().report_error(notice);
+    }
+    exit
 }
 
 /// Returns a hint with the command that this process's invalid arguments probably mean.

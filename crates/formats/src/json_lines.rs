@@ -488,7 +488,12 @@ impl Reader {
         let Parsed { history, initial_hint, facts, .. } = &mut reading.parsed;
         facts.has_invented_clients = has_invented_clients;
         let lacks_order = || dialect.has_clients == Some(false) && has_ties(history);
-        open.extend(dialect.survey.ambiguities(history.keys.iter().ne([""]), &lacks_order, &options.names));
+        open.extend(dialect.survey.ambiguities(
+            history.keys.iter().ne([""]),
+            false,
+            &lacks_order,
+            &options.names,
+        ));
         // A lookup that may have timed out does not show how the file reports a miss.
         let has_timeouts = open.iter().any(|field| field.effect == Effect::Weaker);
         open.extend(dialect.errors.ambiguities(|| !has_timeouts && reports_misses(history), &options.names));

@@ -133,7 +133,7 @@ impl LineReader {
         let Self { dialect, values, .. } = self;
         let naming = dialect.naming();
         let mut open = dialect.guesses.decide(None, naming).open;
-        open.extend(dialect.survey.ambiguities(self.has_keys, &|| false, naming));
+        open.extend(dialect.survey.ambiguities(self.has_keys, false, &|| false, naming));
         let has_timeouts = open.iter().any(|field| field.effect == Effect::Weaker);
         open.extend(dialect.errors.ambiguities(|| !has_timeouts && values.has_miss, naming));
         open.extend(

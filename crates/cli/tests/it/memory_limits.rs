@@ -217,14 +217,16 @@ fn simulation_commands_respect_memory_limit() {
 fn run_that_outgrows_its_memory_names_the_limit() {
     let dir = TestDir::new();
     let run = |operations: usize| {
-        let args =
-            format!("run --strategy raft --model list --faults none --threads 1 --operations {operations}");
+        let args = format!(
+            "run --strategy raft --model list --faults none --report r.html --operations {operations}"
+        );
         measure(with_ulimit(400, &dir, &args))
     };
+    assert_eq!(run(100).code, Some(0));
     let Measurement { code, printed, .. } = run(30_000);
     assert_eq!(code, Some(70), "{printed}");
     assert!(printed.contains("not enough memory") && printed.contains("MiB"), "{printed}");
-    assert_eq!(run(100).code, Some(0));
+    assert!(!dir.path().join("r.html").exists());
 }
 
 #[test]

@@ -171,6 +171,7 @@ impl Survey {
     pub(crate) fn ambiguities(
         &self,
         has_keys: bool,
+        has_tuples: bool,
         lacks_order: &dyn Fn() -> bool,
         naming: &Naming,
     ) -> Vec<Ambiguity> {
@@ -200,7 +201,9 @@ impl Survey {
             let is_namespace = names_namespace(path);
             let may_name_object = is_namespace || !(names_origin(path) || has_keys && profile.is_typical);
             if self.has_result && is_shared && profile.flags == [false; 2] && may_name_object {
-                let rule = format!("{}={field}", if has_keys { NAMESPACE } else { "key" });
+                let key = if has_tuples { ",key=value[0],value=value[1]" } else { "" };
+                let rule =
+                    if has_keys { format!("{NAMESPACE}={field}{key}") } else { format!("key={field}") };
                 // Only a short history of several objects can pass as that of one.
                 let is_short = !has_keys && !profile.is_typical && self.updates < MANY_UPDATES;
                 let effect = if is_namespace || is_short { Effect::Either } else { Effect::Disruptive };

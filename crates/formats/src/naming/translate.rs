@@ -295,6 +295,11 @@ fn qualify_key<'a>(record: &mut Record<'a>, built: &mut Vec<(&str, Built<'a>)>) 
         Some((_, Built::Value(key))) => Some(key),
         _ => record.infer_key(),
     };
+    if key.is_none() && record.is_call != Some(false) {
+        return Err(RawError::expected(record.at(&parts[0]), "a key beside the namespace").note(
+            "declare it, as in `--names 'key=value[0],value=value[1]'`; if this field is the whole key, write `key=` for `namespace=`",
+        ));
+    }
     record.take(key.as_ref());
     let escape = |part| record.word(&record.convert("key", part)).replace('\\', "\\\\").replace('/', "\\/");
     let name = parts.into_iter().chain(key).map(escape).collect::<Vec<_>>().join("/");

@@ -101,10 +101,16 @@ impl HistoryBuilder {
         if self.is_reordered {
             self.out.rewriter.consumers.clear();
         }
+        let has_tuples = notes.iter().any(|note| matches!(note, Note::IndependentKeys { .. }));
         let mut reading = self.out.finish(notes, is_clockless, options)?;
         reading.parsed.facts.failed_cas = self.cas_failures_without_reason;
         let has_keys = reading.history().keys.iter().ne([""]);
-        reading.ambiguities.open.extend(self.survey.ambiguities(has_keys, &|| false, &self.naming));
+        reading.ambiguities.open.extend(self.survey.ambiguities(
+            has_keys,
+            has_tuples,
+            &|| false,
+            &self.naming,
+        ));
         Ok(reading)
     }
 

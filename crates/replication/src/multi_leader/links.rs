@@ -28,9 +28,9 @@ pub(super) struct Links {
     targets: SortedMap<NodeId, Progress>,
     /// The outstanding probe of each neighbour.
     probes: SortedMap<NodeId, Probe>,
-    /// This leader's own updates at the end of its latest step, and the targets that may lack some of them. Comparing every
+    /// The updates that this leader had at the end of its latest step, and the targets that may lack some of them. Comparing every
     /// target in every step would make a run cubic in the number of nodes.
-    own: VersionVector,
+    stored: VersionVector,
     lagging: SortedSet<NodeId>,
     /// Whether the `Resend` timer is set.
     resend_timer_set: bool,
@@ -57,13 +57,13 @@ struct Progress {
 impl Links {
     pub(super) fn new(targets: Vec<NodeId>) -> Self {
         let targets = targets.into_iter().map(|target| (target, Progress::default())).collect();
-        let (own, lagging) = Default::default();
-        Self { targets, probes: SortedMap::new(), own, lagging, resend_timer_set: false }
+        let (stored, lagging) = Default::default();
+        Self { targets, probes: SortedMap::new(), stored, lagging, resend_timer_set: false }
     }
 
     /// Updates [`Self::lagging`] after the progress of a node has changed.
     fn compare(&mut self, node: NodeId) {
-        if self.targets.get(&node).is_some_and(|progress| !progress.complete.covers_all(&self.own)) {
+        if self.targets.get(&node).is_some_and(|progress| !progress.complete.covers_all(&self.stored)) {
             self.lagging.insert(node);
         } else {
             self.lagging.remove(&node);
@@ -221,12 +221,12 @@ impl<V: Versioning> MultiLeader<V> {
 
     /// Keeps the `Resend` timer set while a probe is outstanding or a neighbour may be missing updates.
     pub(super) fn update_resend_timer(&mut self, cx: &mut Context<'_, Self>) {
-        let Links { targets, own, lagging, .. } = &mut self.links;
-        if own != self.log.complete() {
-            own.clone_from(self.log.complete());
+        let Links { targets, stored, lagging, .. } = &mut self.links;
+        if stored != self.log.complete() {
+            stored.clone_from(self.log.complete());
             *lagging = targets
                 .iter()
-                .filter(|(_, progress)| !progress.complete.covers_all(own))
+                .filter(|(_, progress)| !progress.complete.covers_all(stored))
                 .map(|(&node, _)| node)
                 .collect();
         }

@@ -172,7 +172,7 @@ impl Case {
 }
 
 /// Logs as real programs write them. Each has a legal and an illegal version.
-const PROGRAMS: [&str; 25] = [
+const PROGRAMS: [&str; 26] = [
     // Java's bounded queue
     r#"{"thread":1,"op":"offer","value":1,"result":true,"start":1,"end":2}
 {"thread":1,"op":"offer","value":2,"result":«true|false»,"start":3,"end":4}
@@ -234,6 +234,12 @@ const PROGRAMS: [&str; 25] = [
 {"client":1,"input":{"op":"put","shelf":"a","key":"b/c","value":3},"output":{},"start":5,"end":6}
 {"client":2,"input":{"op":"get","shelf":"a/b","key":"c"},"output":{"value":«1|3»},"start":7,"end":8}"#,
     "client,op,account,value,start,end\n1,put,a,1,1,2\n1,put,b,2,3,4\n2,get,a,«1|2»,5,6\n",
+    r#"{"process":0,"type":"invoke","f":"write","table":"a","value":[1,5]}
+{"process":0,"type":"ok","f":"write","table":"a","value":[1,5]}
+{"process":0,"type":"invoke","f":"write","table":"b","value":[1,6]}
+{"process":0,"type":"ok","f":"write","table":"b","value":[1,6]}
+{"process":1,"type":"invoke","f":"read","table":"a","value":[1,null]}
+{"process":1,"type":"ok","f":"read","table":"a","value":[1,«5|6»]}"#,
     // A coarse clock, and an unfamiliar name for the client
     "tid,op,value,start,end\n7,put,1,1,2\n«8|7»,get,,2,3\n",
     // C's `__sync_val_compare_and_swap`
