@@ -93,6 +93,8 @@ COMMANDS = [
         for faults, growth in [("partition", ""), ("crash", "the trace has the whole log at each restart")]
         for flag in ["--trace t.jsonl", "--self-check"]
     ),
+    Job("anachron run --strategy transactions --operations {n}", "operations", 200, growth="each restart replays the whole log"),
+    Job("anachron run --strategy transactions --faults partition --operations {n}", "operations", 200),
     Job("anachron run --strategy raft --nodes {n}", "nodes", 5),
     Job("anachron run --strategy multi-leader --nodes {n}", "nodes", 5, growth=ALL_PAIRS),
     Job("anachron run --strategy raft --clients {n}", "clients", 20),
@@ -100,7 +102,7 @@ COMMANDS = [
     Job("anachron run timed.json", "listed operations and faults", 1000, write_input=write_timed),
     Job("anachron run wide.steps", "steps, keys and clients", 100, write_input=write_script),
     Job("anachron run long.steps --report r.html", "steps", 100, write_input=write_script),
-    Job("anachron run long.steps --slides slides", "steps", 20, write_input=write_script),
+    Job("anachron run long.steps --slides slides", "steps", 20, write_input=write_script, growth="each slide has all earlier steps"),
     Job("anachron sweep --strategy single-leader,raft --seeds {n}", "seeds", 50),
     Job("anachron sweep --strategy single-leader,raft --chaos --seeds {n}", "seeds", 50),
     Job("anachron sweep --strategy lamport --seeds {n} --out s.jsonl --report r.html --plot p.svg", "seeds", 50),
@@ -129,9 +131,11 @@ COMMANDS = [
     Job("anachron check h.jsonl", "operations that pass", 20_000, PASSING),
     *(
         Job(f"anachron check {arguments}", "operations that fail", 20_000, FAILING)
-        for arguments in ["h.jsonl", "- < h.jsonl", "h.jsonl --levels", "h.jsonl --report r.html"]
+        for arguments in ["h.jsonl", "h.jsonl --levels", "h.jsonl --report r.html"]
     ),
-    Job("anachron check h.jsonl", "transactions", 5000, record("transactions")),
+    # A shorter stream is checked as a file.
+    Job("anachron check - < h.jsonl", "operations that fail", 100_000, FAILING),
+    Job("anachron check h.jsonl", "transactions", 5000, record("transactions", "--faults none")),
     Job("anachron check h*.jsonl --junit j.xml", "files", 100,
         "anachron run lecture-7-failover --history h.jsonl; for i in $(seq {n}); do cp h.jsonl h$i.jsonl; done"),
     Job("anachron verify c.json h.jsonl", "operations", 20_000, PASSING + "; anachron check h.jsonl --certificate c.json"),

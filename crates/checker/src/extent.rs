@@ -81,20 +81,24 @@ pub fn extent_within(
     verdict: &HistoryVerdict,
     budget: &mut Budget<'_>,
 ) -> Option<Extent> {
-    let objects = violated_objects(history, options, verdict);
+    // A pass over a large history costs as much as the rest, so the results are counted on the way.
+    let (mut results, mut read_results) = (0, 0);
+    let objects = violated_objects(history, options, verdict, |record| {
+        let is_ok = matches!(record.outcome, Outcome::Ok(_));
+        results += usize::from(is_ok);
+        read_results += usize::from(is_ok & record.operation.is_read());
+    });
     let (anomalies, complete) = anomalies_in(&objects, options, verdict, usize::MAX, budget);
     if anomalies.is_empty() {
         return None;
     }
     let returns = || anomalies.iter().filter_map(|&id| history.record(id).returned());
     let reads = anomalies.iter().all(|&id| history.record(id).operation.is_read());
-    let is_answer =
-        |record: &Record| matches!(record.outcome, Outcome::Ok(_)) & (!reads | record.operation.is_read());
     Some(Extent {
         wrong: anomalies.len(),
         stale: count_stale_reads(&objects, options, &anomalies),
         reads,
-        answers: history.records.iter().map(|record| usize::from(is_answer(record))).sum(),
+        answers: if reads { read_results } else { results },
         first: returns().min()?,
         last: returns().max()?,
         complete,
@@ -109,13 +113,15 @@ pub fn first_anomalies(
     limit: usize,
     budget: &mut Budget<'_>,
 ) -> (Vec<OperationId>, bool) {
-    anomalies_in(&violated_objects(history, options, verdict), options, verdict, limit, budget)
+    anomalies_in(&violated_objects(history, options, verdict, |_| ()), options, verdict, limit, budget)
 }
 
+/// Returns the objects that have a violation, and shows every record of the history to `visit`.
 fn violated_objects<'h>(
     history: &'h History,
     options: &CheckOptions,
     verdict: &HistoryVerdict,
+    mut visit: impl FnMut(&Record),
 ) -> Vec<Subhistory<'h>> {
     let mut is_violated = Vec::new();
     for result in verdict.parts.iter().filter(|result| result.verdict.kind() == VerdictKind::NotLinearizable)
@@ -123,7 +129,11 @@ fn violated_objects<'h>(
         is_violated.resize(is_violated.len().max(result.key.index() + 1), false);
         is_violated[result.key.index()] = true;
     }
-    partition_keys(history, options, |key| is_violated.get(key.index()) == Some(&true)).unwrap_or_default()
+    let is_wanted = |record: &Record| {
+        visit(record);
+        is_violated.get(record.key.index()) == Some(&true)
+    };
+    partition_keys(history, options, is_wanted).unwrap_or_default()
 }
 
 /// Like [`first_anomalies`], given the `objects` that have a violation.

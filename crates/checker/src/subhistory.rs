@@ -231,16 +231,16 @@ pub fn partition<'h>(
     partition_keys(history, options, |_| true)
 }
 
-/// Like [`partition`], for only some of the objects.
+/// Like [`partition`], for only some of the objects. `is_wanted` sees each record once, and must decide by its key.
 pub(crate) fn partition_keys<'h>(
     history: &'h History,
     options: &CheckOptions,
-    is_wanted: impl Fn(Key) -> bool,
+    mut is_wanted: impl FnMut(&Record) -> bool,
 ) -> Result<Vec<Subhistory<'h>>, InvalidOperation> {
     let mut subhistories: Vec<Option<Subhistory<'h>>> = Vec::new();
     let mut kinds = Kinds::default();
     let is_register = matches!(options.model, Model::Register | Model::CasRegister | Model::KeyValue);
-    for (id, record) in history.iter().filter(|(_, record)| is_wanted(record.key)) {
+    for (id, record) in history.iter().filter(|(_, record)| is_wanted(record)) {
         let problem = if is_register && is_successful_access(record) {
             None
         } else if kinds.insert(record) {

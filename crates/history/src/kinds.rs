@@ -43,7 +43,17 @@ impl History {
     #[doc(hidden)] // internal, but `anachron` re-exports the type
     pub fn examples(&self) -> Vec<&Record> {
         let mut kinds = Kinds::default();
-        self.records.iter().filter(|record| kinds.insert(record)).collect()
+        // Most large histories have only these two kinds, which a mask recognizes without a branch.
+        let mut seen = 0;
+        let is_new = |record: &&Record| {
+            let access = u8::from(matches!(record.operation, Operation::Read))
+                | u8::from(matches!(record.operation, Operation::Write(_))) << 1;
+            let kind = access * u8::from(matches!(record.outcome, Outcome::Ok(_)));
+            let is_repeated = seen & kind != 0;
+            seen |= kind;
+            !is_repeated && kinds.insert(record)
+        };
+        self.records.iter().filter(is_new).collect()
     }
 }
 

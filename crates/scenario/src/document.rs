@@ -198,8 +198,8 @@ mod tests {
                 let result = pair.iter().try_for_each(|change| change.apply(&mut written));
                 let expected = result.ok().map(|()| Document::from_json(written).fields().clone());
                 compared += usize::from(expected.is_some());
-                let changed = document.with_changes(&pair).ok();
-                assert_eq!(changed.as_ref().map(Document::fields), expected.as_ref(), "{pair:?}");
+                let actual = document.with_changes(&pair).ok();
+                assert_eq!(actual.as_ref().map(Document::fields), expected.as_ref(), "{pair:?}");
             }
         }
         assert!(compared > 100, "{compared}");

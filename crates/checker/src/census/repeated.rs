@@ -21,7 +21,8 @@ pub(super) fn anomalies(
     let mut history = subject.history().clone();
     let mut kinds = Vec::new();
     for _ in 0..MAX_ROUNDS {
-        let objects = partition_keys(&history, options, |key| key == subject.key()).unwrap_or_default();
+        let objects =
+            partition_keys(&history, options, |record| record.key == subject.key()).unwrap_or_default();
         let verdict = objects.first().map(|object| object.check(budget).verdict);
         let Some(Verdict::NotLinearizable(counterexample)) = verdict else { break };
 

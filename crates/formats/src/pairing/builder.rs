@@ -101,7 +101,7 @@ impl HistoryBuilder {
         if self.is_reordered {
             self.out.rewriter.consumers.clear();
         }
-        let has_tuples = notes.iter().any(|note| matches!(note, Note::IndependentKeys { .. }));
+        let has_tuples = notes.iter().any(|note| matches!(note, Note::IndependentKeys));
         let mut reading = self.out.finish(notes, is_clockless, options)?;
         reading.parsed.facts.failed_cas = self.cas_failures_without_reason;
         let has_keys = reading.history().keys.iter().ne([""]);

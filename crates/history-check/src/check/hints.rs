@@ -32,6 +32,8 @@ const MAX_RETRIES: usize = 20;
 /// If a counterexample has more than [`MAX_RETRIES`] updates, only this many of the last ones are tested as possible
 /// retries, because each test checks the object again.
 const LATEST_UPDATES: usize = 4;
+/// The number of violated objects on which a change to the history is tried first.
+const SAMPLED_OBJECTS: usize = 4;
 /// No retry is tested if the verdict needed more than this many configurations per operation, counting at least 1,000.
 const COSTLY_SEARCH: u64 = 30;
 
@@ -262,11 +264,23 @@ impl Hints<'_> {
         {
             return None;
         }
-        let mut lenient = self.checks.copyable(self.history)?.clone();
-        lenient.records.retain(|record| !is_nil_read(record));
-        self.checks
-            .check(&lenient, self.options)
-            .filter(|verdict| verdict.kind() == VerdictKind::Linearizable)?;
+        let history = self.checks.copyable(self.history)?;
+        let accepts = |is_wanted: &dyn Fn(Key) -> bool| {
+            let records =
+                history.records.iter().filter(|record| is_wanted(record.key) && !is_nil_read(record));
+            let lenient = History { records: records.cloned().collect(), ..History::default() };
+            self.checks
+                .check(&lenient, self.options)
+                .is_some_and(|verdict| verdict.kind() == VerdictKind::Linearizable)
+        };
+        // Usually, a few of the violated objects show that this does not help.
+        let violated = self.verdict.parts.iter().filter(|part| is_violation(part));
+        let sample: Vec<Key> = violated.map(|part| part.key).take(SAMPLED_OBJECTS).collect();
+        if self.verdict.parts.len() > SAMPLED_OBJECTS && !accepts(&|key| sample.contains(&key))
+            || !accepts(&|_| true)
+        {
+            return None;
+        }
         Some("a read of `nil` means that the register had no value; Knossos's register models allow it in any state, and would accept this history".to_owned())
     }
 

@@ -157,14 +157,17 @@ fn draw(
     Drawing { is_detailed, is_window_implied, failure }: Drawing<'_>,
 ) -> String {
     let (history, style) = (input.history, input.style);
-    let Some(full_range) = window::full_range(input).or(failure.map(|mark| (0, mark.time))) else {
+    let span = window::span(input);
+    let Some(full_range) =
+        span.map(|span| window::full_range(input, span)).or(failure.map(|mark| (0, mark.time)))
+    else {
         return "no operations\n".to_owned();
     };
     let marked = marked_operations(input);
     let shown = window::choose(input, &marked, full_range);
     let mut notes = Vec::new();
     if shown != full_range {
-        notes.push(window::note(input, full_range, shown));
+        notes.push(window::note(input, (full_range.0, span.unwrap_or(full_range).1), shown));
     }
     let is_focused = failure.is_some_and(|mark| mark.is_focused)
         || !is_detailed && input.window == Window::Auto && window::is_violation_in_large_history(input);

@@ -26,13 +26,17 @@ pub(super) const SMALL_HISTORY: usize = 16;
 /// drawn only as far as its first [`SMALL_HISTORY`] operations.
 const MAX_UNZOOMED: usize = 40;
 
-/// Returns the time range of the entire timeline, or `None` if there are no operations.
-///
-/// A run continues after its last operation to check that the replicas converge. That part is excluded.
-pub(crate) fn full_range(input: &TimelineInput<'_>) -> Option<(i64, i64)> {
+/// Returns the times of the first call and the last end, or `None` if there are no operations.
+pub(crate) fn span(input: &TimelineInput<'_>) -> Option<(i64, i64)> {
     let intervals =
         input.history.records.iter().map(|record| (record.call.0, record.end.unwrap_or(record.call).0));
-    let (first, last) = intervals.reduce(|(first, last), (call, end)| (first.min(call), last.max(end)))?;
+    intervals.reduce(|(first, last), (call, end)| (first.min(call), last.max(end)))
+}
+
+/// Returns the time range of the entire timeline, given the [`span`] of its operations.
+///
+/// A run continues after its last operation to check that the replicas converge. That part is excluded.
+pub(crate) fn full_range(input: &TimelineInput<'_>, (first, last): (i64, i64)) -> (i64, i64) {
     // Add a small margin at the end. With a trace, add one at the start too, and include any faults or
     // operator commands before the first operation.
     let margin = last.saturating_sub(first) / 20;
@@ -52,7 +56,7 @@ pub(crate) fn full_range(input: &TimelineInput<'_>) -> Option<(i64, i64)> {
     } else {
         start
     };
-    Some((start, end.max(start)))
+    (start, end.max(start))
 }
 
 /// Returns whether there is a violation in a history of more than [`SMALL_HISTORY`] operations.
@@ -85,14 +89,12 @@ fn marked_range(input: &TimelineInput<'_>, marked: &Marked) -> Option<(i64, i64)
     Some((from.saturating_sub(margin), to.saturating_add(margin.saturating_mul(2))))
 }
 
-/// Returns a sentence that says which part of the run is shown.
-pub(crate) fn note(input: &TimelineInput<'_>, full: (i64, i64), shown: (i64, i64)) -> String {
+/// Returns a sentence that says which part of the run is shown. The run lasts from `start` to `end`.
+pub(crate) fn note(input: &TimelineInput<'_>, (start, end): (i64, i64), shown: (i64, i64)) -> String {
     let history = input.history;
     let begin = origin(history, input.nodes).0;
-    let end =
-        history.records.iter().map(|record| record.end.unwrap_or(record.call).0).max().unwrap_or(full.1);
     let span = |from: i64, to: i64| {
         interval(history, from.saturating_sub(begin), to.saturating_sub(begin), input.style)
     };
-    format!("Showing {} (the history spans {}).", span(shown.0, shown.1), span(full.0, end.max(shown.1)))
+    format!("Showing {} (the history spans {}).", span(shown.0, shown.1), span(start, end.max(shown.1)))
 }

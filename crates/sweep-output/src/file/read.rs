@@ -268,9 +268,9 @@ pub(super) fn for_each_run(
 
 /// Reads a line without its end. Returns `None` at the end of the input.
 fn read_line(reader: &mut impl BufRead, line: &mut Vec<u8>) -> io::Result<Option<LineEnd>> {
-    line.clear();
     // Growing a line in steps turns a lack of memory into an error.
     const STEP_BYTES: usize = 1 << 16;
+    line.clear();
     loop {
         line.try_reserve(STEP_BYTES)?;
         if reader.take(STEP_BYTES as u64).read_until(b'\n', line)? < STEP_BYTES || line.ends_with(b"\n") {
