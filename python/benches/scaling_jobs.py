@@ -71,7 +71,7 @@ BASELINE = "anachron catalogue scripts --baseline b.txt"
 UPDATE = BASELINE + " --update-baseline"
 NODE = "anachron new node --node python"
 ARTEFACT = "echo 'anachron sweep --strategy raft --seeds {n}' > figures.txt"
-INPUTS = 'cp "$ROOT"/crates/cli/tests/data/release-2eaee26b/stored/inputs/* .'
+INPUTS = 'cp -r "$ROOT"/crates/cli/tests/data/release-2eaee26b/stored/* .'
 LISTS = "each read returns the whole list"
 ALL_PAIRS = "every node sends to every other"
 
@@ -140,8 +140,8 @@ COMMANDS = [
         "anachron run lecture-7-failover --history h.jsonl; for i in $(seq {n}); do cp h.jsonl h$i.jsonl; done"),
     Job("anachron verify c.json h.jsonl", "operations", 20_000, PASSING + "; anachron check h.jsonl --certificate c.json"),
     Job("anachron test --bin python3 --time-limit {n} -- node.py", "seconds", 60, NODE),
-    Job("anachron grade suite.json --bin python3 -- node.py", "", 0, INPUTS),
-    Job("anachron cluster cluster.toml --seeds {n}", "seeds", 1, INPUTS),
+    Job("cd inputs\nanachron grade suite.json --bin python3 -- node.py", "", 0, INPUTS),
+    Job("cd inputs\nanachron cluster cluster.toml --seeds {n}", "seeds", 1, INPUTS),
     Job("anachron artefact a figures.txt --without-binary", "seeds", 50, ARTEFACT),
     Job("anachron reproduce a", "seeds", 50, ARTEFACT + "; anachron artefact a figures.txt --without-binary"),
     *(Job(f"anachron {command}", "", 0) for command in ["list", "explain stale-read", "new mine", "completions bash", "man"]),

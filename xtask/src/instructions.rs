@@ -23,13 +23,14 @@ const PREPARATIONS: [&str; 2] = [
     "run --strategy lamport --operations 30000 --keys 4 --history violation.jsonl",
 ];
 
-/// Each of these takes long enough that starting the process is a small part of it.
+/// Each of these takes long enough that starting the process is a small part of it. JSON has no shrunk example, whose cost depends
+/// on which seed happens to fail first.
 const COMMANDS: [&str; 8] = [
     "sweep --strategy single-leader,lamport,version-vectors,raft --seed-count 50",
-    "sweep --strategy single-leader --chaos --seed-count 100",
-    "sweep --strategy lamport --chaos --seed-count 100",
-    "sweep --strategy version-vectors --chaos --seed-count 100",
-    "sweep --strategy raft --chaos --seed-count 100",
+    "sweep --strategy single-leader --chaos --seed-count 100 --output jsonl",
+    "sweep --strategy lamport --chaos --seed-count 100 --output jsonl",
+    "sweep --strategy version-vectors --chaos --seed-count 100 --output jsonl",
+    "sweep --strategy raft --chaos --seed-count 100 --output jsonl",
     "catalogue scenarios/weakenings --max-seeds 2",
     "check linearizable.jsonl",
     "check violation.jsonl",
