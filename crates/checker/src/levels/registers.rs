@@ -103,6 +103,18 @@ impl ChainOps {
         self.positions.partition_point(|&position| position < length)
     }
 
+    /// Like [`count_within`](Self::count_within), but faster if the result is close to `guess`, which must not exceed their number.
+    pub(super) fn count_near(&self, guess: usize, length: u32) -> usize {
+        const REACH: usize = 4;
+        let start = guess.saturating_sub(REACH);
+        let near = &self.positions[start..self.positions.len().min(guess + REACH)];
+        match near.partition_point(|&position| position < length) {
+            0 if start > 0 => self.count_within(length),
+            count if count == near.len() && start + count < self.positions.len() => self.count_within(length),
+            count => start + count,
+        }
+    }
+
     /// Returns the last of these operations that is among the chain's first `length` operations.
     pub(super) fn last_within(&self, length: u32) -> Option<u32> {
         self.count_within(length).checked_sub(1).map(|last| self.operations[last])
@@ -318,4 +330,18 @@ fn group_by_key_and_chain(
         }
     }
     groups
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_guess_does_not_change_a_count() {
+        let positions: Vec<u32> = (0..20).map(|index| 3 * index + 1).collect();
+        let group = ChainOps { chain: 0, operations: positions.clone(), positions };
+        for (guess, length) in (0..=20).flat_map(|guess| (0..65).map(move |length| (guess, length))) {
+            assert_eq!(group.count_near(guess, length), group.count_within(length), "{guess} {length}");
+        }
+    }
 }

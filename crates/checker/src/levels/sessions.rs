@@ -31,6 +31,7 @@
 //! cycle contains two different versions. A chain of auxiliary nodes, one per read, represents the writes
 //! that are visible so far, which keeps the size of the graph linear.
 
+use std::cell::OnceCell;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use anachron_sorted::SortedSet;
@@ -42,7 +43,7 @@ use petgraph::visit::EdgeRef;
 use super::closure::{Closure, Contradiction, RuleScope};
 use super::evidence::{Endpoint, Evidence, Link, LinkReason, VersionOrder};
 use super::level::LevelResult;
-use super::registers::{Kind, Registers, Source};
+use super::registers::{ChainOps, Kind, Op, Registers, Source};
 use crate::budget::POLL_INTERVAL;
 use crate::table::to_u32;
 use crate::{Budget, Limit};
@@ -114,8 +115,11 @@ fn check_sessions(
     budget: &mut Budget<'_>,
 ) -> Result<LevelResult, Limit> {
     let versions = version_numbers(registers);
-    let build = |key| budget.poll().map(|()| VersionGraph::new(registers, &versions, order, guarantee, key));
-    let graphs: Vec<VersionGraph<'_>> = (0..registers.keys.len()).map(build).collect::<Result<_, _>>()?;
+    // The first object often shows a violation, so each graph is built on first use.
+    let graphs: Vec<OnceCell<VersionGraph<'_>>> = registers.keys.iter().map(|_| OnceCell::new()).collect();
+    let graph = |key: usize| {
+        graphs[key].get_or_init(|| VersionGraph::new(registers, &versions, order, guarantee, key))
+    };
     let mut version_orders = Vec::new();
     let mut shared: Vec<Vec<ReadSequence>> = registers.keys.iter().map(|_| Vec::new()).collect();
     for session in 0..to_u32(registers.clients.len()) {
@@ -127,7 +131,7 @@ fn check_sessions(
                 continue;
             }
             let client = Some(registers.clients[session as usize]);
-            match graphs[key].solve(registers, &[sequence]) {
+            match graph(key).solve(registers, &[sequence]) {
                 Ok(order) => version_orders.push(VersionOrder { client, key: registers.keys[key], order }),
                 Err(links) => return Ok(LevelResult::Violated(Evidence::Cycle { client, links })),
             }
@@ -139,7 +143,7 @@ fn check_sessions(
     if sharing == Sharing::Shared {
         for (key, sequences) in shared.iter().enumerate() {
             budget.poll()?;
-            match graphs[key].solve(registers, sequences) {
+            match graph(key).solve(registers, sequences) {
                 Ok(order) => {
                     version_orders.push(VersionOrder { client: None, key: registers.keys[key], order });
                 }
@@ -214,7 +218,7 @@ fn read_sequences(
         let key_cursors = cursors.entry(op.key).or_insert_with(|| vec![0; groups.len()]);
         for (group, cursor) in groups.iter().zip(key_cursors) {
             let (length, via) = prefixes[group.chain as usize];
-            let count = group.count_within(length);
+            let count = group.count_near(*cursor, length);
             let mut new_ops = &group.operations[*cursor..count.max(*cursor)];
             *cursor = count.max(*cursor);
             if guarantee == Guarantee::WritesFollowReads {
@@ -246,23 +250,14 @@ fn extend_prefix(prefix: &mut (u32, u32), length: u32, via: u32) {
     }
 }
 
-/// Returns the writes of one object, sorted by call time.
-fn writes_in_call_order(registers: &Registers, key: usize) -> Vec<u32> {
-    let mut writes: Vec<u32> =
-        registers.writes[key].iter().flat_map(|group| &group.operations).copied().collect();
-    anachron_sorted::ascending(&mut writes);
-    writes
-}
-
-/// Returns the version that each operation creates in its object, or 0 if it is no write.
+/// Returns the version that each write creates in its object. The entries of reads mean nothing.
 fn version_numbers(registers: &Registers) -> Vec<u32> {
-    let mut versions = vec![0; registers.ops.len()];
-    for key in 0..registers.keys.len() {
-        for (version, write) in (1..).zip(writes_in_call_order(registers, key)) {
-            versions[write as usize] = version;
-        }
-    }
-    versions
+    let mut latest = vec![0; registers.keys.len()];
+    let version = |op: &Op| {
+        latest[op.key as usize] += u32::from(op.is_write());
+        latest[op.key as usize]
+    };
+    registers.ops.iter().map(version).collect()
 }
 
 /// The versions of one object, and the constraints on their order that do not depend on the observing
@@ -288,18 +283,28 @@ impl<'a> VersionGraph<'a> {
         key: usize,
     ) -> Self {
         let groups = &registers.writes[key];
-        let writes = writes_in_call_order(registers, key);
+        let mut writes = vec![0; groups.iter().map(|group| group.operations.len()).sum()];
+        for &write in groups.iter().flat_map(|group| &group.operations) {
+            writes[versions[write as usize] as usize - 1] = write;
+        }
         let mut graph = Self { versions, writes, edges: Vec::new(), respects_call_order: true };
         for version in 1..=to_u32(graph.writes.len()) {
             graph.edges.push((0, version, LinkReason::Initial));
         }
+        // Successive writes have similar pasts, so each search starts where the previous one in its chain has ended.
+        let mut counts = vec![0; registers.chains.len()];
+        let mut count_past = |group: &ChainOps, write: u32| {
+            let count = &mut counts[group.chain as usize];
+            *count = group.count_near(*count, order.prefix(write, group.chain));
+            *count
+        };
         for position in 0..graph.writes.len() {
             let write = graph.writes[position];
             let location = registers.op(write).location;
             if guarantee == Guarantee::AllFour {
                 for group in groups {
-                    if let Some(before) = group.last_within(order.prefix(write, group.chain)) {
-                        graph.add_edge(before, write, LinkReason::Causal);
+                    if let Some(last) = count_past(group, write).checked_sub(1) {
+                        graph.add_edge(group.operations[last], write, LinkReason::Causal);
                     }
                 }
                 continue;
@@ -318,9 +323,9 @@ impl<'a> VersionGraph<'a> {
                 let sources: SortedSet<u32> = registers.reads[key]
                     .iter()
                     .flat_map(|group| {
+                        let count = count_past(group, write);
                         let implied =
-                            last.map_or(0, |last| group.count_within(order.prefix(last, group.chain)));
-                        let count = group.count_within(order.prefix(write, group.chain));
+                            last.map_or(0, |last| group.count_near(count, order.prefix(last, group.chain)));
                         &group.operations[implied.min(count)..count]
                     })
                     .filter_map(|&read| match registers.source(read) {
