@@ -285,6 +285,17 @@ fn interrupt_stops_simulation() {
     assert_eq!(dir.read("seen.jsonl"), "");
 }
 
+/// The slides of a long script take minutes to draw, and drawing does not look for an interrupt.
+#[test]
+fn interrupt_ends_work_that_cannot_stop_halfway() {
+    let dir = TestDir::new();
+    dir.write("long.steps", "A writes X=1\nB reads X\n".repeat(500));
+    let child = spawn_piped(dir.anachron("run long.steps --slides slides").into_command());
+    std::thread::sleep(Duration::from_secs(4));
+    interrupt(&child);
+    assert_eq!(wait_for_exit(child).0, Some(130));
+}
+
 /// The sweep is blocked on a full pipe and cannot print its summary. A second interrupt must not wait for it.
 #[test]
 fn second_interrupt_exits_immediately() {
