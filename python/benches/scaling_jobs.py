@@ -73,6 +73,7 @@ NODE = "anachron new node --node python"
 ARTEFACT = "echo 'anachron sweep --strategy raft --seeds {n}' > figures.txt"
 INPUTS = 'cp -r "$ROOT"/crates/cli/tests/data/release-2eaee26b/stored/* .'
 LISTS = "each read returns the whole list"
+SLIDES = "each slide has all earlier steps"
 ALL_PAIRS = "every node sends to every other"
 
 COMMANDS = [
@@ -102,7 +103,7 @@ COMMANDS = [
     Job("anachron run timed.json", "listed operations and faults", 1000, write_input=write_timed),
     Job("anachron run wide.steps", "steps, keys and clients", 100, write_input=write_script),
     Job("anachron run long.steps --report r.html", "steps", 100, write_input=write_script),
-    Job("anachron run long.steps --slides slides", "steps", 20, write_input=write_script, growth="each slide has all earlier steps"),
+    Job("anachron run long.steps --slides slides", "steps", 20, write_input=write_script, growth=SLIDES),
     Job("anachron sweep --strategy single-leader,raft --seeds {n}", "seeds", 50),
     Job("anachron sweep --strategy single-leader,raft --chaos --seeds {n}", "seeds", 50),
     Job("anachron sweep --strategy lamport --seeds {n} --out s.jsonl --report r.html --plot p.svg", "seeds", 50),
