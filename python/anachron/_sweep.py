@@ -123,7 +123,9 @@ def sweep(
                 )
                 sharded.run_all(executor, bar, output)
 
-            if not file.exists() or (seed_range == first_range == _saved_seeds(file) and not _is_complete(file)):
+            if not file.exists() or (
+                seed_range == first_range == _saved_seeds(file) and not _is_complete(file)
+            ):
                 run_shards(first_range, file)
             exit_code = _add_seeds(file, arguments, run_shards, bar)
     return Sweep(file, temporary, _constants=_parameters.lists_of_one_value(flags), _exit_code=exit_code)
