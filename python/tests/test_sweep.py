@@ -76,7 +76,12 @@ def test_shards_are_byte_identical_and_not_repeated(tmp_path: Path) -> None:
         assert sharded.file.read_bytes() == single.file.read_bytes()
         shards = {file: file.stat().st_ino for file in (tmp_path / "sharded").glob("shard-*")}
         assert len(shards) == 7
-        next(iter(shards)).rename(tmp_path / "lost")
+        lost = next(iter(shards))
+        lost.rename(tmp_path / "lost")
+        # A finished sweep needs no shard.
+        an.sweep(SCENARIO, seeds=30, executor=executor, directory=tmp_path / "sharded", shards=7)
+        assert not lost.exists()
+        sharded.file.unlink()
         resumed = an.sweep(SCENARIO, seeds=30, executor=executor, directory=tmp_path / "sharded", shards=7)
         assert resumed.file.read_bytes() == single.file.read_bytes()
         assert sum(file.stat().st_ino != inode for file, inode in shards.items()) == 1
