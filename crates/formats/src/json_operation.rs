@@ -542,8 +542,9 @@ impl<'r> Completion<'_, 'r> {
 
     #[cold]
     fn missing_result(&self, verb: Verb, dialect: &Dialect) -> RawError {
-        let mut advice =
-            Vec::from_iter(candidates::for_result(self.row, self.fields, verb, dialect.naming()));
+        let mut results = candidates::Results::default();
+        results.add(self.row, self.fields, verb, dialect.naming());
+        let mut advice = Vec::from_iter(results.propose(verb));
         if verb.result_shape() == ResultShape::Bool {
             advice.push(format!(
                 "if every `{verb}` returned `false`, pass {}",

@@ -18,8 +18,8 @@ pub(crate) struct Omissions {
     first: Option<(Verb, RawError)>,
     /// Whether a field such as `found` has announced a value that is missing.
     lacks_found_value: bool,
-    /// Advice on the members that may hold the result.
-    candidates: Option<String>,
+    /// The members that may hold the result of the first one's kind.
+    candidates: candidates::Results,
     /// The path of a member that is `true`, and may thus announce a value.
     flag: Option<String>,
     /// For each kind of lookup that has had a result, its path and whether that is another than the standard `ret`.
@@ -29,9 +29,10 @@ pub(crate) struct Omissions {
 impl Omissions {
     /// Records a lookup without a result.
     pub(crate) fn add(&mut self, verb: Verb, row: &Row<'_>, fields: &Fields<'_>, naming: &Naming) {
-        self.first.get_or_insert_with(|| (verb, row.missing("ret", &format!(" for `{verb}`"))));
-        if !self.results.contains_key(&verb) && self.candidates.is_none() {
-            self.candidates = candidates::for_result(row, fields, verb, naming);
+        let (first, _) =
+            self.first.get_or_insert_with(|| (verb, row.missing("ret", &format!(" for `{verb}`"))));
+        if verb == *first && !self.results.contains_key(&verb) {
+            self.candidates.add(row, fields, verb, naming);
         }
         if self.flag.is_none() || fields.found == Some(true) {
             self.flag = candidates::true_flag(row, fields);
@@ -58,7 +59,7 @@ impl Omissions {
             advice.extend(
                 guesses.field_of_stored_word(history).and_then(|path| candidates::for_result_at(verb, path)),
             );
-            advice.extend(self.candidates);
+            advice.extend(self.candidates.propose(verb));
         }
         let (rule, premise) = match result {
             Some((path, _)) => {

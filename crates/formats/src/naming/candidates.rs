@@ -47,8 +47,16 @@ fn advise(
     Some(paths.take(MAX_PROPOSED).map(advice).collect::<Vec<_>>().join("; ")).filter(|text| !text.is_empty())
 }
 
+/// What a member holds, from the likeliest argument or result to the least likely.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+enum Content {
+    Value,
+    Flag,
+    Nothing,
+}
+
 /// Returns the paths of the unused members that may hold an argument or a result, with the likeliest first.
-fn value_paths(row: &Row<'_>, fields: &Fields<'_>, field: Field) -> Vec<String> {
+fn value_paths(row: &Row<'_>, fields: &Fields<'_>, field: Field) -> Vec<(Content, String)> {
     let mut members = leaves(&row.members, "", fields);
     members.retain(|(_, node)| !node.is(fields.at(Field::F)));
     // Serde writes the value of a `Result` in the member `Ok`.
@@ -63,8 +71,14 @@ fn value_paths(row: &Row<'_>, fields: &Fields<'_>, field: Field) -> Vec<String> 
                 && (!is_typical_of_metadata(name) || name.starts_with("member"))
                 && ranks(name).is_none()
     });
-    anachron_sorted::by_cached_key(&mut members, |(_, node)| (node.is_null(), node.flag().is_some()));
-    members.into_iter().map(|(path, _)| path).collect()
+    let content = |node: &Node<'_>| match node.flag() {
+        Some(_) => Content::Flag,
+        None if node.is_null() => Content::Nothing,
+        None => Content::Value,
+    };
+    let mut paths: Vec<_> = members.into_iter().map(|(path, node)| (content(node), path)).collect();
+    anachron_sorted::by_key(&mut paths, |(content, _)| *content);
+    paths
 }
 
 /// Returns the path of a declared argument. Its rule hides it from the other kinds of operation, which may use it too.
@@ -81,6 +95,7 @@ pub(crate) fn for_argument(
 ) -> Option<String> {
     let paths = value_paths(row, fields, Field::Arg)
         .into_iter()
+        .map(|(_, path)| path)
         .chain(hidden_argument(naming).filter(|_| verb == Verb::CompareAndSet));
     let members = leaves(&row.members, "", &Fields::default());
     let expected = members.iter().find(|(path, _)| is_named_like(Field::Expected, path));
@@ -102,14 +117,27 @@ pub(crate) fn result_rule(verb: Verb, path: &str) -> String {
     format!("{verb}.ret={path} or {default}")
 }
 
-/// Proposes the members that may hold the result of an operation.
-pub(crate) fn for_result(row: &Row<'_>, fields: &Fields<'_>, verb: Verb, naming: &Naming) -> Option<String> {
-    let paths = value_paths(row, fields, Field::Ret);
-    advise(
-        paths.into_iter().chain(hidden_argument(naming).filter(|_| verb.is_lookup())),
-        "the result",
-        |path| result_rule(verb, path),
-    )
+/// The members that may hold the result of one kind of operation, in any of its records.
+#[derive(Default, Debug)]
+pub(crate) struct Results(Vec<(Content, String)>);
+
+impl Results {
+    pub(crate) fn add(&mut self, row: &Row<'_>, fields: &Fields<'_>, verb: Verb, naming: &Naming) {
+        let hidden = hidden_argument(naming).filter(|_| verb.is_lookup());
+        let mut paths = std::mem::take(&mut self.0);
+        paths.extend(value_paths(row, fields, Field::Ret));
+        paths.extend(hidden.map(|path| (Content::Nothing, path)));
+        anachron_sorted::by_key(&mut paths, |(content, _)| *content);
+        for (content, path) in paths {
+            if self.0.len() < MAX_PROPOSED && self.0.iter().all(|(_, other)| *other != path) {
+                self.0.push((content, path));
+            }
+        }
+    }
+
+    pub(crate) fn propose(self, verb: Verb) -> Option<String> {
+        advise(self.0.into_iter().map(|(_, path)| path), "the result", |path| result_rule(verb, path))
+    }
 }
 
 /// Proposes the member at `path` as the result of an operation.
