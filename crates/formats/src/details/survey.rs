@@ -198,9 +198,12 @@ impl Survey {
             // One object for each server or client would hide any stale read.
             let Profile { on_updates: Samples(updated), on_observers: Samples(observed), .. } = profile;
             let is_shared = updated.len() > 1 && updated.iter().any(|value| observed.contains(value));
-            let is_namespace = names_namespace(path);
-            let may_name_object = is_namespace || !(names_origin(path) || has_keys && profile.is_typical);
-            if self.has_result && is_shared && profile.flags == [false; 2] && may_name_object {
+            let first = updated.first().or(observed.first());
+            let is_namespace = names_namespace(path)
+                && updated.iter().chain(observed.iter()).any(|value| Some(value) != first);
+            let may_name_object =
+                self.has_result && is_shared && !(names_origin(path) || has_keys && profile.is_typical);
+            if profile.flags == [false; 2] && (is_namespace || may_name_object) {
                 let key = if has_tuples { ",key=value[0],value=value[1]" } else { "" };
                 let rule =
                     if has_keys { format!("{NAMESPACE}={field}{key}") } else { format!("key={field}") };

@@ -23,7 +23,7 @@ use tree::{Mark, Tree};
 use write::Built;
 
 use super::rule::{AS_NUMBER, AS_TEXT, FIELDS, IGNORE, NAMESPACE, Part, Rule, SKIP, Step, UNSET};
-use super::{Naming, Original};
+use super::{Naming, Original, names_option, quote_path};
 use crate::Note;
 use crate::ignored::add_ignored;
 use crate::json_fields::Field;
@@ -176,6 +176,7 @@ impl Translator {
             rules,
             names: &mut self.names,
             kind: String::new(),
+            request: None,
             dropped: Vec::new(),
             is_call: None,
             declared: Vec::new(),
@@ -296,9 +297,17 @@ fn qualify_key<'a>(record: &mut Record<'a>, built: &mut Vec<(&str, Built<'a>)>) 
         _ => record.infer_key(),
     };
     if key.is_none() && record.is_call != Some(false) {
-        return Err(RawError::expected(record.at(&parts[0]), "a key beside the namespace").note(
-            "declare it, as in `--names 'key=value[0],value=value[1]'`; if this field is the whole key, write `key=` for `namespace=`",
-        ));
+        let nested = (1..record.tree.nodes.len()).find(|&node| {
+            record.tree.nodes[node].mark != Mark::Used
+                && record.name(node).ranks[Field::Key as usize].is_some()
+        });
+        let rules = nested.map_or("key=value[0],value=value[1]".to_owned(), |node| {
+            format!("key={}", quote_path(&record.tree.path(0, node)))
+        });
+        return Err(RawError::expected(record.at(&parts[0]), "a key beside the namespace").note(format!(
+            "declare it, as in {}; if this field is the whole key, write `key=` for `namespace=`",
+            names_option(&rules)
+        )));
     }
     record.take(key.as_ref());
     let escape = |part| record.word(&record.convert("key", part)).replace('\\', "\\\\").replace('/', "\\/");

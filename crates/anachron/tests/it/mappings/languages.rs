@@ -16,9 +16,10 @@ use crate::results::stores::Rng;
 const SEEDS: u64 = 3_000;
 
 /// Seeds of rare layouts that the others lack, such as a first record that is a timeout.
-const RARE_SEEDS: [u64; 22] = [
+const RARE_SEEDS: [u64; 23] = [
     100_066, 100_233, 100_723, 100_799, 101_242, 101_544, 101_687, 101_713, 102_681, 202_772, 202_776,
     301_272, 301_962, 302_164, 302_488, 400_916, 401_449, 401_887, 600_022, 600_581, 600_680, 702_681,
+    881_337,
 ];
 
 /// The length of the longest chain of options that is followed.
@@ -124,6 +125,10 @@ enum Answer {
     /// The file is refused, and no option leads to the right verdict.
     DeadEnd,
     Wrong,
+}
+
+fn first_seed() -> u64 {
+    std::env::var("ANACHRON_SEED").map_or(0, |text| text.parse().unwrap())
 }
 
 /// A file and the model that its user would name.
@@ -281,7 +286,7 @@ fn no_guess_decides_the_verdict_on_a_serialized_history() {
     let mut counts: BTreeMap<Answer, u64> = BTreeMap::new();
     let mut violations = 0;
     let mut changed_by_mapping = Vec::new();
-    let first = std::env::var("ANACHRON_SEED").map_or(0, |text| text.parse().unwrap());
+    let first = first_seed();
     for seed in RARE_SEEDS.into_iter().filter(|_| first == 0).chain(first..first + SEEDS) {
         let rng = &mut Rng(seed);
         let (model, kinds) = choose(rng, &WORKLOADS);
@@ -326,4 +331,63 @@ fn no_guess_decides_the_verdict_on_a_serialized_history() {
         "the printed mapping changes the result of seeds {changed_by_mapping:?}"
     );
     assert!(counts[&Answer::Right] > SEEDS * 2 / 5 && violations > SEEDS / 5, "{counts:?}");
+}
+
+/// Adds a field to each record of JSON Lines or a table.
+fn with_field(text: &str, name: &str, values: &[&str]) -> String {
+    let mut lines = text.lines();
+    if text.starts_with('{') {
+        let add = |(line, value): (&str, _)| format!("{{\"{name}\":\"{value}\",{}\n", &line[1..]);
+        return lines.zip(values).map(add).collect();
+    }
+    let header = format!("{name},{}\n", lines.next().unwrap());
+    lines.zip(values).fold(header, |text, (line, value)| format!("{text}{value},{line}\n"))
+}
+
+#[test]
+fn tables_with_the_same_keys_are_separate_objects() {
+    let mut failures = String::new();
+    let mut verdicts = Vec::new();
+    for seed in first_seed()..first_seed() + SEEDS / 10 {
+        let rng = &mut Rng(seed);
+        let (model, kinds) = choose(rng, &WORKLOADS[..3]);
+        let zero = choose(rng, &[json!(0), json!("")]);
+        let serializer = Serializer::draw(rng, zero);
+        let tables = [(); 2].map(|()| draw_calls(rng, model, kinds, &serializer));
+        let [first, second] = tables.each_ref().map(|calls| naive_verdict(calls, model));
+        let names: Vec<&str> = tables
+            .iter()
+            .zip(["users", "orders"])
+            .flat_map(|(calls, name)| vec![name; calls.len()])
+            .collect();
+        let later = tables[1].iter().map(|call| Call {
+            start: call.start + 400,
+            end: call.end + 400,
+            ..call.clone()
+        });
+        let calls: Vec<Call> = tables[0].iter().cloned().chain(later).collect();
+        if [first, second].contains(&Verdict::Empty)
+            || serializer.loses_answers(&calls)
+            || serializer.hides_timeouts(&calls)
+        {
+            continue;
+        }
+        let expected = if first == Verdict::Pass { second } else { first };
+        verdicts.push(expected);
+
+        // A usual name is recognized, and any other can be declared.
+        let usual = (choose(rng, &["table", "bucket", "tenantId", "db_name", "ns"]), None);
+        let declared = choose(rng, &["shelf", "zone", "realm"]);
+        for (field, rule) in [usual, (declared, Some(format!("namespace={declared}")))] {
+            let case = Case { text: with_field(&serializer.write(&calls), field, &names), model: None };
+            let mut log = String::new();
+            if !case.follow(rule.as_slice(), &mut log).contains(&expected) {
+                writeln!(failures, "=== seed {seed}, expected {expected:?}\n{}--\n{log}", case.text).unwrap();
+            }
+        }
+    }
+    assert!(failures.is_empty(), "{failures}");
+    for verdict in [Verdict::Pass, Verdict::Violation] {
+        assert!(verdicts.iter().filter(|&&other| other == verdict).count() > 30, "{verdicts:?}");
+    }
 }

@@ -191,6 +191,7 @@ impl Events {
                 (is_known || !rank.is_weak).then_some((!is_known, rank))
             })
         });
+        record.request = node.map(|node| record.tree.nodes[node].parent);
         node.map(Found::Node)
     }
 

@@ -72,6 +72,8 @@ pub(super) struct Record<'a> {
     pub(super) names: &'a mut NameCache,
     /// The standard name of the operation, once it is known.
     pub(super) kind: String,
+    /// The object in which the operation's name was found, if no rule declares it.
+    pub(super) request: Option<usize>,
     /// The elements of lists that were replaced, so that the members which no rule reads are lost.
     pub(super) dropped: Vec<usize>,
     /// Whether the record is a call or a return, if it is an event.

@@ -187,7 +187,9 @@ impl<'a> Record<'a> {
     ) {
         let info = self.name(node);
         // The remains must not pass for the field that the container's name suggests, so they are named by their paths.
-        let is_alias = info.scope.is_none() && info.ranks.iter().any(Option::is_some);
+        // Only a request stays whole, for the reader to find the operation in it.
+        let is_request = self.request == Some(node) && !self.declared.contains(&"f");
+        let is_alias = !is_request && info.scope.is_none() && info.ranks.iter().any(Option::is_some);
         let is_in_element = root != 0 && self.tree.is_array(self.tree.nodes[root].parent);
         if is_alias
             || is_in_element
