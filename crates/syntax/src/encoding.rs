@@ -40,7 +40,7 @@ pub fn decode_file(bytes: &[u8]) -> Result<Text<'_>, ParseError> {
 /// Removes the byte order marks at the starts of lines, which concatenating files leaves behind.
 pub fn remove_inner_marks(text: Cow<'_, str>) -> Cow<'_, str> {
     const MARK: char = '\u{feff}';
-    if !text.contains(MARK) {
+    if text.is_ascii() || !text.contains(MARK) {
         return text;
     }
     text.split_inclusive(['\n', '\r']).map(|line| line.trim_start_matches(MARK)).collect::<String>().into()

@@ -145,6 +145,22 @@ impl<'a> Captures<'a> {
         }
     }
 
+    /// Returns an operand's value in the record, if it is an integer.
+    #[inline]
+    pub fn integer(&self, operand: &Operand) -> Option<i64> {
+        match *operand {
+            Operand::Integer(index) => Some(self.slots[index].number),
+            Operand::Constant(Value::Integer(number)) => Some(number),
+            _ => None,
+        }
+    }
+
+    /// Returns an operand's text in the record, if it is a hole with a string.
+    #[inline]
+    pub fn text(&self, operand: &Operand) -> Option<&'a str> {
+        if let Operand::Text(index) = *operand { Some(self.content(&self.slots[index])) } else { None }
+    }
+
     /// Like [`Self::value`], but builds the value in its final place. Copying one that was just built stalls the processor.
     #[inline]
     pub fn store(&self, operand: &Operand, place: &mut Value) {

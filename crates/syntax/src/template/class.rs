@@ -31,22 +31,32 @@ impl Class {
     #[inline(always)]
     #[allow(clippy::inline_always)] // the call costs as much as a short number
     pub(super) fn read(self, bytes: &[u8]) -> Option<(usize, i64)> {
-        let (length, number) = match self {
-            Self::Natural => natural(bytes)?,
-            Self::NonZero => {
-                let sign = usize::from(bytes.first() == Some(&b'-'));
-                let (length, number) = natural(&bytes[sign..]).filter(|&(_, number)| number != 0)?;
-                (sign + length, if sign == 0 { number } else { -number })
+        match self {
+            Self::Natural | Self::NonZero if let Some((length, number)) = natural(bytes) => {
+                (number != 0 || self == Self::Natural).then_some((length, number))
             }
-            Self::WholeDecimal => whole_decimal(bytes)?,
-            Self::Text => (length_before(bytes, *b"\"\\"), 0),
-            Self::Vector => (vector_length(bytes)?, 0),
-            Self::Decimal => (decimal_length(bytes)?, 0),
-            Self::Digits => (count_digits(bytes), 0),
-            Self::Date(separator) => (date_length(bytes, separator)?, 0),
-            Self::Word => (word_length(bytes)?, 0),
+            _ => self.read_other(bytes),
+        }
+    }
+
+    /// Like [`Self::read`], if the bytes do not start with an integer without a sign. Inlining this would slow those down.
+    #[inline(never)]
+    fn read_other(self, bytes: &[u8]) -> Option<(usize, i64)> {
+        let length = match self {
+            Self::Natural => return None,
+            Self::NonZero => {
+                let (length, number) = natural(bytes.strip_prefix(b"-")?)?;
+                return (number != 0).then_some((1 + length, -number));
+            }
+            Self::WholeDecimal => return whole_decimal(bytes),
+            Self::Vector => vector_length(bytes)?,
+            Self::Decimal => decimal_length(bytes)?,
+            Self::Digits => count_digits(bytes),
+            Self::Date(separator) => date_length(bytes, separator)?,
+            Self::Word => word_length(bytes)?,
+            Self::Text => length_before(bytes, *b"\"\\"),
         };
-        (length > 0).then_some((length, number))
+        (length > 0).then_some((length, 0))
     }
 }
 
@@ -59,12 +69,16 @@ const ONES: u64 = u64::MAX / 0xff;
 /// Returns the first eight bytes, padded with zeros. The first byte is the least significant.
 #[inline]
 fn first_word(bytes: &[u8]) -> u64 {
-    bytes.first_chunk().map_or_else(|| padded_word(bytes), |&chunk| u64::from_le_bytes(chunk))
+    bytes.first_chunk().map_or_else(|| u64::from_le_bytes(padded(bytes)), |&chunk| u64::from_le_bytes(chunk))
 }
 
+/// Pads at most `N` bytes with zeros.
 #[cold]
-fn padded_word(bytes: &[u8]) -> u64 {
-    bytes.iter().rfold(0, |word, &byte| word << 8 | u64::from(byte))
+#[inline(never)]
+pub(super) fn padded<const N: usize>(bytes: &[u8]) -> [u8; N] {
+    let mut chunk = [0; N];
+    chunk[..bytes.len()].copy_from_slice(bytes);
+    chunk
 }
 
 /// Returns the number of bytes before the first whose highest bit is set.
@@ -89,23 +103,38 @@ fn leading_digits(word: u64) -> (usize, u64) {
     (count, (fours * 10_000 + (fours >> 32)) & 0xffff_ffff)
 }
 
+/// Whether a byte would make a number part of a longer word.
+const CONTINUES_NUMBER: [bool; 256] = {
+    let mut table = [false; 256];
+    let mut byte = 0;
+    while byte < u8::MAX {
+        table[byte as usize] = byte.is_ascii_alphanumeric() || byte == b'-' || byte == b'.';
+        byte += 1;
+    }
+    table
+};
+
 /// Returns the length and the value of an integer without a sign, a leading zero or a fraction.
 #[inline(always)]
 #[allow(clippy::inline_always)] // see `Class::read`
 fn natural(bytes: &[u8]) -> Option<(usize, i64)> {
     const POWERS: [u64; 9] = [1, 10, 100, 1_000, 10_000, 100_000, 1_000_000, 10_000_000, 100_000_000];
-    let (mut length, mut number) = leading_digits(first_word(bytes));
-    loop {
-        match bytes.get(length) {
-            Some(b'0'..=b'9') => {}
-            Some(b'-' | b'.' | b'A'..=b'Z' | b'a'..=b'z') => return None,
-            _ => break,
+    // Three words hold any `i64`, and one more byte shows where it ends.
+    let bytes: &[u8; 25] = match bytes.first_chunk() {
+        Some(chunk) => chunk,
+        None => &padded(bytes),
+    };
+    let digits_at = |at: usize| leading_digits(first_word(&bytes[at..]));
+    let (mut length, mut number) = digits_at(0);
+    if length == 8 {
+        let (count, digits) = digits_at(8);
+        (length, number) = (8 + count, number * POWERS[count] + digits);
+        if count == 8 {
+            let (count, digits) = digits_at(16);
+            (length, number) = (16 + count, number.checked_mul(POWERS[count])?.checked_add(digits)?);
         }
-        let (count, digits) = leading_digits(first_word(&bytes[length..]));
-        number = number.checked_mul(POWERS[count])?.checked_add(digits)?;
-        length += count;
     }
-    if bytes.first() == Some(&b'0') && length > 1 {
+    if length == 0 || CONTINUES_NUMBER[usize::from(bytes[length])] || bytes[0] == b'0' && length > 1 {
         return None;
     }
     Some((length, i64::try_from(number).ok()?))

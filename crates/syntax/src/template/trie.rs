@@ -2,15 +2,19 @@
 //!
 //! The result depends only on the trie and the text, so another thread can compute it before the reader gets there.
 
+use std::ops::BitOr;
 use std::sync::{Arc, Mutex, PoisonError};
 
+use super::class::padded;
 use super::{Capture, Class, Hole, Slots};
 
 /// The index of an edge that does not exist.
 const NO_EDGE: usize = usize::MAX;
 
 /// The most bytes of a literal text on one edge. They are compared at once.
-const EDGE_BYTES: usize = size_of::<u128>();
+const EDGE_BYTES: usize = size_of::<Words>();
+
+type Words = [u64; 4];
 
 /// What follows the literal text of an edge.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -23,14 +27,24 @@ enum Sequel {
 #[derive(Clone)]
 struct Edge {
     /// The literal text, and the mask that selects its bytes.
-    literal: u128,
-    mask: u128,
+    literal: Words,
+    mask: Words,
     length: usize,
     sequel: Sequel,
     /// The first edge to try after this one, or the index of the plan at the end of a record.
     next: usize,
     /// The edge to try if this one does not fit.
     alternative: usize,
+}
+
+impl Edge {
+    /// Returns what follows the literal text, if `bytes` start with it.
+    #[inline]
+    fn strip_literal<'a>(&self, bytes: &'a [u8]) -> Option<&'a [u8]> {
+        let head = head(bytes);
+        let differences = (0..head.len()).map(|word| (head[word] & self.mask[word]) ^ self.literal[word]);
+        if differences.fold(0, BitOr::bitor) == 0 { bytes.get(self.length..) } else { None }
+    }
 }
 
 /// A record that fits a template.
@@ -49,12 +63,14 @@ pub(super) struct Trie {
     edges: Vec<Edge>,
 }
 
-/// Returns at most [`EDGE_BYTES`] bytes as a number, padded with zeros.
-#[cold]
-fn padded(bytes: &[u8]) -> u128 {
-    let mut chunk = [0; EDGE_BYTES];
-    chunk[..bytes.len()].copy_from_slice(bytes);
-    u128::from_le_bytes(chunk)
+/// Returns the first [`EDGE_BYTES`] bytes, padded with zeros.
+#[inline]
+fn head(bytes: &[u8]) -> Words {
+    let bytes: &[u8; EDGE_BYTES] = match bytes.first_chunk() {
+        Some(chunk) => chunk,
+        None => &padded(bytes),
+    };
+    std::array::from_fn(|index| u64::from_le_bytes(bytes.as_chunks().0[index]))
 }
 
 impl Trie {
@@ -85,7 +101,7 @@ impl Trie {
 
     /// Returns where an edge leads, after adding it unless it is `first` or one of its alternatives.
     fn follow(&mut self, first: usize, bytes: &[u8], sequel: Sequel) -> usize {
-        let literal = padded(bytes);
+        let literal = head(bytes);
         let length = bytes.len();
         let new = self.len();
         let mut index = first;
@@ -99,7 +115,7 @@ impl Trie {
             index = edge.alternative;
         }
 
-        let mask = padded(&[u8::MAX; EDGE_BYTES][..length]);
+        let mask = head(&[u8::MAX; EDGE_BYTES][..length]);
         self.edges.push(Edge { literal, mask, length, sequel, next: new + 1, alternative: NO_EDGE });
         new + 1
     }
@@ -108,28 +124,29 @@ impl Trie {
     pub(super) fn recognize(&self, text: &[u8], start: usize, found: &mut Match) -> bool {
         let text = &text[start..text.len().min(start + usize::from(u16::MAX))];
         #[allow(clippy::cast_possible_truncation)] // the text is short enough
-        let offset = |rest: &[u8]| (text.len() - rest.len()) as u16;
+        let short = |offset: usize| offset as u16;
 
-        let mut rest = text;
+        let mut at = 0;
         let mut index = 0;
-        while let Some(edge) = self.edges.get(index) {
-            index = edge.alternative;
-            let head = rest.first_chunk().map_or_else(|| padded(rest), |&head| u128::from_le_bytes(head));
-            if head & edge.mask != edge.literal {
+        while let (Some(edge), Some(rest)) = (self.edges.get(index), text.get(at..)) {
+            let Some(after) = edge.strip_literal(rest) else {
+                index = edge.alternative;
                 continue;
-            }
-            let Some(after) = rest.get(edge.length..) else { continue };
-
+            };
+            let literal_end = at + edge.length;
             match edge.sequel {
-                Sequel::MoreText => rest = after,
+                Sequel::MoreText => at = literal_end,
                 Sequel::Hole(class, slot) => {
-                    let Some((length, number)) = class.read(after) else { continue };
-                    rest = &after[length..];
-                    found.slots[slot] = Capture { at: offset(after), end: offset(rest), number, class };
+                    let Some((length, number)) = class.read(after) else {
+                        index = edge.alternative;
+                        continue;
+                    };
+                    at = literal_end + length;
+                    found.slots[slot] = Capture { at: short(literal_end), end: short(at), number, class };
                 }
                 Sequel::End => {
                     found.start = start;
-                    found.end = start + usize::from(offset(after));
+                    found.end = start + literal_end;
                     found.plan = edge.next;
                     return true;
                 }
