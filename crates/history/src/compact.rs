@@ -22,6 +22,7 @@
 mod flat;
 
 use anachron_vocabulary::Value;
+use memchr::{memchr, memmem, memrchr};
 
 use crate::{Names, Successes};
 
@@ -164,12 +165,17 @@ impl CompactReader {
 
     /// Like [`find`](Self::find), for lines that this reader has read before. It parses only those that contain the key's name.
     pub fn find_again(&mut self, lines: &[u8], key: u32, values: &[u64], found: &mut Vec<u8>) -> Option<()> {
-        let name = self.keys.name(key);
-        let lines = std::str::from_utf8(lines).ok()?.split_inclusive('\n');
-        let candidates: String = lines.filter(|line| line.contains(name)).collect();
+        let name = memmem::Finder::new(self.keys.name(key));
+        let (mut candidates, mut rest) = (Vec::new(), lines);
+        while let Some(at) = name.find(rest).filter(|_| !rest.is_empty()) {
+            let start = memrchr(b'\n', &rest[..at]).map_or(0, |newline| newline + 1);
+            let end = memchr(b'\n', &rest[at..]).map_or(rest.len(), |length| at + length + 1);
+            candidates.extend_from_slice(&rest[start..end]);
+            rest = &rest[end..];
+        }
 
         self.is_rereading = true;
-        self.find(candidates.as_bytes(), key, values, found)
+        self.find(&candidates, key, values, found)
     }
 
     /// Returns whether any operation succeeded.
