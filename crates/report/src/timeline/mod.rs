@@ -157,21 +157,22 @@ fn draw(
     Drawing { is_detailed, is_window_implied, failure }: Drawing<'_>,
 ) -> String {
     let (history, style) = (input.history, input.style);
-    let span = window::span(input);
+    let marked = marked_operations(input);
+    let (span, mut visible) = window::scan(input, &marked);
     let Some(full_range) =
         span.map(|span| window::full_range(input, span)).or(failure.map(|mark| (0, mark.time)))
     else {
         return "no operations\n".to_owned();
     };
-    let marked = marked_operations(input);
     let shown = window::choose(input, &marked, full_range);
+    visible.retain(|&id| window::is_visible(history.record(id), shown));
     let mut notes = Vec::new();
     if shown != full_range {
         notes.push(window::note(input, (full_range.0, span.unwrap_or(full_range).1), shown));
     }
     let is_focused = failure.is_some_and(|mark| mark.is_focused)
         || !is_detailed && input.window == Window::Auto && window::is_violation_in_large_history(input);
-    let clients = select_operations(input, &marked, shown, is_focused, &mut notes);
+    let clients = select_operations(input, &marked, visible, shown.1, is_focused, &mut notes);
 
     let mut scale = Scale { start: shown.0, end: shown.1, columns: 1 };
     let mut unit = scale.unit(history.time_unit);
@@ -232,16 +233,13 @@ fn row_name(kind: &str, name: &str, note: Option<&str>, style: Style) -> String 
 fn select_operations(
     input: &TimelineInput<'_>,
     marked: &Marked,
-    (from, to): (i64, i64),
+    visible: Vec<OperationId>,
+    to: i64,
     is_focused: bool,
     notes: &mut Vec<String>,
 ) -> SortedMap<ClientId, Vec<OperationId>> {
     let history = input.history;
-    let visible = history
-        .iter()
-        .filter(|(_, record)| record.call.0 <= to && record.end.is_none_or(|end| end.0 >= from));
-    let (mut ids, mut others): (Vec<_>, Vec<_>) =
-        visible.map(|(id, _)| id).partition(|id| marked.contains_key(id));
+    let (mut ids, mut others): (Vec<_>, Vec<_>) = visible.into_iter().partition(|id| marked.contains_key(id));
     let total = ids.len() + others.len();
     if is_focused {
         // Only an update to the same key can offer another explanation. Those closest to the anomaly matter

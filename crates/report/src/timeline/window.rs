@@ -5,7 +5,9 @@
 
 use super::{Marked, TimelineInput};
 use crate::describe::{interval, origin};
+use anachron_history::Record;
 use anachron_trace::EventKind;
+use anachron_vocabulary::OperationId;
 
 /// The time range that a timeline shows.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
@@ -26,14 +28,28 @@ pub(super) const SMALL_HISTORY: usize = 16;
 /// drawn only as far as its first [`SMALL_HISTORY`] operations.
 const MAX_UNZOOMED: usize = 40;
 
-/// Returns the times of the first call and the last end, or `None` if there are no operations.
-pub(crate) fn span(input: &TimelineInput<'_>) -> Option<(i64, i64)> {
-    let intervals =
-        input.history.records.iter().map(|record| (record.call.0, record.end.unwrap_or(record.call).0));
-    intervals.reduce(|(first, last), (call, end)| (first.min(call), last.max(end)))
+/// Returns whether an operation is in progress at any time of a window.
+pub(crate) fn is_visible(record: &Record, (from, to): (i64, i64)) -> bool {
+    record.call.0 <= to && record.end.is_none_or(|end| end.0 >= from)
 }
 
-/// Returns the time range of the entire timeline, given the [`span`] of its operations.
+/// Returns the times of the first call and the last end, or `None` if there are no operations, and the operations that
+/// may be visible. One pass finds both, because it takes long in a large history.
+pub(crate) fn scan(input: &TimelineInput<'_>, marked: &Marked) -> (Option<(i64, i64)>, Vec<OperationId>) {
+    let is_zoomed = input.window == Window::Auto && is_violation_in_large_history(input);
+    let widest = marked_range(input, marked).filter(|_| is_zoomed).unwrap_or((i64::MIN, i64::MAX));
+    let (mut first, mut last, mut ids) = (i64::MAX, i64::MIN, Vec::new());
+    for (id, record) in input.history.iter() {
+        first = first.min(record.call.0);
+        last = last.max(record.end.unwrap_or(record.call).0);
+        if is_visible(record, widest) {
+            ids.push(id);
+        }
+    }
+    ((!input.history.records.is_empty()).then_some((first, last)), ids)
+}
+
+/// Returns the time range of the entire timeline, given the span of its operations.
 ///
 /// A run continues after its last operation to check that the replicas converge. That part is excluded.
 pub(crate) fn full_range(input: &TimelineInput<'_>, (first, last): (i64, i64)) -> (i64, i64) {
