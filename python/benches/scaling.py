@@ -21,7 +21,7 @@ ROOT = Path(__file__).resolve().parents[2]
 MAX_GROWTH = 15
 RESULT_CODES = (0, 1, 5, 6)
 
-ENOUGH_SECONDS, MAX_RUNS = 0.5, 3
+ENOUGH_SECONDS, MAX_RUNS = 8, 3
 """A job is repeated until it has run for this long or this often, and its fastest run counts."""
 
 PYTHON_JOB = """\

@@ -268,6 +268,9 @@ fn check_weaker_levels(
     let writes_follow_reads = check_session(Guarantee::WritesFollowReads, Sharing::PerSession);
     let per_session = check_session(Guarantee::AllFour, Sharing::PerSession);
     let shared = check_session(Guarantee::AllFour, Sharing::Shared);
+    // PRAM has its own order, which takes as much memory.
+    drop(causal_order);
+    drop(base);
     on_start(Level::Pram);
     let pram = causal::check_pram(registers, budget);
     on_start(Level::KAtomicity);

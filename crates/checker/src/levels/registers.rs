@@ -12,7 +12,7 @@
 use std::collections::BTreeMap;
 use std::fmt;
 
-use anachron_history::History;
+use anachron_history::{History, Record};
 use anachron_sorted::SortedMap;
 use anachron_vocabulary::{ClientId, Key, Operation, OperationId, Outcome, Reply, Value};
 
@@ -149,17 +149,22 @@ impl Registers {
         if !matches!(options.model, Model::Register | Model::CasRegister | Model::KeyValue) {
             return Err(Undefined::OtherObjects(options.model));
         }
-        let (writers, readers) = index_values(history, options)?;
+        let writers = index_writers(history, options)?;
+        let source = |record: &Record| match (&record.operation, &record.outcome) {
+            (Operation::Read, Outcome::Ok(Reply::Value(value))) => writers.get(&(record.key, value)).copied(),
+            _ => None,
+        };
+        let sources: Vec<Option<OperationId>> = history.records.iter().map(source).collect();
+        let mut is_read = vec![false; history.records.len()];
+        for writer in sources.iter().flatten() {
+            is_read[writer.index()] = true;
+        }
         let mut ids: Vec<OperationId> = Vec::new();
         let mut unread_writes: Vec<OperationId> = Vec::new();
         for (id, record) in history.iter() {
             match (&record.operation, &record.outcome) {
                 (_, Outcome::Failed) | (Operation::Read, Outcome::Unknown) => {}
-                (Operation::Write(value), Outcome::Unknown)
-                    if !readers.contains_key(&(record.key, value)) =>
-                {
-                    unread_writes.push(id);
-                }
+                (Operation::Write(_), Outcome::Unknown) if !is_read[id.index()] => unread_writes.push(id),
                 _ => ids.push(id),
             }
         }
@@ -177,7 +182,10 @@ impl Registers {
             let first = &mut first_unread_write_calls[key_index(record.key)];
             *first = Some(first.map_or(record.call.0, |call| call.min(record.call.0)));
         }
-        let index_of: SortedMap<OperationId, u32> = ids.iter().copied().zip(0..).collect();
+        let mut index_of = vec![u32::MAX; history.records.len()];
+        for (index, id) in (0..).zip(&ids) {
+            index_of[id.index()] = index;
+        }
         let sessions = Sessions::new(history, &ids);
         let to_op = |(index, &id): (usize, &OperationId)| {
             let record = history.record(id);
@@ -187,9 +195,9 @@ impl Registers {
                 {
                     Kind::Read(Source::Initial)
                 }
-                (Operation::Read, Outcome::Ok(Reply::Value(value))) => {
-                    let writer = writers.get(&(record.key, value));
-                    Kind::Read(writer.map_or(Source::ThinAir, |writer| Source::Write(index_of[writer])))
+                (Operation::Read, Outcome::Ok(Reply::Value(_))) => {
+                    let writer = sources[id.index()].map(|writer| index_of[writer.index()]);
+                    Kind::Read(writer.map_or(Source::ThinAir, Source::Write))
                 }
                 _ => Kind::Write,
             };
@@ -280,18 +288,15 @@ impl Registers {
     }
 }
 
-/// Two maps indexed by key and value: one to the value's writer, and one to a read that returned it.
-type ValueIndex<'h> = (BTreeMap<(Key, &'h Value), OperationId>, BTreeMap<(Key, &'h Value), OperationId>);
-
-fn index_values<'h>(history: &'h History, options: &CheckOptions) -> Result<ValueIndex<'h>, Undefined> {
+/// Returns the writer of each value of each object.
+fn index_writers<'h>(
+    history: &'h History,
+    options: &CheckOptions,
+) -> Result<BTreeMap<(Key, &'h Value), OperationId>, Undefined> {
     let mut writers = BTreeMap::new();
-    let mut readers = BTreeMap::new();
     for (id, record) in history.iter() {
         match (&record.operation, &record.outcome) {
-            (_, Outcome::Failed) | (Operation::Read, Outcome::Unknown) => {}
-            (Operation::Read, Outcome::Ok(Reply::Value(value))) => {
-                readers.insert((record.key, value), id);
-            }
+            (_, Outcome::Failed) | (Operation::Read, Outcome::Unknown | Outcome::Ok(Reply::Value(_))) => {}
             (Operation::Write(value), _) => {
                 if value == options.initial_of(record.key) {
                     return Err(Undefined::InitialWritten(id));
@@ -303,7 +308,7 @@ fn index_values<'h>(history: &'h History, options: &CheckOptions) -> Result<Valu
             _ => return Err(Undefined::NotARegister(id)),
         }
     }
-    Ok((writers, readers))
+    Ok(writers)
 }
 
 fn group_by_key_and_chain(

@@ -363,7 +363,10 @@ impl<'a> VersionGraph<'a> {
             return Ok(self.writes.iter().map(|&write| registers.id(write)).collect());
         }
         let version_count = self.writes.len() + 1;
-        let mut graph: DiGraph<(), Label> = DiGraph::new();
+        let reads = || sequences.iter().flatten();
+        let read_edges: usize = reads().map(|entry| entry.newly_visible.len() + 2).sum();
+        let mut graph: DiGraph<(), Label> =
+            DiGraph::with_capacity(version_count + reads().count(), self.edges.len() + read_edges);
         for _ in 0..version_count {
             graph.add_node(());
         }
