@@ -31,7 +31,7 @@ type Result<T> = std::result::Result<T, Box<dyn std::error::Error>>;
 const CHECK: [&str; 3] = ["check", "--threads", "1"];
 const HEADING: &str = "# End-to-end time\n";
 /// A process that takes at most this long is run [`RUNS`] times, and the fastest run counts.
-const SHORT_RUN: Duration = Duration::from_secs(2);
+const SHORT_RUN: Duration = Duration::from_secs(5);
 const RUNS: usize = 3;
 /// Anachron's exit code if no file fails, but one has nothing to check. The peer calls such a file linearizable.
 const NO_SUCCESSFUL_OPERATIONS: i32 = 5;
@@ -273,7 +273,7 @@ fn benchmark(anachron: &Path, filter: &str, first_seed: u64) -> Result<String> {
          Each figure is the CPU time of a whole process that reads a JSON Lines file and prints its result. \
          `anachron check --threads 1 --model MODEL` also prints a linearization or an explained counterexample. The peer, \
          porcupine-rs 0.3.0 with `serde_json` and each model's own state, prints only a verdict. It stops at the first key that fails, whereas Anachron \
-         examines every key to find the earliest violation. A time under 2 s is the fastest of {RUNS} runs, and `>` marks a process that was stopped without a verdict.\n\n\
+         examines every key to find the earliest violation. A time under 5 s is the fastest of {RUNS} runs, and `>` marks a process that was stopped without a verdict.\n\n\
          The histories come from an atomic object, with unique values unless a row says otherwise. In a failing history, the \
          object forgets its last {FORGOTTEN} operations once, three quarters of the way through. In a row marked \
          \"retry\", it applies one update twice instead. In a row marked \"lag\", {STALE_PERCENT}% of the reads miss the last update, \
