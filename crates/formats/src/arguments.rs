@@ -15,7 +15,6 @@
 
 use std::sync::Arc;
 
-use anachron_history::Names;
 use anachron_sorted::SortedMap;
 use anachron_syntax::edn::set_elements;
 use anachron_syntax::error::{ParseResult, RawError};
@@ -26,7 +25,6 @@ use super::aliases::parse_outcome_word;
 use super::json_fields::ReportedOutcome;
 use super::naming::names_option;
 use super::offsets::is_log_transaction;
-use super::pairer::{Caller, Pairer};
 use super::pairing::{ClientEvent, EventType, Payload};
 use super::registers::Registers;
 use super::steps::{RawStep, Results, is_transaction};
@@ -69,27 +67,36 @@ pub(super) struct WorkloadEvidence {
     has_unversioned_reads: bool,
     reads_sets: bool,
     may_store_sets: bool,
-    /// The value of each pending invocation.
-    calls: Pairer<Option<Value>>,
+    /// The value of each process's pending invocation, unless that is a read.
+    arguments: Vec<Option<Value>>,
     /// For each kind of update, the number of completions that repeat their invocation, and the number that differ.
     counts: SortedMap<Verb, [usize; 2]>,
 }
 
 impl WorkloadEvidence {
-    #[inline]
-    pub(super) fn add(&mut self, event: &ClientEvent, names: &Names) {
+    #[inline(always)]
+    #[allow(clippy::inline_always)] // runs for each event, and the call costs as much as the work
+    pub(super) fn add(&mut self, event: &ClientEvent) {
         let has_set = matches!(event.value(), Some(Value::Literal(text)) if text.starts_with("#{"));
-        self.reads_sets |= event.verb == Verb::Read && has_set;
-        self.may_store_sets |= event.verb != Verb::Read && (event.verb != Verb::Write || has_set);
-
-        let caller = Caller::Process(event.client, names);
         if event.kind == EventType::Invoke {
             self.add_invocation(event);
-            drop(self.calls.call(caller, event.offsets.event, event.value().cloned()));
-        } else if let Some(argument) = self.calls.take(caller)
+        }
+        if event.verb == Verb::Read {
+            self.reads_sets |= has_set;
+            return;
+        }
+        self.may_store_sets |= event.verb != Verb::Write || has_set;
+
+        let process = event.client.index();
+        if self.arguments.len() <= process {
+            self.arguments.resize(process + 1, None);
+        }
+        if event.kind == EventType::Invoke {
+            self.arguments[process] = Some(event.value().cloned().unwrap_or_default());
+        } else if let Some(argument) = self.arguments[process].take()
             && event.kind == EventType::Ok
         {
-            self.add_completion(event, argument.as_ref());
+            self.add_completion(event, &argument);
         }
     }
 
@@ -106,6 +113,7 @@ impl WorkloadEvidence {
         }
     }
 
+    #[inline]
     fn add_invocation(&mut self, event: &ClientEvent) {
         let seen = &mut self.seen;
         match (event.verb, event.value()) {
@@ -127,9 +135,10 @@ impl WorkloadEvidence {
         }
     }
 
-    fn add_completion(&mut self, event: &ClientEvent, argument: Option<&Value>) {
+    #[inline]
+    fn add_completion(&mut self, event: &ClientEvent, argument: &Value) {
         let Some(value) = event.value() else { return };
-        let differs = argument != Some(value);
+        let differs = argument != value;
         if event.verb == Verb::Write || event.verb.adds_elements() {
             self.counts.entry(event.verb).or_default()[usize::from(differs)] += 1;
             self.seen.returns_results = self.seen.returns_results || differs && !is_ack(value);
@@ -140,10 +149,10 @@ impl WorkloadEvidence {
 }
 
 impl Workload {
-    pub(super) fn infer(events: &[ClientEvent], names: &Names) -> Self {
+    pub(super) fn infer(events: &[ClientEvent]) -> Self {
         let mut evidence = WorkloadEvidence::default();
         for event in events {
-            evidence.add(event, names);
+            evidence.add(event);
         }
         evidence.workload()
     }

@@ -1,12 +1,11 @@
 //! Collects the paired operations of any format, and interprets whatever depends on the entire history.
 
-use anachron_history::{History, Record, TimeUnit};
+use anachron_history::{History, Record, TimeUnit, Timestamp};
 use anachron_sorted::SortedSet;
 use anachron_syntax::error::ParseResult;
-use anachron_vocabulary::Operation;
+use anachron_vocabulary::{ClientId, Key, Operation, Outcome};
 
 use super::bank::{self, Span, Transfers};
-use super::details::Details;
 use super::disambiguate::{disambiguate_results, has_ambiguous_result};
 use super::rewrite::Rewriter;
 use super::updates::Updates;
@@ -18,6 +17,7 @@ pub(super) const TIMESTAMPS: &str = "`call` and `return` timestamps";
 
 /// A history under construction.
 #[derive(Default)]
+#[allow(clippy::struct_excessive_bools)] // the flags are independent
 pub(super) struct Interpreter {
     pub(super) history: History,
     /// The offset of each record's call.
@@ -35,20 +35,31 @@ pub(super) struct Interpreter {
     pub(super) settles_zeros: bool,
     /// Whether any result can be interpreted only together with other results.
     has_ambiguous_results: bool,
+    has_appends: bool,
 }
 
 impl Interpreter {
-    /// Adds the operation that was called at offset `at`, and takes its conditions and additional results.
+    /// Adds a read of unknown outcome, for the caller to overwrite and then [`accept`](Self::accept). Moving a record that was
+    /// just built stalls the processor.
     #[inline(always)]
-    #[allow(clippy::inline_always)] // a record is expensive to move
-    pub(super) fn push(&mut self, record: Record, verb: Verb, at: usize, details: &mut Details) {
-        let index = self.history.records.len();
-        self.has_ambiguous_results |= has_ambiguous_result(&record.operation);
-        self.rewriter.record_call(index, verb, &record.operation, at);
-        self.updates.inspect(&record.operation);
-        self.updates.record(index, verb, at, details);
+    #[allow(clippy::inline_always)] // the caller's stores replace these
+    pub(super) fn start(&mut self, client: ClientId, key: Key, call: Timestamp) -> &mut Record {
+        let blank =
+            Record { client, key, operation: Operation::Read, call, end: None, outcome: Outcome::Unknown };
+        self.history.records.push_mut(blank)
+    }
+
+    /// Examines the last record, whose operation was called at offset `at`.
+    #[inline(always)]
+    #[allow(clippy::inline_always)] // runs for each record, and the call costs as much as the work
+    pub(super) fn accept(&mut self, verb: Verb, at: usize) {
+        let index = self.history.records.len() - 1;
         self.starts.push(at);
-        self.history.records.push(record);
+        let operation = &self.history.records[index].operation;
+        self.has_ambiguous_results |= has_ambiguous_result(operation);
+        self.has_appends |= matches!(operation, Operation::Append(_));
+        self.rewriter.record_call(index, verb, operation, at);
+        self.updates.inspect(operation);
     }
 
     pub(super) fn finish(
@@ -68,6 +79,7 @@ impl Interpreter {
                 records.filter_map(|record| values::apply_rules(&options.names, record)).collect();
             reading.parsed.facts.absent_values.extend(absent);
         }
+        reading.may_have_appends = self.has_appends || self.updates.has_entries();
         self.rewriter.may_have_offsets &= self.updates.has_entries();
         self.updates.finish(&mut reading, options)?;
         let super::Parsed { history, notes, initial_hint, facts, .. } = &mut reading.parsed;

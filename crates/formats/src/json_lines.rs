@@ -40,7 +40,7 @@ use anachron_syntax::template::{Captures, Slot, Templates};
 use anachron_syntax::timestamp::TimeFormat;
 use anachron_vocabulary::command::{Guard, Returns};
 use anachron_vocabulary::{ClientId, Key, Operation, OperationId, Outcome, Reply, Value};
-use plan::{Call, Part, Plan, Return};
+use plan::{Call, NeedsInterpretation, Part, Plan, Return};
 
 use super::ambiguity::{Ambiguity, Effect, Interpretation};
 use super::bank::Span;
@@ -223,7 +223,8 @@ impl Reader {
                 let (end, outcome) =
                     response.map_or((None, Outcome::Unknown), |response| self.complete(index, response));
                 let record = Record { client, key, operation, call: Timestamp(call), end, outcome };
-                self.push(record, verb, row.at, call_offset)?;
+                self.out.history.records.push(record);
+                self.accept(verb, row.at, call_offset)?;
             }
             Line::Return { mark, invocation, response } => {
                 let completion = self.complete(mark, response);
@@ -264,23 +265,23 @@ impl Reader {
     ) -> ParseResult<bool> {
         let format = self.dialect.time_format;
         let Some(call) = format.read_capture(captures, Slot::Time) else { return Ok(false) };
-        let (end, outcome) = match response.map(|response| response.read(captures, format, call)) {
-            Some(Some(completion)) => completion,
-            Some(None) => return Ok(false),
-            None => (None, Outcome::Unknown),
+        let end = match response.map(|response| response.end(captures, format, call)) {
+            Some(Ok(end)) => end,
+            Some(Err(NeedsInterpretation)) => return Ok(false),
+            None => None,
         };
-        let operation = plan.operation(captures);
         let (verb, index, call_offset) =
             (plan.verb, self.out.history.records.len(), captures.offset(plan.anchor));
-        let key = if plan.has_key { captures.word(Slot::Key) } else { "" };
 
         if let Some(response) = response {
             self.record_planned_response(index, response, captures);
         } else {
+            let mut operation = Operation::Read;
+            plan.store_operation(captures, &mut operation);
             let pending = Invocation {
-                key: key.to_owned().into(),
+                key: if plan.has_key { captures.word(Slot::Key) } else { "" }.to_owned().into(),
                 verb,
-                operation: operation.clone(),
+                operation,
                 call,
                 call_offset,
             };
@@ -288,8 +289,6 @@ impl Reader {
             self.calls.call(caller, call_offset, (index, pending))?;
             self.dialect.details.ack = None;
         }
-        let Dialect { survey, details, .. } = &mut self.dialect;
-        survey.record(verb, &operation, &outcome, details);
 
         let history = &mut self.out.history;
         let client = ClientId(if plan.has_client {
@@ -300,14 +299,16 @@ impl Reader {
         let key = Key(if plan.has_key {
             captures.intern(Slot::Key, &mut history.keys)
         } else {
-            history.keys.intern(key)
+            history.keys.intern("")
         });
-        self.push(
-            Record { client, key, operation, call: Timestamp(call), end, outcome },
-            verb,
-            at,
-            call_offset,
-        )?;
+        let record = self.out.start(client, key, Timestamp(call));
+        record.end = end;
+        plan.store_operation(captures, &mut record.operation);
+        if let Some(response) = response {
+            response.store_outcome(captures, &mut record.outcome);
+        }
+        self.dialect.survey.record(verb, &record.operation, &record.outcome, &mut self.dialect.details);
+        self.accept(verb, at, call_offset)?;
         Ok(true)
     }
 
@@ -320,14 +321,16 @@ impl Reader {
         let format = self.dialect.time_format;
         let taken = self.calls.take_with(Caller::Client(captures.word(Slot::Client)), |(_, pending)| {
             let (_, response) = responses.iter().find(|(verb, _)| *verb == pending.verb)?;
-            Some((response, response.read(captures, format, pending.call)?))
+            Some((response, response.end(captures, format, pending.call).ok()?))
         });
-        let Some(((mark, pending), (response, completion))) = taken else { return false };
+        let Some(((mark, pending), (response, end))) = taken else { return false };
+        let mut outcome = Outcome::Unknown;
+        response.store_outcome(captures, &mut outcome);
 
         self.record_planned_response(mark, response, captures);
         let Dialect { survey, details, .. } = &mut self.dialect;
-        survey.record(pending.verb, &pending.operation, &completion.1, details);
-        self.close(mark, completion, pending.verb, at);
+        survey.record(pending.verb, &pending.operation, &outcome, details);
+        self.close(mark, (end, outcome), pending.verb, at);
         true
     }
 
@@ -352,11 +355,15 @@ impl Reader {
         self.needs_validation = true;
     }
 
-    /// Adds the operation at offset `at`, whose call time is at `call_offset`.
+    /// Accepts the last record, which is at offset `at` and has its call time at `call_offset`.
     #[inline(always)]
-    #[allow(clippy::inline_always)] // a record is expensive to move
-    fn push(&mut self, record: Record, verb: Verb, at: usize, call_offset: usize) -> ParseResult<()> {
-        match self.order.push(&record, at) {
+    #[allow(clippy::inline_always)] // runs for each record, and the call costs as much as the work
+    fn accept(&mut self, verb: Verb, at: usize, call_offset: usize) -> ParseResult<()> {
+        let index = self.out.history.records.len() - 1;
+        self.out.updates.record(index, verb, at, &mut self.dialect.details);
+        self.out.accept(verb, at);
+        let record = &self.out.history.records[index];
+        match self.order.push(record, at) {
             OrderCheck::InOrder => {}
             OrderCheck::Overlaps(earlier) if !self.dialect.is_porcupine => {
                 let name = self.out.history.client_name(record.client);
@@ -364,7 +371,6 @@ impl Reader {
             }
             OrderCheck::OutOfOrder | OrderCheck::Overlaps(_) => self.needs_validation = true,
         }
-        self.out.push(record, verb, at, &mut self.dialect.details);
         Ok(())
     }
 

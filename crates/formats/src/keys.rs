@@ -124,15 +124,21 @@ impl KeyEvidence {
         // Such a pair is never evidence against keys.
         if self.keyed.is_some()
             && event.key.is_none()
-            && matches!((&event.payload, event.verb), (Payload::Pair(..), Verb::Read | Verb::Write))
+            && event.tuple_key.is_some()
+            && matches!(event.verb, Verb::Read | Verb::Write)
         {
             return;
         }
+        self.add_invocation(event);
+    }
+
+    fn add_invocation(&mut self, event: &ClientEvent) {
         let evidence = evidence(event);
         match (event.verb, &event.payload) {
             (Verb::Write, payload) => {
                 let is_compound = match payload {
-                    Payload::Pair(..) | Payload::Value(Some(Value::List(_))) => true,
+                    _ if event.tuple_key.is_some() => true,
+                    Payload::Value(Some(Value::List(_))) => true,
                     Payload::Value(Some(Value::Literal(text))) => text.starts_with('{'),
                     _ => false,
                 };
@@ -196,17 +202,23 @@ impl KeyEvidence {
 }
 
 /// Moves the key out of an event's value if that is a tuple.
-#[inline]
+#[inline(always)]
+#[allow(clippy::inline_always)] // runs for each event, and the call costs as much as the work
 pub(super) fn separate_key(event: &mut ClientEvent, is_tuple: bool, names: &mut Names) -> ParseResult<()> {
-    match &mut event.payload {
-        payload if !is_tuple => payload.expand_pair(),
-        Payload::Pair(key, value) => {
-            event.key = Some(anachron_vocabulary::Key(names.intern_integer(*key)));
-            event.payload = Payload::Value(Some(std::mem::take(value)));
+    match (event.tuple_key.take(), is_tuple) {
+        (Some(key), true) => event.key = Some(anachron_vocabulary::Key(names.intern_integer(key))),
+        (Some(first), false) => {
+            event.payload = Payload::Value(Some(pair(first, event).into_iter().collect()));
         }
-        _ => extract_key(event, names)?,
+        (None, true) => extract_key(event, names)?,
+        (None, false) => {}
     }
     Ok(())
+}
+
+/// Returns the parts of the value of an event whose [`tuple_key`](ClientEvent::tuple_key) is `first`.
+fn pair(first: i64, event: &ClientEvent) -> [Value; 2] {
+    [Value::Integer(first), event.value().cloned().unwrap_or_default()]
 }
 
 /// Returns whether reading this verb's argument `[1 2]` as one value gives the same verdict as reading it as
@@ -234,8 +246,8 @@ fn is_lone_key(verb: Verb, key: &Value) -> bool {
 fn evidence(event: &ClientEvent) -> Evidence {
     let parts: &[Value] = match &event.payload {
         _ if event.key.is_some() => return Evidence::NoKeys,
+        _ if let Some(first) = event.tuple_key => &pair(first, event),
         Payload::Value(Some(Value::List(parts))) => parts,
-        Payload::Pair(first, second) => &[Value::Integer(*first), second.clone()],
         _ => return Evidence::NoKeys,
     };
     let (key, value) = match parts {

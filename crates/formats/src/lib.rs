@@ -552,7 +552,9 @@ fn read_syntaxes(
         Syntax::Textbook(textbook) => textbook.complete(&mut reading.parsed),
         Syntax::Table(_) => {
             reading.parsed.facts.notation = Notation::Table;
-            table::read_digits_as_strings(&mut reading.parsed.history);
+            if reading.may_have_appends {
+                table::read_digits_as_strings(&mut reading.parsed.history);
+            }
         }
         Syntax::Json(_) => {}
     }

@@ -180,7 +180,7 @@ impl Timeline {
     #[inline]
     pub(super) fn accepts(&mut self, event: &ClientEvent) -> bool {
         event.index.is_none_or(|index| self.last_index.replace(index) < Some(index))
-            && self.add(event).is_none()
+            && (self.lacks_times || self.add(event).is_none())
     }
 
     #[inline]

@@ -56,7 +56,8 @@ impl<T> Pairer<T> {
     }
 
     /// Returns the slot of a caller that keeps it between operations.
-    #[inline]
+    #[inline(always)]
+    #[allow(clippy::inline_always)] // runs for each event, and the call costs as much as the work
     fn interned_slot(&mut self, caller: Caller<'_>) -> Option<&mut Option<(usize, T)>> {
         let index = match (caller, &mut self.clients) {
             (Caller::Process(id, _), _) => id.index(),
@@ -77,12 +78,16 @@ impl<T> Pairer<T> {
             Some(slot) => slot.replace(call),
             None => self.slot_of(caller.name()).replace(call),
         };
-        match earlier {
-            None => Ok(()),
-            Some((line, _)) if self.line.is_some() => {
-                Err(caller.overlap(at, at).note(format!("the pending operation was called on line {line}")))
+        earlier.map_or(Ok(()), |(earlier, _)| Err(self.overlap(caller, at, earlier)))
+    }
+
+    #[cold]
+    fn overlap(&self, caller: Caller<'_>, at: usize, earlier: usize) -> RawError {
+        match self.line {
+            Some(_) => {
+                caller.overlap(at, at).note(format!("the pending operation was called on line {earlier}"))
             }
-            Some((earlier, _)) => Err(caller.overlap(at, earlier)),
+            None => caller.overlap(at, earlier),
         }
     }
 

@@ -268,6 +268,8 @@ pub(super) struct ClientEvent {
     pub(super) kind: EventType,
     pub(super) verb: Verb,
     pub(super) has_reason: bool,
+    /// The integer of a value `[integer payload]`, which is probably a `[key value]` tuple, so that no list is allocated.
+    pub(super) tuple_key: Option<i64>,
     pub(super) payload: Payload,
     pub(super) offsets: EventOffsets,
     pub(super) index: Option<i64>,
@@ -290,8 +292,6 @@ impl ClientEvent {
 pub(super) enum Payload {
     /// The value as the file states it, if there is one.
     Value(Option<Value>),
-    /// The value `[integer value]`, which is probably a `[key value]` tuple, without a list to allocate.
-    Pair(i64, Value),
     /// The steps of a transaction's invocation.
     Steps(Arc<[Step]>),
     /// The steps and results of a transaction's successful completion.
@@ -299,13 +299,6 @@ pub(super) enum Payload {
 }
 
 impl Payload {
-    /// Turns a [`Self::Pair`] into the list that it stands for.
-    pub(super) fn expand_pair(&mut self) {
-        if let Self::Pair(first, second) = self {
-            *self = Self::Value(Some([Value::Integer(*first), take(second)].into_iter().collect()));
-        }
-    }
-
     fn take(&mut self) -> Self {
         std::mem::replace(self, Self::Value(None))
     }
@@ -321,6 +314,24 @@ impl Payload {
 struct Invoked {
     verb: Option<Verb>,
     steps: Option<Arc<[Step]>>,
+}
+
+impl Invoked {
+    /// Returns the payload of a transaction's invocation or successful completion, which share their steps.
+    #[inline(never)]
+    fn convert_steps<V: Borrow<Value>>(
+        &mut self,
+        raw: &[RawStep<V>],
+        kind: EventType,
+        registers: &mut Registers,
+    ) -> Payload {
+        let steps = steps::convert(raw, self.steps.take(), registers);
+        if kind == EventType::Ok {
+            Payload::Results(steps, steps::results(raw))
+        } else {
+            Payload::Steps(Arc::clone(self.steps.insert(steps)))
+        }
+    }
 }
 
 /// The result of pairing all events.
@@ -499,6 +510,7 @@ impl EventCollector {
             kind: event.kind,
             verb,
             has_reason: event.has_reason,
+            tuple_key: None,
             payload: Payload::Value(event.value),
             offsets: EventOffsets { event: event.at, value: event.value_at },
             index,
@@ -514,9 +526,11 @@ impl EventCollector {
 
     #[inline]
     pub(super) fn consumer(&self, client: ClientId) -> Consumer {
-        if self.consumers.is_empty() {
-            return Consumer::default();
-        }
+        if self.consumers.is_empty() { Consumer::default() } else { self.find_consumer(client) }
+    }
+
+    #[inline(never)]
+    fn find_consumer(&self, client: ClientId) -> Consumer {
         self.consumers.get(self.clients.name(client.0)).copied().unwrap_or_default()
     }
 
@@ -539,12 +553,7 @@ impl EventCollector {
         invoked.verb = (event.kind == EventType::Invoke).then_some(event.verb);
 
         if !raw.is_empty() && matches!(event.kind, EventType::Invoke | EventType::Ok) {
-            let steps = steps::convert(raw, invoked.steps.take(), &mut self.registers);
-            event.payload = if event.kind == EventType::Ok {
-                Payload::Results(steps, steps::results(raw))
-            } else {
-                Payload::Steps(Arc::clone(invoked.steps.insert(steps)))
-            };
+            event.payload = invoked.convert_steps(raw, event.kind, &mut self.registers);
         }
         event
     }
@@ -674,7 +683,7 @@ impl EventCollector {
             let are_tuples = KeyEvidence::of(&events).shows_tuples(options.keys)?;
             has_keys |= are_tuples;
             events.iter_mut().try_for_each(|event| separate_key(event, are_tuples, &mut self.keys))?;
-            builder.workload = Workload::infer(&events, &builder.out.history.clients);
+            builder.workload = Workload::infer(&events);
             if builder.workload.has_versions && !self.notes.contains(&Note::Versions) {
                 self.notes.push(Note::Versions);
             }

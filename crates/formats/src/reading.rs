@@ -32,6 +32,7 @@ pub struct Reading {
     /// The history with each register replaced by a counter of its versions, if those look wrong.
     pub(super) version_counters: Vec<Record>,
     pub(super) may_have_increments: bool,
+    pub(super) may_have_appends: bool,
 }
 
 impl Reading {
@@ -124,6 +125,7 @@ impl From<Parsed> for Reading {
             event_indices: Vec::new(),
             version_counters: Vec::new(),
             may_have_increments: true,
+            may_have_appends: true,
         }
     }
 }

@@ -123,6 +123,16 @@ impl Survey {
         outcome: &Outcome,
         details: &mut Details,
     ) {
+        self.count(verb, operation, outcome);
+        if !details.unfamiliar.is_empty() || !details.usage.is_empty() {
+            self.add_fields(verb, operation, outcome, details);
+        }
+    }
+
+    /// Records a call or a completion without details.
+    #[inline(always)]
+    #[allow(clippy::inline_always)] // runs for each record, and the call costs as much as the work
+    pub(crate) fn count(&mut self, verb: Verb, operation: &Operation, outcome: &Outcome) {
         self.verbs |= 1 << verb as u64;
         self.updates += usize::from(matches!(outcome, Outcome::Ok(_)) && !is_observer(operation));
         self.has_result |=
@@ -130,9 +140,6 @@ impl Survey {
         self.events += 1;
         if self.events <= MAX_WRITTEN {
             self.written.extend(operation.arguments().last().map(fingerprint));
-        }
-        if !details.unfamiliar.is_empty() || !details.usage.is_empty() {
-            self.add_fields(verb, operation, outcome, details);
         }
     }
 

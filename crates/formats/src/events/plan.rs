@@ -137,27 +137,22 @@ impl Plan {
         let client = ClientId(captures.intern(Slot::Client, &mut events.clients));
         let key = self.has_key.then(|| Key(captures.intern(Slot::Key, &mut events.keys)));
         let consumer = events.consumer(client);
-        let tuple_key = match self.tuple_key.as_ref().map(|key| captures.value(key)) {
-            Some(Value::Integer(key)) => Some(key),
-            _ => None,
-        };
+        let tuple_key = self.tuple_key.as_ref().and_then(|key| captures.integer(key));
         let event = events.push_client_event(steps, || ClientEvent {
             client,
             key,
             kind: self.kind,
             verb: self.verb,
             has_reason: self.has_reason,
-            payload: match tuple_key {
-                Some(key) => Payload::Pair(key, Value::Null),
-                None => Payload::Value(self.value.as_ref().map(|_| Value::Null)),
-            },
+            tuple_key,
+            payload: Payload::Value(self.value.as_ref().map(|_| Value::Null)),
             offsets,
             index: self.has_index.then(|| captures.get(Slot::Index).number),
             time,
             consumer,
         });
         if let Some(operand) = &self.value
-            && let Payload::Pair(_, place) | Payload::Value(Some(place)) = &mut event.payload
+            && let Payload::Value(Some(place)) = &mut event.payload
         {
             captures.store(operand, place);
         }
@@ -179,6 +174,7 @@ pub(crate) struct StepParser<'a> {
 
 impl StepParser<'_> {
     /// Returns the steps at offset `at`, if they take exactly `length` bytes.
+    #[inline(never)]
     fn parse(&mut self, at: usize, length: usize) -> Option<&[RawStep]> {
         let mut edn = Edn::new(self.text, at - self.base);
         self.steps.clear();

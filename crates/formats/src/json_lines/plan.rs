@@ -155,12 +155,25 @@ impl Call {
         })
     }
 
-    #[inline]
-    pub(super) fn operation(&self, captures: &Captures<'_>) -> Operation {
+    /// Builds the operation in its final `place`, which holds a read.
+    #[inline(always)]
+    #[allow(clippy::inline_always)] // runs for each record, and the call costs as much as the work
+    pub(super) fn store_operation(&self, captures: &Captures<'_>, place: &mut Operation) {
         match &self.argument {
-            Argument::Constant(Operation::Read) => Operation::Read,
+            Argument::Constant(Operation::Read) => {}
+            Argument::Value(operand)
+                if self.verb == Verb::Write
+                    && let Some(number) = captures.integer(operand) =>
+            {
+                *place = Operation::Write(Value::Integer(number));
+            }
+            _ => *place = self.operation(captures),
+        }
+    }
+
+    fn operation(&self, captures: &Captures<'_>) -> Operation {
+        match &self.argument {
             Argument::Constant(operation) => operation.clone(),
-            Argument::Value(operand) if self.verb == Verb::Write => Operation::Write(captures.value(operand)),
             Argument::Value(operand) => self.verb.unary_operation(captures.value(operand)),
             Argument::Amount(operand) => match captures.value(operand) {
                 Value::Integer(amount) => Operation::Increment(amount),
@@ -207,37 +220,45 @@ impl Return {
         })
     }
 
-    /// Returns the time and the outcome for a call at time `call`, unless the general reader has to interpret them.
-    #[inline]
-    pub(super) fn read(
+    /// Returns the time of the return, if it has one, for a call at time `call`.
+    #[inline(always)]
+    #[allow(clippy::inline_always)] // runs for each record, and the call costs as much as the work
+    pub(super) fn end(
         &self,
         captures: &Captures<'_>,
         format: TimeFormat,
         call: i64,
-    ) -> Option<(Option<Timestamp>, Outcome)> {
-        let end = if self.has_time {
-            Some(Timestamp(format.read_capture(captures, Slot::Return).filter(|&end| end >= call)?))
-        } else {
-            None
-        };
-        Some((end, self.outcome(captures)?))
+    ) -> Result<Option<Timestamp>, NeedsInterpretation> {
+        let is_outcome = |text: &str| parse_outcome_word(text).is_some() || means_not_found(text);
+        if self.may_hold_outcome
+            && self.result.as_ref().and_then(|result| captures.text(result)).is_some_and(is_outcome)
+        {
+            return Err(NeedsInterpretation);
+        }
+        if !self.has_time {
+            return Ok(None);
+        }
+        let end = format.read_capture(captures, Slot::Return).filter(|&end| end >= call);
+        Ok(Some(Timestamp(end.ok_or(NeedsInterpretation)?)))
     }
 
-    /// Returns `None` if the result is a word that needs interpreting.
-    #[inline]
-    fn outcome(&self, captures: &Captures<'_>) -> Option<Outcome> {
-        match self.result.as_ref().map(|result| captures.value(result)) {
-            None => Some(self.outcome.clone()),
-            Some(Value::Text(text))
-                if self.may_hold_outcome
-                    && (parse_outcome_word(&text).is_some() || means_not_found(&text)) =>
-            {
-                None
+    /// Builds the outcome in its final `place`.
+    #[inline(always)]
+    #[allow(clippy::inline_always)] // runs for each record, and the call costs as much as the work
+    pub(super) fn store_outcome(&self, captures: &Captures<'_>, place: &mut Outcome) {
+        match (&self.result, &self.outcome) {
+            (None, Outcome::Ok(Reply::Done)) => *place = Outcome::Ok(Reply::Done),
+            (None, outcome) => place.clone_from(outcome),
+            (Some(result), _) if let Some(number) = captures.integer(result) => {
+                *place = Outcome::Ok(Reply::Value(Value::Integer(number)));
             }
-            Some(value) => Some(Outcome::Ok(Reply::Value(value))),
+            (Some(result), _) => *place = Outcome::Ok(Reply::Value(captures.value(result))),
         }
     }
 }
+
+/// A return is for the general reader, because of its time or of a word in its result.
+pub(super) struct NeedsInterpretation;
 
 impl Argument {
     fn new(draft: &mut Draft<'_>, verb: Verb, operation: &Operation, fields: &Fields<'_>) -> Option<Self> {

@@ -66,7 +66,7 @@ impl EventCollector {
         let mut sample = events.clone();
         sample.iter_mut().try_for_each(|event| separate_key(event, has_keys, &mut self.keys)).ok()?;
         let mut builder = HistoryBuilder::new(options, false);
-        builder.workload = Workload::infer(&sample, &self.clients);
+        builder.workload = Workload::infer(&sample);
         Some(Box::new(Batches {
             builder,
             timeline: Timeline::default(),
@@ -87,13 +87,16 @@ impl EventCollector {
 
         // Each step branches on the type of the event. In one loop, only the first of these branches is mispredicted.
         let mut is_in_order = true;
+        let is_plain = builder.is_plain();
         swap(&mut builder.out.history.clients, &mut self.clients);
         for (now, event) in (start..).zip(&mut self.client_events) {
             is_in_order &= timeline.accepts(event);
             keys.add(event);
             separate_key(event, *has_keys, &mut self.keys)?;
-            workload.add(event, &builder.out.history.clients);
-            builder.add_event(event, Timestamp(now), &ObjectNames { names: &self.keys, run: None })?;
+            workload.add(event);
+            if !(is_plain && builder.add_access(event, Timestamp(now))?) {
+                builder.add_event(event, Timestamp(now), &ObjectNames { names: &self.keys, run: None })?;
+            }
         }
         self.client_events.clear();
         swap(&mut builder.out.history.clients, &mut self.clients);

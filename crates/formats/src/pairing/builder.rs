@@ -1,9 +1,11 @@
 //! Builds a history from ordered events by matching each completion with its process's pending invocation.
 
+mod accesses;
+
 use std::borrow::Cow;
 use std::collections::BTreeMap;
 
-use anachron_history::{Names, Record, TimeUnit, Timestamp};
+use anachron_history::{Names, TimeUnit, Timestamp};
 use anachron_sorted::SortedMap;
 use anachron_syntax::error::{ParseResult, RawError, quoted};
 use anachron_vocabulary::{Key, Operation, OperationId, Outcome, Reply, Value};
@@ -279,13 +281,9 @@ impl HistoryBuilder {
             self.out.spans.push(Span { call, end: call, at: offsets.event });
         }
         let key = self.object(key, objects);
-        let (end, outcome) = (None, Outcome::Unknown);
-        self.out.push(
-            Record { client, key, operation, call: now, end, outcome },
-            verb,
-            offsets.event,
-            &mut details,
-        );
+        self.out.updates.record(self.out.history.records.len(), verb, offsets.event, &mut details);
+        self.out.start(client, key, now).operation = operation;
+        self.out.accept(verb, offsets.event);
         Ok(())
     }
 

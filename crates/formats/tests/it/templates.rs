@@ -8,7 +8,15 @@ use anachron_formats::{Blocks, Format, ReadOptions, Reading, SharedTrie, read_in
 
 /// A header, and the lines of a write, of a read and of any other operations. `$` marks the values that vary: the client, the
 /// key, a value, the start, the end, and a serial number, which `$z` pads with zeros.
-const LAYOUTS: [(&str, &[&str]); 24] = [
+const LAYOUTS: [(&str, &[&str]); 25] = [
+    (
+        "",
+        &[
+            "{:type :invoke, :process $c, :f :write, :value $x}\n{:type :ok, :process $c, :f :write, :value $x}",
+            "{:type :invoke, :process $c, :f :read, :value nil}\n{:type :ok, :process $c, :f :read, :value $x}",
+            "{:type :invoke, :process $c, :f :write, :value $k}\n{:type :fail, :process $c, :f :write, :value $k}",
+        ],
+    ),
     (
         "",
         &[
@@ -329,6 +337,31 @@ fn late_events_that_change_the_meaning_of_earlier_ones_need_the_entire_file() {
         let text = start.clone() + &end;
         let at_once = read_merged(&[text.as_bytes()], &options).expect("a valid history");
         assert_same(&read_blocks(&text, 300, true, &options), &is_alike.then_some(at_once), &text);
+    }
+}
+
+#[test]
+fn a_late_completion_that_does_not_match_its_call_is_never_paired() {
+    let access = |f: &str, argument: &str, result: &str| {
+        format!(
+            "{{:type :invoke, :process 0, :f {f}, :value {argument}}}\n{{:type :ok, :process 0, :f {f}, :value {result}}}\n"
+        )
+    };
+    let start = (access(":write", "[1 5]", "[1 5]") + &access(":read", "[2 nil]", "[2 5]")).repeat(20);
+    let options = ReadOptions::default();
+    for (end, is_valid) in [
+        (access(":write", "[2 6]", "[2 6]"), true),
+        (access(":write", "[2 6]", "[2 7]"), false),
+        (access(":write", "[2 6]", "[1 6]"), false),
+        (access(":read", "[2 nil]", "[1 5]"), false),
+        (access(":write", "[2 6]", "[2 6]").replacen(":write", ":enqueue", 1), false),
+        (access(":write", "[2 6]", "[2 6]").replacen(":ok", ":invoke", 1), false),
+        (access(":write", "[2 6]", "[2 6]").replacen(":invoke", ":ok", 1), false),
+    ] {
+        let text = start.clone() + &end;
+        let at_once = read_merged(&[text.as_bytes()], &options).ok();
+        assert_eq!(at_once.is_some(), is_valid, "{end}");
+        assert_same(&read_blocks(&text, 300, true, &options), &at_once, &text);
     }
 }
 
