@@ -100,7 +100,17 @@ type Fields<'r> = [Option<&'r Node<'r>>; NAMES.len()];
 
 /// Returns whether the records are events rather than operations. Leading records that are neither are skipped.
 pub(super) fn are_events(source: Source<'_>, naming: &Naming) -> bool {
-    source.is_edn() || source.find_map(|row| is_event(row, naming)) == Some(true)
+    // An update with a status looks like a completion, so the first invocation or whole operation decides.
+    let has_type = |row: &Row<'_>| {
+        let is_call = |node| parse_event_type(node, naming) == Some(EventType::Invoke);
+        row.members.iter().any(|node| node.name == "type" || type_rank(&node.name).is_some() && is_call(node))
+    };
+    let decide = |row: &mut Row<'_>| {
+        if has_type(row) { Some(true) } else { is_completed_operation(row, naming).then_some(false) }
+    };
+    source.is_edn()
+        || source.find_map(|row| is_event(row, naming)) == Some(true)
+            && source.find_map(decide) != Some(false)
 }
 
 /// Returns whether a record is an event rather than an operation. Returns `None` if it is invalid or may
@@ -113,7 +123,9 @@ pub(super) fn is_event(row: &Row<'_>, naming: &Naming) -> Option<bool> {
     let mut fields = Fields::default();
     EventParser::new(naming, false).locate_fields(row, &mut fields).ok()?;
     let [kind, process, f, ..] = fields;
-    process.or(f).map(|_| kind.is_some())
+    // A status without an operation may also be that of a whole operation with a nested request.
+    let is_call = |kind| parse_event_type(kind, naming) == Some(EventType::Invoke);
+    process.filter(|_| kind.is_none_or(is_call)).or(f).map(|_| kind.is_some())
 }
 
 /// Returns whether this object is a complete operation rather than an event: it has an operation name and an

@@ -85,6 +85,10 @@ pub(super) fn parse(
         );
     }
 
+    // An operation that never returned has no answer to omit.
+    let omits_answers = !reader.omitted_answers.is_empty();
+    let never = omits_answers.then(|| guesses.times.infinite_return(history, |_| true)).flatten();
+
     let omissions = std::mem::take(&mut reader.dialect.omissions);
     let notes = result
         .and_then(|notes| omissions.confirm(history, guesses).map(|()| notes))
@@ -105,7 +109,9 @@ pub(super) fn parse(
         let no_operation = || RawError::expected(texts[0].1.len(), "at least one operation");
         return Err(reader.first_annotation.unwrap_or_else(no_operation));
     }
-    let mut reading = reader.finish(decisions.open, options)?;
+    let mut reading = reader
+        .finish(decisions.open, options)
+        .inspect_err(|_| settled.extend(never.map(|times| times.other)))?;
     reading.parsed.notes.extend(notes);
     Ok(reading)
 }

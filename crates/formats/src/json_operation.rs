@@ -383,9 +383,7 @@ impl<'r> Completion<'_, 'r> {
             None if dialect.timing == Timing::Clockless => Some(0),
             None if stated.is_some_and(|outcome| outcome != ReportedOutcome::Ok) => {
                 // A flag that is `false`, or an error for a missing key, may be the answer of an operation that did return.
-                if matches!(stated, Some(ReportedOutcome::NotOk | ReportedOutcome::Error)) {
-                    dialect.return_advice.get_or_insert_with(|| candidates::for_times(row, fields));
-                }
+                dialect.return_advice.get_or_insert_with(|| candidates::for_times(row, fields));
                 None
             }
             None => {
