@@ -100,17 +100,23 @@ type Fields<'r> = [Option<&'r Node<'r>>; NAMES.len()];
 
 /// Returns whether the records are events rather than operations. Leading records that are neither are skipped.
 pub(super) fn are_events(source: Source<'_>, naming: &Naming) -> bool {
-    // An update with a status looks like a completion, so the first invocation or whole operation decides.
-    let has_type = |row: &Row<'_>| {
-        let is_call = |node| parse_event_type(node, naming) == Some(EventType::Invoke);
-        row.members.iter().any(|node| node.name == "type" || type_rank(&node.name).is_some() && is_call(node))
-    };
-    let decide = |row: &mut Row<'_>| {
-        if has_type(row) { Some(true) } else { is_completed_operation(row, naming).then_some(false) }
+    let any = |test: &dyn Fn(&Row<'_>) -> bool| source.find_map(|row| test(row).then_some(())).is_some();
+    // An update with a status looks like a completion, so any record may have to show that they are whole operations.
+    let has_type = |row: &Row<'_>| row.members.iter().any(|node| is_event_type(node, naming));
+    let is_whole = |row: &Row<'_>| {
+        row.get("status").is_some()
+            && is_completed_operation(row, naming)
+            && !row.members.iter().filter_map(Node::text).any(is_nemesis)
     };
     source.is_edn()
-        || source.find_map(|row| is_event(row, naming)) == Some(true)
-            && source.find_map(decide) != Some(false)
+        || source.find_map(|row| is_event(row, naming)) == Some(true) && (any(&has_type) || !any(&is_whole))
+}
+
+/// Returns whether a member can only be the type of an event, and not the status of a whole operation.
+fn is_event_type(node: &Node<'_>, naming: &Naming) -> bool {
+    type_rank(&node.name).is_some()
+        && (normalize_name(&node.name) != "status"
+            || parse_event_type(node, naming) == Some(EventType::Invoke))
 }
 
 /// Returns whether a record is an event rather than an operation. Returns `None` if it is invalid or may
@@ -124,8 +130,7 @@ pub(super) fn is_event(row: &Row<'_>, naming: &Naming) -> Option<bool> {
     EventParser::new(naming, false).locate_fields(row, &mut fields).ok()?;
     let [kind, process, f, ..] = fields;
     // A status without an operation may also be that of a whole operation with a nested request.
-    let is_call = |kind| parse_event_type(kind, naming) == Some(EventType::Invoke);
-    process.filter(|_| kind.is_none_or(is_call)).or(f).map(|_| kind.is_some())
+    process.filter(|_| kind.is_none_or(|kind| is_event_type(kind, naming))).or(f).map(|_| kind.is_some())
 }
 
 /// Returns whether this object is a complete operation rather than an event: it has an operation name and an

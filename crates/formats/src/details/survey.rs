@@ -206,8 +206,9 @@ impl Survey {
             let Profile { on_updates: Samples(updated), on_observers: Samples(observed), .. } = profile;
             let is_shared = updated.len() > 1 && updated.iter().any(|value| observed.contains(value));
             let first = updated.first().or(observed.first());
-            let is_namespace = names_namespace(path)
-                && updated.iter().chain(observed.iter()).any(|value| Some(value) != first);
+            let varies = updated.iter().chain(observed.iter()).any(|value| Some(value) != first);
+            // Numbers that reads and updates do not share may be measurements, such as nanoseconds in `ns`.
+            let is_namespace = names_namespace(path) && (is_shared || varies && !profile.counts_on_writes);
             let may_name_object =
                 self.has_result && is_shared && !(names_origin(path) || has_keys && profile.is_typical);
             if profile.flags == [false; 2] && (is_namespace || may_name_object) {

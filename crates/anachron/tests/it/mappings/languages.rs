@@ -177,7 +177,23 @@ impl Case {
 }
 
 /// Logs as real programs write them. Each has a legal and an illegal version.
-const PROGRAMS: [&str; 26] = [
+const PROGRAMS: [&str; 31] = [
+    // Completions alone, as Elle takes them, and events with other names for their type
+    r#"{"process":0,"type":"ok","value":[["append",1,1]]}
+{"process":1,"type":"ok","value":[["r",1,[«1|2»]]]}"#,
+    r#"{"process":0,"event":"ok","f":"write","value":1,"index":1}
+{"process":0,"event":"ok","f":"read","result":«1|2»,"index":3}
+{"process":0,"event":"invoke","f":"write","value":1,"index":0}
+{"process":0,"event":"invoke","f":"read","index":2}"#,
+    r#"{"process":"nemesis","status":"info","f":"start","value":null}
+{"process":"nemesis","status":"info","f":"stop"}
+{"process":0,"status":"invoke","f":"write","value":1}
+{"process":0,"status":"ok","f":"write","value":1}
+{"process":0,"status":"invoke","f":"read","value":null}
+{"process":0,"status":"ok","f":"read","value":«1|2»}"#,
+    // A table that is only read, and a latency that is named like a namespace
+    "client,op,table,key,value,start,end\n1,put,a,k,1,1,2\n2,get,«b|a»,k,,3,4\n",
+    "client,op,key,value,ns,start,end\n1,put,k,1,1234,1,2\n2,get,k,«1|2»,987,3,4\n",
     // Java's bounded queue
     r#"{"thread":1,"op":"offer","value":1,"result":true,"start":1,"end":2}
 {"thread":1,"op":"offer","value":2,"result":«true|false»,"start":3,"end":4}
