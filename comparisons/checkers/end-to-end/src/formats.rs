@@ -151,10 +151,10 @@ fn jepsen_test(anachron: &Path, registers: &Workload, file: &Path) -> Result<Str
 }
 
 /// Times a history with stale reads on most keys, in each format that the peer reads. Returns a section of the report.
-pub fn benchmark_failures(anachron: &Path, registers: &Workload, file: &Path) -> Result<String> {
+pub fn benchmark_failures(anachron: &Path, registers: &Workload, seed: u64, file: &Path) -> Result<String> {
     let workload = Workload { operations: 2_000_000, keys: 2_000, fault: Fault::Lag, ..*registers };
     let mut json = Vec::new();
-    workload.write(1, true, &mut json)?;
+    workload.write(seed, true, &mut json)?;
     let json = String::from_utf8(json)?;
     let accesses: Vec<Access<'_>> =
         json.lines().map(serde_json::from_str).collect::<serde_json::Result<_>>()?;

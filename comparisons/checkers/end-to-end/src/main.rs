@@ -240,7 +240,7 @@ fn benchmark(anachron: &Path, filter: &str, first_seed: u64) -> Result<String> {
             && "formats".contains(filter)
         {
             by_format = formats::benchmark(anachron, &workload, &file)?;
-            by_format += &formats::benchmark_failures(anachron, &workload, &file)?;
+            by_format += &formats::benchmark_failures(anachron, &workload, first_seed, &file)?;
             println!("{by_format}");
         }
         for (is_faulty, verdict) in [(false, "passes"), (true, "fails")] {
