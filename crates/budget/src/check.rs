@@ -10,7 +10,7 @@ use std::thread;
 use std::time::Duration;
 
 use anachron_checker::{
-    Algorithm, Budget, CheckOptions, HistoryVerdict, InvalidOperation, Limit, Progress, Subhistory,
+    Algorithm, Budget, CheckOptions, HistoryVerdict, InvalidOperation, Limit, Objects, Progress, Subhistory,
     SubhistoryVerdict, Verdict, VerdictKind, combine, partition,
 };
 use anachron_history::{History, Timestamp};
@@ -121,10 +121,36 @@ pub fn check_objects(
     interrupted: &AtomicBool,
     minimize: Minimize,
 ) -> Result<HistoryVerdict, InvalidOperation> {
+    Ok(check_keeping_objects(history, options, limits, interrupted, minimize)?.0)
+}
+
+/// Like [`check_objects`], but also returns the objects that have a violation.
+///
+/// # Errors
+/// Returns the first operation that the model does not support.
+pub fn check_keeping_objects<'h>(
+    history: &'h History,
+    options: &CheckOptions,
+    limits: Limits,
+    interrupted: &AtomicBool,
+    minimize: Minimize,
+) -> Result<(HistoryVerdict, Objects<'h>), InvalidOperation> {
     if lacks_memory(history) {
-        return unchecked(history, options, Limit::Memory);
+        return Ok((unchecked(history, options, Limit::Memory)?, Objects::default()));
     }
-    let subhistories = partition(history, options)?;
+    let mut objects = Objects::all(history, options)?;
+    let verdict = check_parts(history, &objects.parts, limits, interrupted, minimize);
+    objects.keep_violated(&verdict);
+    Ok((verdict, objects))
+}
+
+fn check_parts(
+    history: &History,
+    subhistories: &[Subhistory<'_>],
+    limits: Limits,
+    interrupted: &AtomicBool,
+    minimize: Minimize,
+) -> HistoryVerdict {
     let deadline = limits.time.and_then(|time| Instant::now().checked_add(time));
     let stop =
         || interrupted.load(Ordering::Relaxed) || deadline.is_some_and(|deadline| Instant::now() >= deadline);
@@ -157,8 +183,8 @@ pub fn check_objects(
         }
         verdict
     };
-    if let [subhistory] = &subhistories[..] {
-        return Ok(combine(vec![check(subhistory, u64::MAX)]));
+    if let [subhistory] = subhistories {
+        return combine(vec![check(subhistory, u64::MAX)]);
     }
     let allowance = match minimize {
         Minimize::EarliestOfFew => {
@@ -167,7 +193,7 @@ pub fn check_objects(
         Minimize::Every | Minimize::EveryOfAll | Minimize::Earliest => u64::MAX,
     };
     let mut verdicts =
-        check_until_spent(threads, &subhistories, allowance, |object| check(object, FIRST_PASS_BUDGET));
+        check_until_spent(threads, subhistories, allowance, |object| check(object, FIRST_PASS_BUDGET));
     if let rest @ [_, ..] = &subhistories[verdicts.len()..] {
         // Only an object that fails by then can change which violation is reported.
         let time = verdicts
@@ -220,7 +246,7 @@ pub fn check_objects(
             }
         }
     }
-    Ok(combine(verdicts))
+    combine(verdicts)
 }
 
 /// Returns the time at which an object's violation is certain, if it has one.

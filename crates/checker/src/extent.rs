@@ -23,8 +23,7 @@ use anachron_vocabulary::{Key, Operation, OperationId, Outcome, Reply, Value};
 
 use crate::decide::zones;
 use crate::stream::{Finding, OnlineChecker, StreamOperation, Violation};
-use crate::subhistory::partition_keys;
-use crate::{Budget, CheckOptions, HistoryVerdict, Model, Subhistory, VerdictKind};
+use crate::{Budget, CheckOptions, HistoryVerdict, Model, Objects, Subhistory, VerdictKind};
 
 /// The minimum number of operations between two checkpoints.
 const CHECKPOINT_INTERVAL: usize = 32;
@@ -81,14 +80,19 @@ pub fn extent_within(
     verdict: &HistoryVerdict,
     budget: &mut Budget<'_>,
 ) -> Option<Extent> {
-    // A pass over a large history costs as much as the rest, so the results are counted on the way.
-    let (mut results, mut read_results) = (0, 0);
-    let objects = violated_objects(history, options, verdict, |record| {
-        let is_ok = matches!(record.outcome, Outcome::Ok(_));
-        results += usize::from(is_ok);
-        read_results += usize::from(is_ok & record.operation.is_read());
-    });
-    let (anomalies, complete) = anomalies_in(&objects, options, verdict, usize::MAX, budget);
+    extent_among(&Objects::violated(history, options, verdict), options, verdict, budget)
+}
+
+/// Like [`extent_within`], given the objects that have a violation.
+pub fn extent_among(
+    violated: &Objects<'_>,
+    options: &CheckOptions,
+    verdict: &HistoryVerdict,
+    budget: &mut Budget<'_>,
+) -> Option<Extent> {
+    let Objects { parts: ref objects, results, read_results } = *violated;
+    let history = objects.first()?.history;
+    let (anomalies, complete) = anomalies_in(objects, options, verdict, usize::MAX, budget);
     if anomalies.is_empty() {
         return None;
     }
@@ -96,7 +100,7 @@ pub fn extent_within(
     let reads = anomalies.iter().all(|&id| history.record(id).operation.is_read());
     Some(Extent {
         wrong: anomalies.len(),
-        stale: count_stale_reads(&objects, options, &anomalies),
+        stale: count_stale_reads(objects, options, &anomalies),
         reads,
         answers: if reads { read_results } else { results },
         first: returns().min()?,
@@ -113,27 +117,7 @@ pub fn first_anomalies(
     limit: usize,
     budget: &mut Budget<'_>,
 ) -> (Vec<OperationId>, bool) {
-    anomalies_in(&violated_objects(history, options, verdict, |_| ()), options, verdict, limit, budget)
-}
-
-/// Returns the objects that have a violation, and shows every record of the history to `visit`.
-fn violated_objects<'h>(
-    history: &'h History,
-    options: &CheckOptions,
-    verdict: &HistoryVerdict,
-    mut visit: impl FnMut(&Record),
-) -> Vec<Subhistory<'h>> {
-    let mut is_violated = Vec::new();
-    for result in verdict.parts.iter().filter(|result| result.verdict.kind() == VerdictKind::NotLinearizable)
-    {
-        is_violated.resize(is_violated.len().max(result.key.index() + 1), false);
-        is_violated[result.key.index()] = true;
-    }
-    let is_wanted = |record: &Record| {
-        visit(record);
-        is_violated.get(record.key.index()) == Some(&true)
-    };
-    partition_keys(history, options, is_wanted).unwrap_or_default()
+    anomalies_in(&Objects::violated(history, options, verdict).parts, options, verdict, limit, budget)
 }
 
 /// Like [`first_anomalies`], given the `objects` that have a violation.

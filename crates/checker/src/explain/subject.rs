@@ -88,7 +88,7 @@ impl<'a> Subject<'a> {
         )
     }
 
-    fn with_operations(
+    pub(super) fn with_operations(
         history: &'a History,
         key: Key,
         model: Model,

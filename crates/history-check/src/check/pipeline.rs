@@ -8,10 +8,10 @@ use std::sync::mpsc::{self, RecvTimeoutError};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::thread;
 
-use anachron_budget::check::{Minimize, check_objects, unchecked};
-use anachron_checker::explain::{Explanation, explain_first_within};
+use anachron_budget::check::{Minimize, check_keeping_objects, unchecked};
+use anachron_checker::explain::{Explanation, explain_first_among};
 use anachron_checker::levels::{LevelResults, State};
-use anachron_checker::{Budget, CheckOptions, GuaranteeResult, HistoryVerdict, Limit, partition};
+use anachron_checker::{Budget, CheckOptions, GuaranteeResult, HistoryVerdict, Limit, Objects, partition};
 use anachron_formats::{Format, Notation, Parsed, Workload};
 use anachron_report::notice::Notice;
 use anachron_vocabulary::Diagnostic;
@@ -291,30 +291,32 @@ impl Task {
 
     /// Runs the phases in the order of their importance. Each publishes its result in `findings` when it ends.
     fn run_phases(&self, findings: &Shared, easy_pass: Option<HistoryVerdict>) -> Result<(), Error> {
-        let Some(verdict) = self.decide(findings, easy_pass)? else { return Ok(()) };
+        let mut violated = None;
+        let Some(verdict) = self.decide(findings, easy_pass, &mut violated)? else { return Ok(()) };
         let Some(verdict) = self.keep_client_order(findings, verdict) else { return Ok(()) };
         self.decide_guarantee(findings, &verdict)?;
         findings.begin("checking the failed compare-and-sets");
         let caveat =
             caveats::failed_cas(&self.parsed, &self.options, &verdict, &self.deadline, self.checker.syntax);
         findings.lock().failed_cas = caveat;
-        let explanation = self.explain(findings, &verdict);
+        let explanation = self.explain(findings, &verdict, violated.as_ref());
         // The verifier cannot be stopped, so it must not hold up the explanation.
         self.verify(findings, &verdict)?;
         // A count and a hint are claims about the entire input.
         if let Some(explanation) = explanation.filter(|_| !self.is_excerpt) {
-            self.count_anomalies(findings, &verdict, explanation);
+            self.count_anomalies(findings, &verdict, violated.as_ref(), explanation);
             self.find_hints(findings, &verdict);
         }
         self.decide_levels(findings, &verdict);
         Ok(())
     }
 
-    /// Returns the verdict on linearizability, or `None` if only an isolation level had to be decided.
-    fn decide(
-        &self,
+    /// Returns the verdict on linearizability, or `None` if only an isolation level had to be decided. Sets `violated` if it has split the history.
+    fn decide<'h>(
+        &'h self,
         findings: &Shared,
         easy_pass: Option<HistoryVerdict>,
+        violated: &mut Option<Objects<'h>>,
     ) -> Result<Option<Arc<HistoryVerdict>>, Error> {
         let Self { checker, parsed, options, deadline, .. } = self;
         let history = &parsed.history;
@@ -324,11 +326,12 @@ impl Task {
             match Isolation::check(history, options, self.isolation_options(), deadline, publish) {
                 Ok((verdict, isolation)) => (verdict, Some(Arc::new(isolation)), None),
                 Err(reason) if easy_pass.is_some() => (easy_pass, None, reason),
-                Err(reason) => (
-                    Some(check_objects(history, options, limits, checker.interrupt, self.minimize())?),
-                    None,
-                    reason,
-                ),
+                Err(reason) => {
+                    let (verdict, objects) =
+                        check_keeping_objects(history, options, limits, checker.interrupt, self.minimize())?;
+                    *violated = Some(objects);
+                    (Some(verdict), None, reason)
+                }
             };
 
         let verdict = verdict.map(Arc::new);
@@ -379,7 +382,12 @@ impl Task {
         kept
     }
 
-    fn explain(&self, findings: &Shared, verdict: &HistoryVerdict) -> Option<Explanation> {
+    fn explain(
+        &self,
+        findings: &Shared,
+        verdict: &HistoryVerdict,
+        violated: Option<&Objects<'_>>,
+    ) -> Option<Explanation> {
         let (history, isolation) = (&self.parsed.history, findings.lock().isolation.clone());
         findings.begin("explaining the violation");
         let (explanation, is_unclassified) = self.deadline.explain(|budget| {
@@ -388,7 +396,8 @@ impl Task {
             let is_large =
                 verdict.violation().is_some_and(|(_, found)| found.operations.len() > SMALL_HISTORY);
             let known = known.filter(|explanation| is_large || explanation.names_anomaly()).cloned();
-            known.or_else(|| explain_first_within(history, &self.options, verdict, budget))
+            let objects = violated.map_or(&[][..], |objects| &objects.parts);
+            known.or_else(|| explain_first_among(history, objects, &self.options, verdict, budget))
         });
         let has_ids = self.parsed.facts.workload == Workload::UniqueIds;
         let explanation = explanation
@@ -408,12 +417,19 @@ impl Task {
         Ok(())
     }
 
-    fn count_anomalies(&self, findings: &Shared, verdict: &HistoryVerdict, explanation: Explanation) {
+    fn count_anomalies(
+        &self,
+        findings: &Shared,
+        verdict: &HistoryVerdict,
+        violated: Option<&Objects<'_>>,
+        explanation: Explanation,
+    ) {
         let Self { checker, parsed, options, deadline, .. } = self;
         if findings.lock().isolation.is_none() || checker.detail >= Detail::Full {
             findings.begin("counting the anomalous results");
             let steps = self.counting_steps(verdict);
-            let explanation = deadline.add_extent(explanation, &parsed.history, options, verdict, steps);
+            let explanation =
+                deadline.add_extent(explanation, &parsed.history, violated, options, verdict, steps);
             findings.lock().explanation = Some(explanation);
         }
     }

@@ -12,7 +12,9 @@ use anachron_budget::check::{Limits, check_history};
 use anachron_budget::clock::Instant;
 use anachron_budget::runs::{Holds, first_violation};
 use anachron_checker::explain::{AnomalyKind, Explanation, explain_within};
-use anachron_checker::{Budget, CheckOptions, HistoryVerdict, VerdictKind, extent_within};
+use anachron_checker::{
+    Budget, CheckOptions, HistoryVerdict, Objects, VerdictKind, extent_among, extent_within,
+};
 use anachron_history::History;
 
 use crate::check::{Setting, Syntax};
@@ -211,6 +213,7 @@ impl<'a> Deadline<'a> {
         &self,
         explanation: Explanation,
         history: &History,
+        violated: Option<&Objects<'_>>,
         options: &CheckOptions,
         verdict: &HistoryVerdict,
         steps: impl Into<Option<u64>>,
@@ -224,7 +227,10 @@ impl<'a> Deadline<'a> {
                 Some(steps) => budget.configurations = steps,
                 None => budget.set_exhaustive(true),
             }
-            extent_within(history, options, verdict, budget)
+            match violated {
+                Some(violated) => extent_among(violated, options, verdict, budget),
+                None => extent_within(history, options, verdict, budget),
+            }
         });
         let mut explanation = explanation;
         explanation.extent = extent;
@@ -244,7 +250,7 @@ impl<'a> Deadline<'a> {
             let (subject, counterexample) = first_violation(history, options, verdict)?;
             explain_within(&subject, counterexample, budget)
         });
-        Some(self.add_extent(explanation?, history, options, verdict, u64::MAX))
+        Some(self.add_extent(explanation?, history, None, options, verdict, u64::MAX))
     }
 
     /// Allots half of the remaining time, up to [`OPTIONAL_CHECKS_TIME`], to a group of optional checks. `phase`
