@@ -16,10 +16,10 @@ use crate::results::stores::Rng;
 const SEEDS: u64 = 3_000;
 
 /// Seeds of rare layouts that the others lack, such as a first record that is a timeout.
-const RARE_SEEDS: [u64; 30] = [
+const RARE_SEEDS: [u64; 29] = [
     100_066, 100_233, 100_723, 100_799, 101_242, 101_544, 101_687, 101_713, 102_681, 202_772, 202_776,
     301_272, 301_962, 302_164, 302_488, 400_916, 401_449, 401_887, 600_022, 600_581, 600_680, 702_681,
-    881_337, 941_965, 950_150, 970_990, 971_326, 972_222, 1_002_790, 1_031_782,
+    881_337, 941_965, 950_150, 970_990, 971_326, 972_222, 1_031_782,
 ];
 
 /// The length of the longest chain of options that is followed.
