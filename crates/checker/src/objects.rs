@@ -1,4 +1,4 @@
-//! Splits a history once for its verdict, its explanation and its extent. A pass over a large history costs as much as any of them.
+//! Splits a history into its objects once, for its verdict, its explanation and its extent. Each would otherwise scan the whole history.
 
 use anachron_history::{History, Record};
 use anachron_vocabulary::{Key, Outcome};
@@ -11,7 +11,9 @@ use crate::{CheckOptions, HistoryVerdict, InvalidOperation, Subhistory, VerdictK
 pub struct Objects<'h> {
     /// Sorted by key.
     pub parts: Vec<Subhistory<'h>>,
+    /// The number of successful operations.
     pub(crate) results: usize,
+    /// The number of successful reads.
     pub(crate) read_results: usize,
 }
 
