@@ -99,24 +99,35 @@ pub(super) fn type_rank(name: &str) -> Option<usize> {
 type Fields<'r> = [Option<&'r Node<'r>>; NAMES.len()];
 
 /// Returns whether the records are events rather than operations. Leading records that are neither are skipped.
+///
+/// An update with a status looks like a completion, so a later record may show that they are whole operations. Of a file that is read
+/// in blocks, only the first block is examined.
 pub(super) fn are_events(source: Source<'_>, naming: &Naming) -> bool {
-    let any = |test: &dyn Fn(&Row<'_>) -> bool| source.find_map(|row| test(row).then_some(())).is_some();
-    // An update with a status looks like a completion, so any record may have to show that they are whole operations.
-    let has_type = |row: &Row<'_>| row.members.iter().any(|node| is_event_type(node, naming));
-    let is_whole = |row: &Row<'_>| {
-        row.get("status").is_some()
-            && is_completed_operation(row, naming)
-            && !row.members.iter().filter_map(Node::text).any(is_nemesis)
+    let any = |test: fn(&Row<'_>, &Naming) -> bool| {
+        source.find_map(|row| test(row, naming).then_some(())).is_some()
     };
-    source.is_edn()
-        || source.find_map(|row| is_event(row, naming)) == Some(true) && (any(&has_type) || !any(&is_whole))
+    if source.is_edn() {
+        return true;
+    }
+    source.find_map(|row| is_event(row, naming)) == Some(true)
+        && (any(has_event_type) || !any(is_operation_with_status))
+}
+
+fn is_status(node: &Node<'_>) -> bool {
+    normalize_name(&node.name) == "status"
 }
 
 /// Returns whether a member can only be the type of an event, and not the status of a whole operation.
-fn is_event_type(node: &Node<'_>, naming: &Naming) -> bool {
-    type_rank(&node.name).is_some()
-        && (normalize_name(&node.name) != "status"
-            || parse_event_type(node, naming) == Some(EventType::Invoke))
+fn has_event_type(row: &Row<'_>, naming: &Naming) -> bool {
+    row.members.iter().filter(|node| type_rank(&node.name).is_some()).any(|node| {
+        parse_event_type(node, naming).is_some_and(|kind| kind == EventType::Invoke || !is_status(node))
+    })
+}
+
+fn is_operation_with_status(row: &Row<'_>, naming: &Naming) -> bool {
+    row.members.iter().any(is_status)
+        && is_completed_operation(row, naming)
+        && !row.members.iter().filter_map(Node::text).any(is_nemesis)
 }
 
 /// Returns whether a record is an event rather than an operation. Returns `None` if it is invalid or may
@@ -128,9 +139,12 @@ pub(super) fn is_event(row: &Row<'_>, naming: &Naming) -> Option<bool> {
     }
     let mut fields = Fields::default();
     EventParser::new(naming, false).locate_fields(row, &mut fields).ok()?;
-    let [kind, process, f, ..] = fields;
-    // A status without an operation may also be that of a whole operation with a nested request.
-    process.filter(|_| kind.is_none_or(|kind| is_event_type(kind, naming))).or(f).map(|_| kind.is_some())
+    let [kind, process, f, value, ..] = fields;
+    // A status without an operation or steps may also be that of a whole operation with a nested request.
+    let has_steps =
+        value.is_some_and(|node| matches!(node.value(), Ok(Value::List(steps)) if is_transaction(&steps)));
+    let may_be_nested = kind.is_some_and(is_status) && !has_steps && !has_event_type(row, naming);
+    process.filter(|_| !may_be_nested).or(f).map(|_| kind.is_some())
 }
 
 /// Returns whether this object is a complete operation rather than an event: it has an operation name and an
@@ -142,7 +156,7 @@ fn is_completed_operation(row: &Row<'_>, naming: &Naming) -> bool {
         |node: &Node<'_>| ranks(&node.name).is_some_and(|ranks| ranks[Field::Arg as usize].is_some());
     let declared_f = naming.field("f");
     let mut has_operand =
-        row.get("status").is_some() && (declared_f.is_some() || !row.members.iter().any(is_argument));
+        row.members.iter().any(is_status) && (declared_f.is_some() || !row.members.iter().any(is_argument));
     let (mut has_operation, mut is_event) = (false, false);
     for node in &row.members {
         let name = normalize_name(&node.name);

@@ -45,6 +45,7 @@ use plan::{Call, NeedsInterpretation, Part, Plan, Return};
 use super::ambiguity::{Ambiguity, Effect, Interpretation};
 use super::bank::Span;
 use super::dialect::{Dialect, Timing};
+use super::guesses::times::has_real_result;
 use super::interpreter::{Interpreter, TIMESTAMPS};
 use super::json_fields::Fields;
 use super::json_operation::{Calls, Invocation, Line, Response, parse_fields};
@@ -88,6 +89,8 @@ pub(super) fn parse(
     // An operation that never returned has no answer to omit.
     let omits_answers = !reader.omitted_answers.is_empty();
     let never = omits_answers.then(|| guesses.times.infinite_return(history, |_| true)).flatten();
+    let would_lose_result =
+        omits_answers && guesses.times.infinite_return(history, has_real_result).is_some();
 
     let omissions = std::mem::take(&mut reader.dialect.omissions);
     let notes = result
@@ -109,9 +112,17 @@ pub(super) fn parse(
         let no_operation = || RawError::expected(texts[0].1.len(), "at least one operation");
         return Err(reader.first_annotation.unwrap_or_else(no_operation));
     }
-    let mut reading = reader
-        .finish(decisions.open, options)
-        .inspect_err(|_| settled.extend(never.map(|times| times.other)))?;
+    let omitted = reader.resolve_omitted_answers().map_err(|error| match never {
+        Some(Ambiguity { other, .. }) if would_lose_result => {
+            error.note(format!("if {}, pass {}", other.premise, names_option(&other.rules)))
+        }
+        never => {
+            settled.extend(never.map(|times| times.other));
+            error
+        }
+    })?;
+    decisions.open.extend(omitted);
+    let mut reading = reader.finish(decisions.open, options)?;
     reading.parsed.notes.extend(notes);
     Ok(reading)
 }
@@ -437,7 +448,6 @@ impl Reader {
     }
 
     fn finish(mut self, mut open: Vec<Ambiguity>, options: &ReadOptions) -> ParseResult<Reading> {
-        open.extend(self.resolve_omitted_answers()?);
         self.dialect.require_metadata()?;
         let mut has_invented_clients = false;
         if self.needs_validation {

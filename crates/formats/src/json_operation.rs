@@ -282,7 +282,7 @@ impl<'r> Completion<'_, 'r> {
         let Self { row, fields } = self;
         let Invocation { ref key, verb, ref operation, call, .. } = *invocation;
         let stated = self.stated_outcome(dialect)?;
-        let returned = self.return_time(call, stated, dialect)?;
+        let returned = self.return_time(verb, call, stated, dialect)?;
         let mut reported = Reported::new(fields, stated);
         if returned.is_some()
             && (fields.flag.is_some() || fields.is_response_empty || dialect.has_inferred_result())
@@ -332,6 +332,7 @@ impl<'r> Completion<'_, 'r> {
     #[inline]
     fn return_time(
         &self,
+        verb: Verb,
         call: i64,
         stated: Option<ReportedOutcome>,
         dialect: &mut Dialect,
@@ -382,8 +383,14 @@ impl<'r> Completion<'_, 'r> {
             }
             None if dialect.timing == Timing::Clockless => Some(0),
             None if stated.is_some_and(|outcome| outcome != ReportedOutcome::Ok) => {
-                // A flag that is `false`, or an error for a missing key, may be the answer of an operation that did return.
-                if matches!(stated, Some(ReportedOutcome::NotOk | ReportedOutcome::Error)) {
+                // A flag that is `false`, a mismatch, or a lookup's error for a missing key may be the answer of an operation that did return.
+                let may_be_answer = match stated {
+                    Some(ReportedOutcome::NotOk | ReportedOutcome::Mismatch) => true,
+                    Some(ReportedOutcome::Error) => verb.is_lookup(),
+                    Some(ReportedOutcome::Unknown) => verb.is_lookup() && !dialect.aliases.is_empty(),
+                    _ => false,
+                };
+                if may_be_answer {
                     dialect.return_advice.get_or_insert_with(|| candidates::for_times(row, fields));
                 }
                 None

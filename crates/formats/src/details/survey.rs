@@ -19,7 +19,9 @@ use anachron_vocabulary::{Operation, Outcome, Reply, Value};
 
 use super::marks::Marks;
 use super::resemblance::{Occurrence, Resemblance, advice};
-use super::role::{names_namespace, names_number, names_origin, names_unchecked_data, names_value_size};
+use super::role::{
+    names_namespace, names_number, names_origin, names_unchecked_data, names_value_size, words,
+};
 use super::{Details, is_zero_value, word};
 use crate::ambiguity::{Ambiguity, Effect, Interpretation};
 use crate::ignored::{Ledger, Usage};
@@ -204,11 +206,13 @@ impl Survey {
 
             // One object for each server or client would hide any stale read.
             let Profile { on_updates: Samples(updated), on_observers: Samples(observed), .. } = profile;
-            let is_shared = updated.len() > 1 && updated.iter().any(|value| observed.contains(value));
+            let overlaps = updated.iter().any(|value| observed.contains(value));
+            let is_shared = updated.len() > 1 && overlaps;
             let first = updated.first().or(observed.first());
             let varies = updated.iter().chain(observed.iter()).any(|value| Some(value) != first);
-            // Numbers that reads and updates do not share may be measurements, such as nanoseconds in `ns`.
-            let is_namespace = names_namespace(path) && (is_shared || varies && !profile.counts_on_writes);
+            // Numbers in `ns` that reads and updates do not share are nanoseconds.
+            let is_time = words(path) == ["ns"] && profile.counts_on_writes && !overlaps;
+            let is_namespace = names_namespace(path) && varies && !is_time;
             let may_name_object =
                 self.has_result && is_shared && !(names_origin(path) || has_keys && profile.is_typical);
             if profile.flags == [false; 2] && (is_namespace || may_name_object) {

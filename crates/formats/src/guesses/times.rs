@@ -132,6 +132,11 @@ fn has_zero_result(record: &Record) -> bool {
     }
 }
 
+/// Returns whether an operation has a result that a program would not leave in place of a missing one.
+pub(crate) fn has_real_result(record: &Record) -> bool {
+    matches!(record.outcome, Outcome::Ok(Reply::Value(_) | Reply::Answer(_))) && !has_zero_result(record)
+}
+
 /// Returns whether a name is like `response_time` or `response_ms`, and unlike `response_at`.
 pub(crate) fn may_name_duration(name: &str) -> bool {
     let name = normalize_name(name);

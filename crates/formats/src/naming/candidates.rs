@@ -195,7 +195,7 @@ pub(crate) fn for_times(row: &Row<'_>, fields: &Fields<'_>) -> Option<String> {
         }
         (None, None) => {
             let unreturned =
-                times.last().into_iter().flat_map(|(call, _)| unset.iter().map(move |end| (call, end)));
+                times.iter().rev().flat_map(|(call, _)| unset.iter().map(move |end| (call, end)));
             let pairs = times.windows(2).rev().map(|pair| (&pair[0].0, &pair[1].0)).chain(unreturned);
             let advice = pairs.take(MAX_PROPOSED).map(|(call, end)| {
                 let rules = format!("call={},return={}", quote_path(call), quote_path(end));

@@ -16,10 +16,10 @@ use crate::results::stores::Rng;
 const SEEDS: u64 = 3_000;
 
 /// Seeds of rare layouts that the others lack, such as a first record that is a timeout.
-const RARE_SEEDS: [u64; 29] = [
+const RARE_SEEDS: [u64; 30] = [
     100_066, 100_233, 100_723, 100_799, 101_242, 101_544, 101_687, 101_713, 102_681, 202_772, 202_776,
     301_272, 301_962, 302_164, 302_488, 400_916, 401_449, 401_887, 600_022, 600_581, 600_680, 702_681,
-    881_337, 941_965, 950_150, 970_990, 971_326, 972_222, 1_031_782,
+    881_337, 941_965, 950_150, 970_990, 971_326, 972_222, 1_002_790, 1_031_782,
 ];
 
 /// The length of the longest chain of options that is followed.
@@ -177,10 +177,26 @@ impl Case {
 }
 
 /// Logs as real programs write them. Each has a legal and an illegal version.
-const PROGRAMS: [&str; 31] = [
+const PROGRAMS: [&str; 39] = [
+    // Whole operations with a status, beside fields that are named like the type of an event
+    r#"{"process":0,"status":"ok","f":"write","value":1,"t0":1,"t1":2,"kind":"kv"}
+{"process":1,"status":"ok","f":"read","result":«1|null»,"t0":3,"t1":4,"kind":"kv"}
+{"event":"shutdown"}"#,
+    r#"{"process":0,"status":"ok","type":"write","value":1,"t0":1,"t1":2}
+{"process":1,"status":"ok","type":"read","result":«1|null»,"t0":3,"t1":4}"#,
+    r#"{"process":0,"Status":"ok","f":"write","value":1,"t0":1,"t1":2}
+{"process":1,"Status":"ok","f":"read","result":«1|null»,"t0":3,"t1":4}"#,
+    // A compare-and-set over HTTP, with an unfamiliar name for the return time
+    r#"{"client":0,"op":"cas","key":"k","expected":«5|null»,"new":1,"start":1,"t_back":2,"status":412}"#,
+    // Numbered databases and tenants
+    "client,op,db,key,value,start,end\n1,put,2,k,1,1,2\n2,get,3,k,«|1»,3,4\n",
+    "client,op,tenant_id,key,value,start,end\n1,put,42,k,1,1,2\n2,get,42,k,1,3,4\n2,get,43,k,«|1»,5,6\n",
+    "client,op,ns,key,value,start,end\n1,put,42,k,1,1,2\n2,get,42,k,1,3,4\n2,get,43,k,«|1»,5,6\n",
     // Completions alone, as Elle takes them, and events with other names for their type
     r#"{"process":0,"type":"ok","value":[["append",1,1]]}
 {"process":1,"type":"ok","value":[["r",1,[«1|2»]]]}"#,
+    r#"{"process":0,"status":"ok","value":[["append",1,1]]}
+{"process":1,"status":"ok","value":[["r",1,[«1|2»]]]}"#,
     r#"{"process":0,"event":"ok","f":"write","value":1,"index":1}
 {"process":0,"event":"ok","f":"read","result":«1|2»,"index":3}
 {"process":0,"event":"invoke","f":"write","value":1,"index":0}
@@ -298,6 +314,25 @@ fn the_logs_of_real_programs_get_their_verdict_at_once_or_with_an_option() {
 }
 
 #[test]
+fn an_unanswered_operation_does_not_discard_the_result_of_another() {
+    let template = r#"{"client":0,"op":"put","value":1,"start":1,"end":2}
+{"client":1,"op":"get","result":«null|7»,"start":3,"end":9223372036854775807}
+{"client":2,"op":"get","result":1,"start":3,"end":4}
+{"client":3,"op":"cas","expected":5,"new":6,"start":3,"end":9223372036854775807}"#;
+    let [unset, answered] = twins(template);
+
+    assert_eq!(Checker::new().check_str(&unset).unwrap().verdict(), Verdict::Pass);
+    let error = Checker::new().check_str(&answered).unwrap_err();
+    assert!(offered_rules(&error).contains(&"unknown if end is 9223372036854775807".to_owned()), "{error}");
+}
+
+#[test]
+fn a_write_with_an_error_needs_no_return_time() {
+    let text = r#"{"client":0,"f":"write","arg":1,"call":1,"error":"connection refused","port":2379}"#;
+    assert_eq!(Checker::new().check_str(text).unwrap().verdict(), Verdict::Empty);
+}
+
+#[test]
 fn no_guess_decides_the_verdict_on_a_serialized_history() {
     let mut counts: BTreeMap<Answer, u64> = BTreeMap::new();
     let mut violations = 0;
@@ -353,7 +388,10 @@ fn no_guess_decides_the_verdict_on_a_serialized_history() {
 fn with_field(text: &str, name: &str, values: &[&str]) -> String {
     let mut lines = text.lines();
     if text.starts_with('{') {
-        let add = |(line, value): (&str, _)| format!("{{\"{name}\":\"{value}\",{}\n", &line[1..]);
+        let add = |(line, value): (&str, &&str)| {
+            let value = value.parse().unwrap_or_else(|_| json!(value));
+            format!("{{\"{name}\":{value},{}\n", &line[1..])
+        };
         return lines.zip(values).map(add).collect();
     }
     let header = format!("{name},{}\n", lines.next().unwrap());
@@ -371,9 +409,10 @@ fn tables_with_the_same_keys_are_separate_objects() {
         let serializer = Serializer::draw(rng, zero);
         let tables = [(); 2].map(|()| draw_calls(rng, model, kinds, &serializer));
         let [first, second] = tables.each_ref().map(|calls| naive_verdict(calls, model));
+        let is_numbered = rng.below(2) == 0;
         let names: Vec<&str> = tables
             .iter()
-            .zip(["users", "orders"])
+            .zip(if is_numbered { ["42", "43"] } else { ["users", "orders"] })
             .flat_map(|(calls, name)| vec![name; calls.len()])
             .collect();
         let later = tables[1].iter().map(|call| Call {
@@ -392,7 +431,10 @@ fn tables_with_the_same_keys_are_separate_objects() {
         verdicts.push(expected);
 
         // A usual name is recognized, and any other can be declared.
-        let usual = (choose(rng, &["table", "bucket", "tenantId", "db_name", "ns"]), None);
+        let usual = (
+            choose(rng, &["table", "bucket", "tenantId", "db_name", if is_numbered { "db" } else { "ns" }]),
+            None,
+        );
         let declared = choose(rng, &["shelf", "zone", "realm"]);
         for (field, rule) in [usual, (declared, Some(format!("namespace={declared}")))] {
             let case = Case { text: with_field(&serializer.write(&calls), field, &names), model: None };
