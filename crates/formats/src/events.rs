@@ -140,11 +140,12 @@ pub(super) fn is_event(row: &Row<'_>, naming: &Naming) -> Option<bool> {
     let mut fields = Fields::default();
     EventParser::new(naming, false).locate_fields(row, &mut fields).ok()?;
     let [kind, process, f, value, ..] = fields;
-    // A status without an operation or steps may also be that of a whole operation with a nested request.
+    // A status without an operation may also be that of a whole operation, whose request or times are in other fields.
     let has_steps =
         value.is_some_and(|node| matches!(node.value(), Ok(Value::List(steps)) if is_transaction(&steps)));
-    let may_be_nested = kind.is_some_and(is_status) && !has_steps && !has_event_type(row, naming);
-    process.filter(|_| !may_be_nested).or(f).map(|_| kind.is_some())
+    let is_bare_transaction = has_steps && row.members.len() == fields.iter().flatten().count();
+    let may_be_whole = kind.is_some_and(is_status) && !is_bare_transaction && !has_event_type(row, naming);
+    process.filter(|_| !may_be_whole).or(f).map(|_| kind.is_some())
 }
 
 /// Returns whether this object is a complete operation rather than an event: it has an operation name and an

@@ -86,11 +86,12 @@ pub(super) fn parse(
         );
     }
 
-    // An operation that never returned has no answer to omit.
+    // An operation that never returned has no answer to omit. Only the user may decide that if it would discard another's result.
     let omits_answers = !reader.omitted_answers.is_empty();
-    let never = omits_answers.then(|| guesses.times.infinite_return(history, |_| true)).flatten();
-    let would_lose_result =
-        omits_answers && guesses.times.infinite_return(history, has_real_result).is_some();
+    let infinite_return =
+        |is_relevant| omits_answers.then(|| guesses.times.infinite_return(history, is_relevant)).flatten();
+    let answered = infinite_return(has_real_result as fn(&Record) -> bool);
+    let never = infinite_return(|_| true).filter(|_| answered.is_none());
 
     let omissions = std::mem::take(&mut reader.dialect.omissions);
     let notes = result
@@ -112,17 +113,15 @@ pub(super) fn parse(
         let no_operation = || RawError::expected(texts[0].1.len(), "at least one operation");
         return Err(reader.first_annotation.unwrap_or_else(no_operation));
     }
-    let omitted = reader.resolve_omitted_answers().map_err(|error| match never {
-        Some(Ambiguity { other, .. }) if would_lose_result => {
+    let omitted = reader.resolve_omitted_answers().map_err(|error| match &answered {
+        Some(Ambiguity { other, .. }) => {
             error.note(format!("if {}, pass {}", other.premise, names_option(&other.rules)))
         }
-        never => {
-            settled.extend(never.map(|times| times.other));
-            error
-        }
-    })?;
-    decisions.open.extend(omitted);
-    let mut reading = reader.finish(decisions.open, options)?;
+        None => error,
+    });
+    let mut reading = omitted
+        .and_then(|omitted| reader.finish(decisions.open.into_iter().chain(omitted).collect(), options))
+        .inspect_err(|_| settled.extend(never.map(|times| times.other)))?;
     reading.parsed.notes.extend(notes);
     Ok(reading)
 }

@@ -387,7 +387,12 @@ impl<'r> Completion<'_, 'r> {
                 let may_be_answer = match stated {
                     Some(ReportedOutcome::NotOk | ReportedOutcome::Mismatch) => true,
                     Some(ReportedOutcome::Error) => verb.is_lookup(),
-                    Some(ReportedOutcome::Unknown) => verb.is_lookup() && !dialect.aliases.is_empty(),
+                    Some(ReportedOutcome::Unknown) if verb.is_lookup() => {
+                        let is_error = |word: &str| {
+                            word.eq_ignore_ascii_case("error") || dialect.is_not_found(word, verb)
+                        };
+                        row.members.iter().filter_map(Node::text).any(is_error)
+                    }
                     _ => false,
                 };
                 if may_be_answer {

@@ -327,9 +327,22 @@ fn an_unanswered_operation_does_not_discard_the_result_of_another() {
 }
 
 #[test]
-fn a_write_with_an_error_needs_no_return_time() {
-    let text = r#"{"client":0,"f":"write","arg":1,"call":1,"error":"connection refused","port":2379}"#;
-    assert_eq!(Checker::new().check_str(text).unwrap().verdict(), Verdict::Empty);
+fn an_outcome_that_cannot_be_an_answer_needs_no_return_time() {
+    for text in [
+        r#"{"client":0,"f":"write","arg":1,"call":1,"error":"connection refused","port":2379}"#,
+        r#"{"client":0,"op":"get","key":"k","start":1,"outcome":"unknown","port":2379}"#,
+        r#"{"client":0,"op":"get","key":"k","start":1,"status":"timeout","timeout_ms":5000}"#,
+    ] {
+        assert_eq!(Checker::new().check_str(text).unwrap().verdict(), Verdict::Empty, "{text}");
+    }
+}
+
+#[test]
+fn transactions_with_a_status_do_not_pass_without_their_times() {
+    let text = r#"{"client":0,"status":"ok","value":[["w","x",1]],"t0":1,"t1":2}
+{"client":1,"status":"ok","value":[["r","x",null]],"t0":3,"t1":4}"#;
+    let error = Checker::new().check_str(text).unwrap_err();
+    assert!(error.to_string().contains("expected a field `f`"), "{error}");
 }
 
 #[test]
