@@ -76,7 +76,8 @@ impl<R: Read> Blocks<R> {
 /// Returns whether the first block of a file has the layout of line records, and shows whether they are events.
 fn has_line_records(source: Source<'_>, options: &ReadOptions) -> bool {
     !source.starts_with(etcd::is_etcd)
-        && (source.is_edn() || source.find_map(|row| events::is_event(row, &options.names)).is_some())
+        && (source.is_edn()
+            || source.find_map(|row| events::detection::is_event(row, &options.names)).is_some())
 }
 
 /// Reads a history whose records are on lines of their own. `refill` exchanges each block for the next.

@@ -79,19 +79,21 @@ pub(super) fn parse(
     let return_path = declared.source_of("return").or(guesses.times.end.as_ref().map(|end| &*end.path));
     guesses.times.return_path = return_path.filter(|path| !declared.tests(path)).map(str::to_owned);
     // A client that goes on after an operation with the greatest return time has given up on it.
-    if result.is_err() || reader.needs_validation && !reader.dialect.is_porcupine {
-        let never = guesses.times.infinite_return(history, |_| true);
-        settled.extend(
-            never.filter(|_| result.is_err() || history.validate().is_err()).map(|times| times.other),
-        );
+    if (result.is_err() || reader.needs_validation && !reader.dialect.is_porcupine)
+        && let Some(times) = guesses.times.infinite_return(history, |_| true)
+        && (result.is_err() || history.validate().is_err())
+    {
+        settled.push(times.other);
     }
 
     // An operation that never returned has no answer to omit. Only the user may decide that if it would discard another's result.
-    let omits_answers = !reader.omitted_answers.is_empty();
-    let infinite_return =
-        |is_relevant| omits_answers.then(|| guesses.times.infinite_return(history, is_relevant)).flatten();
-    let answered = infinite_return(has_real_result as fn(&Record) -> bool);
-    let never = infinite_return(|_| true).filter(|_| answered.is_none());
+    let (mut answered, mut never) = (None, None);
+    if !reader.omitted_answers.is_empty() {
+        answered = guesses.times.infinite_return(history, has_real_result);
+        if answered.is_none() {
+            never = guesses.times.infinite_return(history, |_| true);
+        }
+    }
 
     let omissions = std::mem::take(&mut reader.dialect.omissions);
     let notes = result

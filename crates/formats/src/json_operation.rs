@@ -251,6 +251,12 @@ fn unset_time_hint(node: &Node<'_>) -> String {
     format!("if 0 means that the operation did not return, pass {}", option("zero-is-unset", &node.name))
 }
 
+/// Returns whether any text of a record is `error`, or says that a key was not found.
+fn mentions_error(row: &Row<'_>, verb: Verb, dialect: &Dialect) -> bool {
+    let mut words = row.members.iter().filter_map(Node::text);
+    words.any(|word| word.eq_ignore_ascii_case("error") || dialect.is_not_found(word, verb))
+}
+
 #[cold]
 fn missing_time_error(row: &Row<'_>, fields: &Fields<'_>, field: &str) -> RawError {
     match (row.missing(field, ""), candidates::for_times(row, fields)) {
@@ -387,12 +393,7 @@ impl<'r> Completion<'_, 'r> {
                 let may_be_answer = match stated {
                     Some(ReportedOutcome::NotOk | ReportedOutcome::Mismatch) => true,
                     Some(ReportedOutcome::Error) => verb.is_lookup(),
-                    Some(ReportedOutcome::Unknown) if verb.is_lookup() => {
-                        let is_error = |word: &str| {
-                            word.eq_ignore_ascii_case("error") || dialect.is_not_found(word, verb)
-                        };
-                        row.members.iter().filter_map(Node::text).any(is_error)
-                    }
+                    Some(ReportedOutcome::Unknown) => verb.is_lookup() && mentions_error(row, verb, dialect),
                     _ => false,
                 };
                 if may_be_answer {

@@ -602,7 +602,9 @@ fn read_records(
     let mut is_positional = source.has_porcupine_events;
     let mut keeps_records = !names.renames();
     let mut options = options.clone();
-    if names.needs_translation() || names.has_operation_fields() && events::are_events(source, names) {
+    if names.needs_translation()
+        || names.has_operation_fields() && events::detection::are_events(source, names)
+    {
         source.is_plain = true;
         let translator = source.sample(names);
         is_positional |= translator.is_positional();
@@ -617,7 +619,7 @@ fn read_records(
     let mut reading = raw::reader::parse_or(source, texts, &options, || {
         if source.starts_with(etcd::is_etcd) {
             etcd::parse(source, &options)
-        } else if events::are_events(source, &options.names) {
+        } else if events::detection::are_events(source, &options.names) {
             events::parse(source, &options)
         } else {
             json_lines::parse(source, texts, &options, settled)

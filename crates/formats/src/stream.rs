@@ -254,7 +254,7 @@ impl LineReader {
     }
 
     fn interpret(&mut self, row: &Row<'_>, line: usize) -> ParseResult<ParsedLine> {
-        if !self.has_operations && events::is_event(row, self.dialect.naming()) == Some(true) {
+        if !self.has_operations && events::detection::is_event(row, self.dialect.naming()) == Some(true) {
             return Err(RawError::expected(row.at, "one operation per line")
                 .found("a Jepsen-style event")
                 .note(
