@@ -18,7 +18,10 @@ pub fn nearest<'a>(word: &str, candidates: impl IntoIterator<Item = &'a str>) ->
     }
     candidates
         .into_iter()
-        .map(|candidate| (strsim::osa_distance(&word, &normalize(candidate)), candidate))
+        .map(|candidate| (normalize(candidate), candidate))
+        // The distance is at least the difference in length, which is much cheaper to compute.
+        .filter(|(normalized, _)| normalized.chars().count().abs_diff(length) <= length / 3)
+        .map(|(normalized, candidate)| (strsim::osa_distance(&word, &normalized), candidate))
         .filter(|&(distance, _)| distance <= length / 3)
         .min_by_key(|&(distance, _)| distance)
         .map(|(_, candidate)| candidate)
