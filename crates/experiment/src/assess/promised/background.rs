@@ -160,7 +160,7 @@ impl Backlog {
         for &(key, hint_for, ref version) in stored {
             let task = match hint_for {
                 Some(replica) if self.intervals.handoff.is_some() => Task::Handoff { replica },
-                None if must_purge(key) => Task::Purge,
+                None if version.is_tombstone && must_purge(key) => Task::Purge,
                 _ => continue,
             };
             work.push(Work { node, key, task, version: version.id });
