@@ -22,6 +22,12 @@ pub fn report_skip(reason: &str) {
     file.and_then(|mut file| file.write_all(line.as_bytes())).expect("the list of skipped tests is writable");
 }
 
+/// Returns whether tests run all of their cases, as in the release tier, instead of a sample.
+#[must_use]
+pub fn runs_all_cases() -> bool {
+    env::var_os("ANACHRON_ALL_CASES").is_some()
+}
+
 /// Returns `../shared`, the directory of third-party test data next to the repository.
 ///
 /// If it does not exist, reports the current test as skipped and returns `None`.

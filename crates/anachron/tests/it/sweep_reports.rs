@@ -79,7 +79,7 @@ fn open_all(grid: &Grid) -> Vec<Status> {
 
 #[test]
 fn chaos_cells_open_the_runs_of_the_sweep() {
-    let count = if std::env::var_os("ANACHRON_ALL_CASES").is_some() { 20 } else { 2 };
+    let count = if test_support::runs_all_cases() { 20 } else { 2 };
     let mut options = seeds(count);
     options.chaos = true;
     let mut statuses =

@@ -218,11 +218,12 @@ fn k_of_a_wide_history_takes_a_few_passes() {
 #[test]
 fn sequential_matches_oracle_for_every_model() {
     let mut rng = TestRng::new(0x5e90);
+    let rounds = anachron_checker::testing::cases(ROUNDS / 4);
     for model in Model::ALL {
         let initial = anachron_checker::testing::initial(model);
         let options = CheckOptions::new(model).initial(initial.clone());
         let (mut held, mut violated, mut undefined) = (0, 0, 0);
-        for _ in 0..ROUNDS / 4 {
+        for _ in 0..rounds {
             // A client's transactions are ordered even when their timestamps are equal, which this oracle
             // does not model. The oracle in `tests/transactions` covers that case.
             let is_comparable =
@@ -254,7 +255,7 @@ fn sequential_matches_oracle_for_every_model() {
             undefined += u64::from(!is_defined);
         }
         println!("{model}: {held} sequential, {violated} not; {undefined} with undefined register levels");
-        assert!(held > 500 && violated > 500 && undefined > 500, "{model}");
+        assert!(held.min(violated).min(undefined) > rounds / 15, "{model}");
     }
 }
 

@@ -13,7 +13,7 @@ use std::sync::atomic::{AtomicU32, Ordering};
 
 use anachron_experiment::ENGINE;
 
-pub(crate) use test_support::report_skip;
+pub(crate) use test_support::{report_skip, runs_all_cases};
 
 /// A temporary directory that is removed on drop.
 pub(crate) struct TestDir(PathBuf);
@@ -69,11 +69,6 @@ pub(crate) fn anachron(arguments: &str) -> TestCommand {
         std::env::temp_dir()
     };
     TestCommand::new(&dir, arguments.split_whitespace())
-}
-
-/// Returns whether tests run all of their cases, as in the release tier, instead of a sample.
-pub(crate) fn runs_all_cases() -> bool {
-    std::env::var_os("ANACHRON_ALL_CASES").is_some()
 }
 
 /// A builder for one invocation of the binary, with an initially empty environment.

@@ -47,7 +47,7 @@ fn selected_seeds() -> Option<Range<u64>> {
 
 #[test]
 fn random_journeys_break_no_law() {
-    let seeds = selected_seeds().unwrap_or(if runs_all_cases() { 0..2_000 } else { 0..24 });
+    let seeds = selected_seeds().unwrap_or(if runs_all_cases() { 0..2_000 } else { 0..12 });
     let total = seeds.end - seeds.start;
     let remaining = Mutex::new(seeds);
     let endings = Mutex::new(BTreeMap::<&str, u64>::new());

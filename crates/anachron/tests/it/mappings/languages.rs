@@ -351,7 +351,8 @@ fn no_guess_decides_the_verdict_on_a_serialized_history() {
     let mut violations = 0;
     let mut changed_by_mapping = Vec::new();
     let first = first_seed();
-    for seed in RARE_SEEDS.into_iter().filter(|_| first == 0).chain(first..first + SEEDS) {
+    let seeds = if test_support::runs_all_cases() || first > 0 { SEEDS } else { SEEDS / 3 };
+    for seed in RARE_SEEDS.into_iter().filter(|_| first == 0).chain(first..first + seeds) {
         let rng = &mut Rng(seed);
         let (model, kinds) = choose(rng, &WORKLOADS);
         let zero = if model == Model::Counter { json!(0) } else { choose(rng, &[json!(0), json!("")]) };
@@ -387,14 +388,14 @@ fn no_guess_decides_the_verdict_on_a_serialized_history() {
     }
 
     println!("{counts:?}, with {violations} violations");
-    assert!(counts.values().sum::<u64>() > SEEDS * 97 / 100, "{counts:?}");
+    assert!(counts.values().sum::<u64>() > seeds * 97 / 100, "{counts:?}");
     assert!(!counts.contains_key(&Answer::Wrong), "{counts:?}");
     assert!(!counts.contains_key(&Answer::DeadEnd), "{counts:?}");
     assert!(
         changed_by_mapping.is_empty(),
         "the printed mapping changes the result of seeds {changed_by_mapping:?}"
     );
-    assert!(counts[&Answer::Right] > SEEDS * 2 / 5 && violations > SEEDS / 5, "{counts:?}");
+    assert!(counts[&Answer::Right] > seeds * 2 / 5 && violations > seeds / 5, "{counts:?}");
 }
 
 /// Adds a field to each record of JSON Lines or a table.

@@ -7,7 +7,7 @@ use super::formats::{FORMATS, json_line, write};
 use super::stores::{EXPLICIT, Op, Rng, Store, WORKLOADS};
 
 fn seeds(quick: u64) -> std::ops::Range<u64> {
-    0..if std::env::var_os("ANACHRON_ALL_CASES").is_some() { 10 * quick } else { quick }
+    0..if test_support::runs_all_cases() { 10 * quick } else { quick }
 }
 
 fn checker(model: &str) -> Checker {

@@ -11,7 +11,7 @@ fn assert_exit_code(scenario: &Json, code: i32) {
     let dir = TestDir::new();
     dir.write("s.json", scenario.to_string());
     let seed = scenario["variants"][0]["seed"].as_u64().unwrap_or(1);
-    for command in ["run", &format!("sweep --seeds {seed}..{}", seed + 1), "catalogue"] {
+    for command in ["run", &format!("sweep --seeds {seed}..{}", seed + 1), "catalogue --max-seeds 5"] {
         dir.anachron(&format!("{command} s.json")).run().assert_code(code);
     }
 }

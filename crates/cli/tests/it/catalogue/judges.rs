@@ -11,7 +11,7 @@ use anachron_scenario::canonical_json;
 use serde_json::{Value as Json, json};
 
 use super::random::Random;
-use crate::harness::TestDir;
+use crate::harness::{TestDir, runs_all_cases};
 
 const NOTHING_TO_CHECK: i32 = 5;
 const RUN_FAILURE: i32 = 6;
@@ -24,12 +24,12 @@ fn first_variant_of(text: &str) -> Json {
     scenario
 }
 
-/// Returns the scenarios that have a bug, each with the bug's name.
-fn scenarios_with_bugs() -> Vec<(&'static str, Json)> {
+/// Returns the scenarios that have a bug, each with the bug's name. They cover every `stride`th bug of each strategy.
+fn scenarios_with_bugs(stride: usize) -> Vec<(&'static str, Json)> {
     let mut random = Random(0);
     let mut scenarios = Vec::new();
     for entry in Evaluator::default().strategies {
-        for bug in entry.injectable_bugs() {
+        for bug in entry.injectable_bugs().into_iter().step_by(stride) {
             if let Some(shipped) = built_in(bug.name) {
                 let mut scenario = first_variant_of(shipped.text);
                 scenario["variants"][0]["expect"] = json!({"verdict": "linearizable"});
@@ -56,7 +56,8 @@ fn commands_agree_on_every_injected_bug() {
     let dir = TestDir::new();
     let mut runs_by_code: BTreeMap<i32, usize> = BTreeMap::new();
     let mut disagreements = Vec::new();
-    for (bug, scenario) in scenarios_with_bugs() {
+    let stride = if runs_all_cases() { 1 } else { 6 };
+    for (bug, scenario) in scenarios_with_bugs(stride) {
         dir.write("s.json", scenario.to_string());
         let seed = scenario["variants"][0]["seed"].as_u64().unwrap_or(1);
         let sweep = format!("sweep --seeds {seed}..={seed}");
@@ -85,7 +86,7 @@ fn commands_agree_on_every_injected_bug() {
 
     println!("{} disagreements; scenarios by the exit code of `run`: {runs_by_code:?}", disagreements.len());
     assert!(disagreements.is_empty(), "exit codes of run, sweep, catalogue and shrink: {disagreements:#?}");
-    assert!([0, 1, RUN_FAILURE].iter().all(|code| runs_by_code[code] >= 30), "{runs_by_code:?}");
+    assert!([0, 1, RUN_FAILURE].iter().all(|code| runs_by_code[code] >= 30 / stride), "{runs_by_code:?}");
 }
 
 /// Returns a scenario that violates two invariants and also causes an anomaly.

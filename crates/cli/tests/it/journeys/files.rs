@@ -73,9 +73,11 @@ impl Written {
         let mut destroyed = Vec::new();
         for (name, old) in before {
             // Appending, as to a step summary, loses nothing.
-            let is_kept = after.get(name).is_some_and(|new| new.starts_with(old));
-            let is_own = self.0.contains(&without_carriage_returns(old)) && is_named_by(command, name);
-            if !is_kept && !is_own {
+            if after.get(name).is_some_and(|new| new.starts_with(old)) {
+                continue;
+            }
+            let is_own = is_named_by(command, name) && self.0.contains(&without_carriage_returns(old));
+            if !is_own {
                 destroyed.push(name.clone());
             }
         }
@@ -86,6 +88,10 @@ impl Written {
 }
 
 fn without_carriage_returns(content: &[u8]) -> Vec<u8> {
+    // A report has megabytes, and the standard library's search is fast even in an unoptimized test.
+    if !content.contains(&b'\r') {
+        return content.to_vec();
+    }
     content.iter().copied().filter(|&byte| byte != b'\r').collect()
 }
 

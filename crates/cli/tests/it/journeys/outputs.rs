@@ -336,7 +336,7 @@ fn every_output_of_a_command_says_the_same() {
     shell.dir.write("missing-anomaly.steps", "A writes X=1\nexpect stale-read");
     let mut random = Random::new(7);
     let drawn: Vec<String> =
-        (0..if runs_all_cases() { 300 } else { 20 }).map(|_| draw_command(&mut random)).collect();
+        (0..if runs_all_cases() { 300 } else { 8 }).map(|_| draw_command(&mut random)).collect();
     let provocations = PROVOCATIONS.iter().copied().filter(|command| {
         cfg!(all(target_os = "linux", target_arch = "x86_64")) || !command.contains("--bin")
     });

@@ -36,16 +36,17 @@ fn replay_command(output: &TestOutput) -> &str {
 #[test]
 fn nodes_that_pass_maelstrom_pass_and_their_broken_twins_fail() {
     let dir = directory();
-    for (traits, bug) in [
+    let twins = [
         ("", "early-ack"),
+        ("disk slow-start", "no-sync"),
         ("slow-answer", "early-ack"),
         ("slow-read", "early-ack"),
         ("slow-start", "early-ack"),
         ("service", "early-ack"),
         ("node-zero", "early-ack"),
         ("disk", "no-sync"),
-        ("disk slow-start", "no-sync"),
-    ] {
+    ];
+    for &(traits, bug) in if runs_all_cases() { &twins } else { &twins[..3] } {
         let Some(output) = owner(&dir, &passing_campaign(), traits) else { return };
         let output = output.assert_code(0);
         let text = format!("{}{}", output.stdout, output.stderr);

@@ -309,7 +309,7 @@ fn compare_commands(case: &Case) -> Vec<String> {
 
 #[test]
 fn every_command_reports_the_same_findings() {
-    let generated = if runs_all_cases() { 500 } else { 30 };
+    let generated = if runs_all_cases() { 500 } else { 15 };
     let mut seen: BTreeMap<String, u64> = BTreeMap::new();
     let mut disagreements = 0;
     for case in rare_cases().into_iter().chain((0..generated).map(generate)) {
