@@ -5,7 +5,7 @@ import { readdirSync, readFileSync } from "node:fs";
 import { test } from "node:test";
 import { checkCaptions } from "./caption-oracle.mjs";
 import { replayInFull } from "./replay.mjs";
-import { sample } from "./sample.mjs";
+import { runsAllCases, sample } from "./sample.mjs";
 import { importSources, send } from "./wasm.mjs";
 
 const {
@@ -35,7 +35,7 @@ const {
 const root = new URL("../../../../", import.meta.url);
 const readJson = (path) => JSON.parse(readFileSync(new URL(path, root), "utf8"));
 const CHALLENGES = readJson("docs/course/exercises/challenges.json");
-const SEEDS = process.env.ANACHRON_ALL_CASES === undefined ? 1 : 10;
+const SEEDS = runsAllCases ? 10 : 1;
 const MS = 1e6;
 
 /** Returns actions such as `write 1 A`, `read B`, `promote n2` and `cut A B`, 30 ms apart. */

@@ -4,7 +4,7 @@ import { readFileSync, readdirSync } from "node:fs";
 import { createRequire } from "node:module";
 import { after, before, test } from "node:test";
 import { launchBrowser } from "./browser.mjs";
-import { sample } from "./sample.mjs";
+import { runsAllCases, sample } from "./sample.mjs";
 import { serve } from "./server.mjs";
 
 const site = process.env.SITE ?? "";
@@ -36,7 +36,7 @@ const singleRunKind = (name) => /^(stories|frames).(?!index)/.exec(name)?.[1];
 function configurations(name, index) {
   const kind = singleRunKind(name);
   // A page overflows on a phone first.
-  const widths = process.env.ANACHRON_ALL_CASES === undefined ? WIDTHS.slice(1) : WIDTHS;
+  const widths = runsAllCases ? WIDTHS : WIDTHS.slice(1);
   if (kind === undefined) return widths.map((width) => ({ width, schemes: ["light", "dark"] }));
   const offset = kind === "frames" ? 1 : 0;
   return [{ width: WIDTHS[(index + offset) % 2], schemes: [["light", "dark"][((index >> 1) + offset) % 2]] }];
@@ -78,12 +78,13 @@ test("pages have no serious accessibility violations and do not overflow horizon
   const scenarioIndices = new Map();
   const scenarioOf = (name) => name.replace(/^\w+./, "");
   const selected = [...pages, "answers.html#1.1=3@33-37"].filter((name) => pageFilter.test(name));
-  const isChapter = (name) => /^course.\d/.test(name);
+  // The chapters and the pages of the manual share a template.
+  const isText = (name) => /^(course.(?!index)|models|scenario-format|teaching|writing-a-story)/.test(name);
   const scenarios = sample([...new Set(selected.filter(singleRunKind).map(scenarioOf))]);
-  const chapters = sample(selected.filter(isChapter));
+  const texts = sample(selected.filter(isText));
   const queue = selected
     .filter((name) => singleRunKind(name) === undefined || scenarios.includes(scenarioOf(name)))
-    .filter((name) => !isChapter(name) || chapters.includes(name))
+    .filter((name) => !isText(name) || texts.includes(name))
     .flatMap((name) => {
       const scenario = scenarioOf(name);
       if (!scenarioIndices.has(scenario)) scenarioIndices.set(scenario, scenarioIndices.size);

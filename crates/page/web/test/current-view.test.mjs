@@ -17,6 +17,7 @@ import {
   shownRun,
   writeReport,
 } from "./report-user.mjs";
+import { first } from "./sample.mjs";
 
 const FAILOVER = "lost-acked-write-on-failover";
 const ready = ".timeline svg";
@@ -289,10 +290,10 @@ const BUTTONS = [
   '.player [aria-label^="Close"]',
 ];
 
-for (const [width, height] of [
+for (const [width, height] of first(1, [
   [390, 844],
   [1366, 650],
-])
+]))
   test(`at ${width} by ${height}, the stage is in view after every button`, async () => {
     const { page, close } = await openFailover({ ready, width, height });
     await click(page, ".parameters summary");

@@ -11,7 +11,7 @@ import { gunzipSync, gzipSync } from "node:zlib";
 import { launchBrowser, openReport } from "./browser.mjs";
 import { overlappingText } from "./geometry.mjs";
 import { LINEARIZABLE, VIOLATION } from "./report.mjs";
-import { sample } from "./sample.mjs";
+import { runsAllCases, sample } from "./sample.mjs";
 import { importSources, send } from "./wasm.mjs";
 
 const DATA = /(?<=id="data" type="text\/plain">)[^<]*/;
@@ -117,14 +117,15 @@ async function layoutProblems(page, name) {
   return problems;
 }
 
-test("30 cells of a chaos sweep open small examples and full runs, without overlapping text", async () => {
+test("the cells of a chaos sweep open small examples and full runs, without overlapping text", async () => {
+  const seeds = runsAllCases ? 6 : 1;
   anachron(
-    "sweep --strategy single-leader,lamport,version-vectors,multi-leader,raft --chaos --seed-count 6 --output jsonl",
+    `sweep --strategy single-leader,lamport,version-vectors,multi-leader,raft --chaos --seed-count ${seeds} --output jsonl`,
   );
   await visit(1366, async (page) => {
     page.setDefaultTimeout(90_000);
     const ids = await page.$$eval(".grid-seeds a", (cells) => cells.map((cell) => cell.dataset.run));
-    assert.equal(ids.length, 30);
+    assert.equal(ids.length, 5 * seeds);
 
     const problems = [];
     let [examples, scripts] = [0, 0];
@@ -146,8 +147,8 @@ test("30 cells of a chaos sweep open small examples and full runs, without overl
       await page.getByRole("link", { name: "All runs" }).click();
     }
     assert.deepEqual(problems, []);
-    assert.ok(examples >= 10, `only ${examples} cells have a small example`);
-    assert.ok(scripts >= 10, `only ${scripts} cells open as a script`);
+    assert.ok(examples >= ids.length / 3, `only ${examples} cells have a small example`);
+    assert.ok(scripts >= ids.length / 3, `only ${scripts} cells open as a script`);
   });
 });
 

@@ -8,6 +8,7 @@ import { DEVICES } from "./playground-user.mjs";
 import { replay } from "./replay.mjs";
 import { nextFrame } from "./report.mjs";
 import { visit } from "./visit.mjs";
+import { runsAllCases } from "./sample.mjs";
 
 async function loseTheWrite(user) {
   await user.command("n1", "Write");
@@ -80,7 +81,7 @@ const CHALLENGES = [
 for (const [column, device] of Object.keys(DEVICES).entries()) {
   for (const [row, [chapter, id, verdict, solve]] of CHALLENGES.entries()) {
     // By default, the first challenge is solved with every device, and each of the others with one.
-    if (process.env.ANACHRON_ALL_CASES === undefined && row > 0 && (row + 1) % 3 !== column) continue;
+    if (!runsAllCases && row > 0 && (row + 1) % 3 !== column) continue;
     test(`challenge ${id} is solved by ${device}, and its download replays`, async () => {
       const { page, user, close } = await visit(`course/${chapter}.html#exercise-${id}&play`, device);
       await user.settle();

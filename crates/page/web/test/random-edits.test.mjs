@@ -12,10 +12,11 @@ import {
   shownRun,
   writeReport,
 } from "./report-user.mjs";
+import { runsAllCases } from "./sample.mjs";
 
 const SEED = Number(process.env.SEED ?? 1);
-const REPORTS = Number(process.env.REPORTS ?? 6);
-const SEQUENCES = 3;
+const REPORTS = Number(process.env.REPORTS ?? (runsAllCases ? 6 : 3));
+const SEQUENCES = runsAllCases ? 3 : 2;
 
 /** A generator of random choices (mulberry32). */
 function generator(seed) {
@@ -122,5 +123,8 @@ test("the saved file, the command and the link give the run that a report shows"
   }
   console.log(`${failures.length} of ${REPORTS * SEQUENCES} sequences differ`);
   assert.deepEqual(failures, []);
-  assert.ok(fingerprints.size > REPORTS * 1.5, `only ${fingerprints.size} different runs were shown`);
+  assert.ok(
+    fingerprints.size > (REPORTS * SEQUENCES) / 2,
+    `only ${fingerprints.size} different runs were shown`,
+  );
 });

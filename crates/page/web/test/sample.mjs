@@ -1,7 +1,11 @@
-// Limits the tests that visit every scenario, chapter or report, because each visit takes seconds.
+// Limits the tests that visit every scenario, chapter, report, seed or screen size, because each visit takes seconds.
 
-/** Returns every twelfth name, or all of them if `ANACHRON_ALL_CASES` is set, as in the release tier. */
+/** Whether tests run all of their cases, as in the release tier. */
+export const runsAllCases = process.env.ANACHRON_ALL_CASES !== undefined;
+
+/** Returns every twelfth name, unless tests run all cases. */
 export const sample = (names) =>
-  process.env.ANACHRON_ALL_CASES !== undefined
-    ? names
-    : names.toSorted().filter((_, index) => index % 12 === 0);
+  runsAllCases ? names : names.toSorted().filter((_, index) => index % 12 === 0);
+
+/** Returns the first `count` cases, unless tests run all of them. */
+export const first = (count, cases) => (runsAllCases ? cases : cases.slice(0, count));

@@ -4,6 +4,7 @@ import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { misplacedTexts } from "./misplaced-texts.mjs";
+import { first } from "./sample.mjs";
 import {
   click,
   fill,
@@ -121,7 +122,7 @@ async function play(page, captions) {
   assert.deepEqual(await misplacedTexts(page.locator(".scene")), [], captions.at(-1));
 }
 
-for (const width of [390, 1366])
+for (const width of first(1, [1366, 390]))
   test(`every shipped script and its fix have captions and a lesson, and nothing overlaps at ${width}`, async () => {
     const { page, close } = await openPage({ width, example: "" });
     assert.match(await page.textContent(".script-pane"), /A run is linearizable if/);
@@ -342,10 +343,10 @@ test("the stage survives every keystroke, with the error beside the editor", asy
   await close();
 });
 
-for (const [example, step] of [
+for (const [example, step] of first(1, [
   ["Failover", 2],
   ["Reading 1, 5, 1", 2],
-])
+]))
   test(`every offer of every menu works after step ${step} of ${example}`, async () => {
     const { page, close } = await openPage({ example });
     async function openMenu(target) {
@@ -464,7 +465,7 @@ function contains(whole, part) {
   return matched === part.length;
 }
 
-for (const seed of [1, 2, 3])
+for (const seed of first(1, [1, 2, 3]))
   test(`no text is lost, and the result belongs to the text beside it (seed ${seed})`, async () => {
     const { page, close } = await openPage();
     await page.evaluate(watchForStaleResults);

@@ -4,6 +4,7 @@ import { spawnSync } from "node:child_process";
 import { readdirSync, readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
+import { first } from "./sample.mjs";
 import {
   anachron,
   click,
@@ -259,11 +260,11 @@ const partsOutOfView = (page) =>
     }),
   );
 
-for (const [width, height] of [
+for (const [width, height] of first(1, [
+  [1366, 650],
   [390, 844],
   [390, 664],
-  [1366, 650],
-])
+]))
   test(`the stage is in view after every button at ${width} by ${height}`, async () => {
     const { page, close } = await openPage({ width, height, example: "" });
     await page.context().grantPermissions(["clipboard-write"]);

@@ -2,9 +2,10 @@
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
+import { first } from "./sample.mjs";
 import { anachron, goToStep, openPage, randomBelow, save, settle, text } from "./script-user.mjs";
 
-const SEEDS = (process.env.SCRIPT_SEEDS ?? "1 2").split(" ").map(Number);
+const SEEDS = process.env.SCRIPT_SEEDS?.split(" ").map(Number) ?? first(1, [1, 2]);
 const SEQUENCES = 10;
 const MAX_ACTIONS = 4;
 
