@@ -14,7 +14,7 @@ import anachron as an
 # One round has every mode.
 ROUNDS = 10 if os.environ.get("ANACHRON_ALL_CASES") else 1
 
-ENGINES = [pytest.param(3, marks=pytest.mark.long), 4]
+ENGINES = [3, 4]
 
 
 def cases(engine):
@@ -47,6 +47,7 @@ def observed(coverage):
     return {name: value for name, value in coverage.items() if name != "options"}
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("engine", ENGINES)
 def test_commands_agree_and_safe_modes_pass(tmp_path, engine):
     counts = Counter()

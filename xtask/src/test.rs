@@ -1,8 +1,9 @@
 //! `cargo xtask test`: the project's checks, in three tiers.
 //!
 //! The quick tier needs only Rust and Python. CI runs it and then the slow tier, which has its own build; together they
-//! must stay under 65 minutes on two cores from a cold start. The release tier has the checks that need further builds, and
-//! runs all cases of the tests that otherwise run a sample. To add a check, add a [`Step`] to one of the lists below.
+//! must stay under 65 minutes on two cores from a cold start. One runner may take three times as long as another, so a test that
+//! takes more than about ten seconds should run a sample. The release tier runs all cases, and has the longest tests and the checks
+//! that need further builds. To add a check, add a [`Step`] to one of the lists below.
 //!
 //! The quick tier uses the `quick` profile, which has no debug assertions or overflow checks. The other tiers have both. Each
 //! run prints the time of every step. That of every test is saved under `target/`: in a `junit.xml` by nextest and pytest, and
