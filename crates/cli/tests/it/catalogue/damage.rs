@@ -48,7 +48,7 @@ fn subjects() -> Vec<File> {
     for directory in ["", "weakenings", "steps"] {
         let mut paths = shipped_files(directory);
         random.shuffle(&mut paths);
-        paths.truncate(if runs_all_cases() { 10 } else { 2 });
+        paths.truncate(if runs_all_cases() { 10 } else { 4 });
         files.extend(paths.iter().map(|path| File {
             name: path.file_name().expect("a name").to_string_lossy().into_owned(),
             text: fs::read_to_string(path).expect("a readable scenario"),

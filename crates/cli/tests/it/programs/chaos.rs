@@ -36,17 +36,16 @@ fn replay_command(output: &TestOutput) -> &str {
 #[test]
 fn nodes_that_pass_maelstrom_pass_and_their_broken_twins_fail() {
     let dir = directory();
-    let twins = [
+    for (traits, bug) in [
         ("", "early-ack"),
-        ("disk slow-start", "no-sync"),
         ("slow-answer", "early-ack"),
         ("slow-read", "early-ack"),
         ("slow-start", "early-ack"),
         ("service", "early-ack"),
         ("node-zero", "early-ack"),
         ("disk", "no-sync"),
-    ];
-    for &(traits, bug) in if runs_all_cases() { &twins } else { &twins[..3] } {
+        ("disk slow-start", "no-sync"),
+    ] {
         let Some(output) = owner(&dir, &passing_campaign(), traits) else { return };
         let output = output.assert_code(0);
         let text = format!("{}{}", output.stdout, output.stderr);
