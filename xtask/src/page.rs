@@ -35,12 +35,12 @@ const TOOLS: [Tool; 3] = [
 /// A faster build of Chromium, which the tests prefer if it is installed.
 const HEADLESS_SHELL: Tool = (&["chromium-headless-shell"], "chromium-headless-shell");
 
-/// Runs the step. The layout and accessibility tests visit only a sample of the catalogue.
+/// Runs the step with a sample of the scenarios, seeds and screen sizes.
 pub(crate) fn run(root: &Path, counts: &mut Counts) -> Result<(), String> {
     run_with(root, counts, &[])
 }
 
-/// Runs the step on every scenario of the catalogue.
+/// Runs the step with all cases.
 pub(crate) fn run_all_cases(root: &Path, counts: &mut Counts) -> Result<(), String> {
     run_with(root, counts, &[(ALL_CASES_VAR, "1")])
 }

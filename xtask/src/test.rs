@@ -7,8 +7,8 @@
 //!
 //! The quick tier uses the `quick` profile, which has no debug assertions or overflow checks. The other tiers have both. Each
 //! run prints the time of every step. That of every test is saved under `target/`: in a `junit.xml` by nextest and pytest, and
-//! in `tests.tap` for the browser. Randomized tests run a tenth of their cases, and the browser tests visit a twelfth of the
-//! pages and presets, unless `ANACHRON_ALL_CASES=1` is set, as it is in the release tier.
+//! in `tests.tap` for the browser. Randomized tests run a sample of their cases, and the browser tests a sample of the
+//! pages, presets, seeds and screen sizes, unless `ANACHRON_ALL_CASES=1` is set, as it is in the release tier.
 //!
 //! If you repeat the quick tier while you edit, set `CARGO_INCREMENTAL=1`. A rebuild after a small edit can then take as little
 //! as a quarter of the CPU time.

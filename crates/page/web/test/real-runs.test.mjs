@@ -51,7 +51,7 @@ const CASES = Array.from({ length: 50 }, (_, seed) => {
     isFaulty: seed % 5 !== 1,
   };
   return { seed, command: "check history", input: toEdn(jepsenEvents(shape)) };
-}).filter(({ seed }) => runsAllCases || seed % 12 === 0);
+}).filter(({ seed }) => runsAllCases || seed % 11 === 0);
 
 /** Asserts that the drawing has the number, verb and value of each numbered operation, and no overlapping labels. */
 async function assertLegible(page, view, where) {

@@ -4,14 +4,15 @@ use anachron::scenarios::Source;
 use serde_json::{Value as Json, json};
 
 use crate::explore::two_writes;
-use crate::harness::TestDir;
+use crate::harness::{TestDir, runs_all_cases};
 
 #[track_caller]
 fn assert_exit_code(scenario: &Json, code: i32) {
     let dir = TestDir::new();
     dir.write("s.json", scenario.to_string());
     let seed = scenario["variants"][0]["seed"].as_u64().unwrap_or(1);
-    for command in ["run", &format!("sweep --seeds {seed}..{}", seed + 1), "catalogue --max-seeds 5"] {
+    let catalogue = if runs_all_cases() { "catalogue" } else { "catalogue --max-seeds 5" };
+    for command in ["run", &format!("sweep --seeds {seed}..{}", seed + 1), catalogue] {
         dir.anachron(&format!("{command} s.json")).run().assert_code(code);
     }
 }

@@ -24,7 +24,7 @@ fn first_variant_of(text: &str) -> Json {
     scenario
 }
 
-/// Returns the scenarios that have a bug, each with the bug's name. They cover every `stride`th bug of each strategy.
+/// Returns the scenarios that have a bug, each with the bug's name. They cover one in every `stride` bugs of each strategy.
 fn scenarios_with_bugs(stride: usize) -> Vec<(&'static str, Json)> {
     let mut random = Random(0);
     let mut scenarios = Vec::new();

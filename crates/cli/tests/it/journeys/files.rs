@@ -88,7 +88,7 @@ impl Written {
 }
 
 fn without_carriage_returns(content: &[u8]) -> Vec<u8> {
-    // A report has megabytes, and the standard library's search is fast even in an unoptimized test.
+    // Filtering a report of several megabytes is slow in an unoptimized test, but `contains` is fast.
     if !content.contains(&b'\r') {
         return content.to_vec();
     }
