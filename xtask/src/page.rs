@@ -32,9 +32,6 @@ const TOOLS: [Tool; 3] = [
     (&["chromium", "chromium-browser", "google-chrome"], "chromium"),
 ];
 
-/// A faster build of Chromium, which the tests prefer if it is installed.
-const HEADLESS_SHELL: Tool = (&["chromium-headless-shell"], "chromium-headless-shell");
-
 /// Runs the step with a sample of the scenarios, seeds and screen sizes.
 pub(crate) fn run(root: &Path, counts: &mut Counts) -> Result<(), String> {
     run_with(root, counts, &[])
@@ -50,7 +47,6 @@ fn run_with(root: &Path, counts: &mut Counts, variables: &[(&str, &str)]) -> Res
         counts.skip(&format!("browser tests: required tools not found; run `apt-get install {missing}`"));
         return Ok(());
     }
-    let _ = tools::ensure_installed(&[HEADLESS_SHELL]);
     let web = root.join("crates/page/web");
     let npm = |arguments: &[&str]| run_command(Command::new("npm").current_dir(&web).args(arguments));
     npm(&["ci", "--ignore-scripts", "--no-audit", "--no-fund", "--loglevel=error"])?;

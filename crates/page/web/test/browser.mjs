@@ -2,12 +2,9 @@
 import { execFileSync } from "node:child_process";
 import { chromium } from "playwright-core";
 
-/** The names of Chromium. The headless shell takes a quarter less CPU time than the whole browser. */
-const PROGRAMS = ["chromium-headless-shell", "chromium", "chromium-browser", "google-chrome"];
-
 /** Returns the path of Chromium, from `CHROMIUM` or `PATH`. */
 export function chromiumPath() {
-  for (const name of [process.env.CHROMIUM, ...PROGRAMS]) {
+  for (const name of [process.env.CHROMIUM, "chromium", "chromium-browser", "google-chrome"]) {
     if (!name) continue;
     try {
       return execFileSync("sh", ["-c", 'command -v "$1"', "sh", name], { encoding: "utf8" }).trim();

@@ -17,7 +17,7 @@ import {
   shownRun,
   writeReport,
 } from "./report-user.mjs";
-import { first } from "./sample.mjs";
+import { first, longTest } from "./sample.mjs";
 
 const FAILOVER = "lost-acked-write-on-failover";
 const ready = ".timeline svg";
@@ -81,7 +81,7 @@ test("a history in which no operation succeeded replaces an older report", async
   await close();
 });
 
-test("each example of a sweep has its own file and command, also once it is edited", async () => {
+longTest("each example of a sweep has its own file and command, also once it is edited", async () => {
   const file = await writeReport("sweep --strategy single-leader --chaos --seed-count 8");
   const grid = await open(file);
   const ids = await grid.page.$$eval('.grid-seeds a:not([data-status="passed"])', (cells) =>

@@ -51,7 +51,7 @@ const CASES = Array.from({ length: 50 }, (_, seed) => {
     isFaulty: seed % 5 !== 1,
   };
   return { seed, command: "check history", input: toEdn(jepsenEvents(shape)) };
-}).filter(({ seed }) => runsAllCases || seed % 11 === 0);
+}).filter(({ seed }) => runsAllCases || seed % 6 === 0);
 
 /** Asserts that the drawing has the number, verb and value of each numbered operation, and no overlapping labels. */
 async function assertLegible(page, view, where) {
@@ -133,7 +133,7 @@ test("random runs and recorded histories are legible, and agree with the termina
       assert.deepEqual(errors, []);
       await close();
     });
-  assert.equal(verdicts.length, runsAllCases ? 50 : 5);
+  assert.equal(verdicts.length, runsAllCases ? 50 : 9);
   assert.ok(verdicts.filter((verdict) => verdict === "not-linearizable").length >= verdicts.length / 2);
   assert.ok(verdicts.includes("linearizable"));
 });

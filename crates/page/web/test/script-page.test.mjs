@@ -4,7 +4,7 @@ import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { misplacedTexts } from "./misplaced-texts.mjs";
-import { first } from "./sample.mjs";
+import { first, longTest } from "./sample.mjs";
 import {
   click,
   fill,
@@ -343,11 +343,11 @@ test("the stage survives every keystroke, with the error beside the editor", asy
   await close();
 });
 
-for (const [example, step] of first(1, [
+for (const [example, step] of [
   ["Failover", 2],
   ["Reading 1, 5, 1", 2],
-]))
-  test(`every offer of every menu works after step ${step} of ${example}`, async () => {
+])
+  longTest(`every offer of every menu works after step ${step} of ${example}`, async () => {
     const { page, close } = await openPage({ example });
     async function openMenu(target) {
       await goToStep(page, step);
