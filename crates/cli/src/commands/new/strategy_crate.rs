@@ -17,7 +17,7 @@ mod description;
 mod replica;
 
 fn main() -> std::process::ExitCode {
-    crate::main_with(&[description::ENTRY])
+    anachron_cli::main_with(&[description::ENTRY])
 }
 ";
 
