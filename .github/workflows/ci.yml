@@ -15,7 +15,7 @@ env:
 
 jobs:
   linux:
-    name: Quick and slow tiers
+    name: Every test
     runs-on: ubuntu-24.04
     timeout-minutes: 90
     steps:
@@ -26,6 +26,7 @@ jobs:
       - uses: dtolnay/rust-toolchain@1.95.0
         with:
           components: clippy, rustfmt
+          targets: wasm32-unknown-unknown
       - uses: taiki-e/install-action@v2
         with:
           tool: cargo-deny, cargo-nextest
@@ -50,7 +51,7 @@ jobs:
         with:
           components: clippy, rustfmt
           targets: x86_64-pc-windows-msvc
-      - run: cargo xtask test rustdoc "separate workspaces" "portability to Windows"
+      - run: cargo xtask test rustdoc "warnings in separate workspaces" "portability to Windows"
         env:
           ANACHRON_STRICT_SKIPS: 1
 

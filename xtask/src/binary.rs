@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use std::sync::OnceLock;
 
 use crate::step::run_command;
-use crate::{cargo, target_dir};
+use crate::{cargo, cargo_tests, target_dir};
 
 /// The environment variable that names the binary to test.
 pub(crate) const PROGRAM_VAR: &str = "ANACHRON_PROGRAM";
@@ -19,7 +19,7 @@ pub(crate) fn select(path: PathBuf) {
 }
 
 /// Returns the binary that the user or an earlier step selected, if any.
-pub(crate) fn selected() -> Option<PathBuf> {
+fn selected() -> Option<PathBuf> {
     // Make the path absolute, because steps run the binary in other directories.
     let from_user = env::var_os(PROGRAM_VAR).and_then(|path| std::path::absolute(path).ok());
     from_user.or_else(|| SELECTED.get().cloned())
@@ -30,9 +30,8 @@ pub(crate) fn find_or_build(root: &Path) -> Result<PathBuf, String> {
     if let Some(path) = selected() {
         return Ok(path);
     }
-    // Without the tests, Cargo would select other features of the dependencies, and compile everything again.
-    run_command(cargo(root).args(["test", "--quiet", "--locked", "--workspace", "--tests", "--no-run"]))?;
-    Ok(target_dir(root).join("debug").join(file_name()))
+    cargo_tests::build(root)?;
+    Ok(target_dir(root).join("ci").join(file_name()))
 }
 
 /// Returns the selected binary, or else builds the release binary.

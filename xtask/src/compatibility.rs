@@ -4,21 +4,20 @@ use std::path::Path;
 use std::process::Command;
 
 use crate::cargo_tests::run_tests;
-use crate::step::{Counts, run_command};
-use crate::{cargo, target_dir};
+use crate::skips::record_skip;
+use crate::step::run_command;
+use crate::{cargo, engine, portability, target_dir};
 
-/// The separate workspaces of the comparison benchmarks, the fuzz targets and the WebAssembly module.
-const TOOL_WORKSPACES: [&str; 6] = [
-    "comparisons/checkers",
-    "comparisons/checkers/end-to-end",
-    "comparisons/protocols",
-    "comparisons/simulators",
-    "fuzz",
-    "wasm",
-];
+/// The separate workspaces that have tests: the examples that test other projects' libraries, and the benchmark of checkers.
+const TESTED_WORKSPACES: [&str; 3] = ["examples/raft-rs", "examples/omnipaxos", "comparisons/checkers"];
 
-/// The separate workspaces that test other projects' libraries.
-const EXAMPLE_WORKSPACES: [&str; 2] = ["examples/raft-rs", "examples/omnipaxos"];
+/// The other separate workspaces: further benchmarks, the fuzz targets and the WebAssembly module.
+const OTHER_WORKSPACES: [&str; 5] =
+    ["comparisons/checkers/end-to-end", "comparisons/protocols", "comparisons/simulators", "fuzz", "wasm"];
+
+/// A toolchain for machines where rustup has not installed the WebAssembly target.
+const WASM_TOOLCHAIN: [&str; 3] =
+    ["rust-std-wasm32-unknown-unknown=1.96.0", "rust-std-x86_64-unknown-linux-gnu=1.96.0", "rust=1.96.0"];
 
 /// Returns a Cargo command for a program outside the workspace.
 ///
@@ -32,14 +31,11 @@ fn external_cargo(root: &Path, subcommand: &str, manifest: &Path) -> Command {
 }
 
 /// Lints all separate workspaces.
-pub(crate) fn lint_all_workspaces(root: &Path, counts: &mut Counts) -> Result<(), String> {
-    TOOL_WORKSPACES
-        .into_iter()
-        .chain(EXAMPLE_WORKSPACES)
-        .try_for_each(|workspace| lint(root, workspace, counts))
+pub(crate) fn lint_workspaces(root: &Path) -> Result<(), String> {
+    TESTED_WORKSPACES.into_iter().chain(OTHER_WORKSPACES).try_for_each(|workspace| lint(root, workspace))
 }
 
-fn lint(root: &Path, workspace: &str, counts: &mut Counts) -> Result<(), String> {
+fn lint(root: &Path, workspace: &str) -> Result<(), String> {
     let manifest = root.join(workspace).join("Cargo.toml");
     run_command(cargo(root).args(["fmt", "--check", "--manifest-path"]).arg(&manifest))?;
     let mut clippy = external_cargo(root, "clippy", &manifest);
@@ -49,28 +45,34 @@ fn lint(root: &Path, workspace: &str, counts: &mut Counts) -> Result<(), String>
     // Nothing is linked, so libFuzzer's C++ sources need not be compiled.
     clippy.env("CUSTOM_LIBFUZZER_PATH", "unused/libfuzzer.a");
     run_command(clippy.args(["--locked", "--all-targets", "--", "-D", "warnings"]))?;
-    counts.passed += 1;
     Ok(())
 }
 
 /// Compiles the library with each set of features. A workspace build enables all of them, for the CLI crate.
-pub(crate) fn check_features(root: &Path, sets: &[&str], counts: &mut Counts) -> Result<(), String> {
+pub(crate) fn check_features(root: &Path, sets: &[&str]) -> Result<(), String> {
     for features in sets {
         let mut command = external_cargo(root, "check", &root.join("crates/anachron/Cargo.toml"));
         run_command(command.args(["--locked", "--no-default-features", "--features", features]))?;
-        counts.passed += 1;
     }
     Ok(())
 }
 
-/// Compiles the library with each optional feature, and tests the `raft-rs` and `omnipaxos` examples.
-pub(crate) fn check_dependents(root: &Path, counts: &mut Counts) -> Result<(), String> {
-    let cargo_command =
-        |subcommand: &str, dir: &str| external_cargo(root, subcommand, &root.join(dir).join("Cargo.toml"));
-    // The default features are covered by the examples below.
-    check_features(root, &["", "html,serde", "artefacts", "programs", "clusters", "site"], counts)?;
-    for example in EXAMPLE_WORKSPACES {
-        run_tests(&mut cargo_command("test", example), counts)?;
+/// Runs the tests of the separate workspaces.
+pub(crate) fn test_workspaces(root: &Path) -> Result<(), String> {
+    for workspace in TESTED_WORKSPACES {
+        run_tests(external_cargo(root, "test", &root.join(workspace).join("Cargo.toml")).arg("--locked"))?;
     }
     Ok(())
+}
+
+/// Compiles the source of the WebAssembly module for its own target, where some crates have other code.
+pub(crate) fn check_wasm(root: &Path) -> Result<(), String> {
+    let Some(sysroot) = portability::toolchain_from(root, engine::TARGET, &WASM_TOOLCHAIN)? else {
+        record_skip(&format!("WebAssembly crate: run `rustup target add {}`", engine::TARGET));
+        return Ok(());
+    };
+    let mut command = external_cargo(root, "check", &root.join("wasm/Cargo.toml"));
+    run_command(
+        command.args(["--locked", "--target", engine::TARGET]).env("RUSTC", portability::rustc(&sysroot)),
+    )
 }

@@ -16,19 +16,19 @@
 use std::fs;
 use std::path::Path;
 
-use crate::step::{Counts, run_command};
+use crate::skips::record_skip;
+use crate::step::run_command;
 use crate::{cargo, tools};
 
-pub(crate) fn check(root: &Path, counts: &mut Counts) -> Result<(), String> {
+pub(crate) fn check(root: &Path) -> Result<(), String> {
     check_documented(root)?;
     let Some(mut deny) = tools::find_or_install(root, "cargo-deny", &["cargo-deny"])? else {
-        counts.skip("licences and duplicate versions: run `cargo install --locked cargo-deny`");
+        record_skip("licences and duplicate versions: run `cargo install --locked cargo-deny`");
         return Ok(());
     };
     run_command(cargo(root).args(["fetch", "--locked", "--quiet"]))?;
     deny.current_dir(root).args(["--workspace", "--locked", "--offline", "check", "--deny", "warnings"]);
     run_command(deny.args(["bans", "licenses", "sources"]))?;
-    counts.passed += 1;
     Ok(())
 }
 

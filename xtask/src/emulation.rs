@@ -9,7 +9,8 @@ use std::ffi::OsString;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use crate::step::{Counts, command_output, run_command};
+use crate::skips::record_skip;
+use crate::step::{command_output, run_command};
 use crate::tools::Tool;
 use crate::{cargo, fingerprints, portability, target_dir, tools};
 use comparison::Comparison;
@@ -43,8 +44,8 @@ impl Runner {
     }
 }
 
-pub(crate) fn check_arm(root: &Path, counts: &mut Counts) -> Result<(), String> {
-    let Some(sysroot) = prerequisites(root, ARM, &ARM_TOOLS, counts)? else { return Ok(()) };
+pub(crate) fn check_arm(root: &Path) -> Result<(), String> {
+    let Some(sysroot) = prerequisites(root, ARM, &ARM_TOOLS)? else { return Ok(()) };
     let binary = build(root, &sysroot, ARM, |command| {
         command.env("CARGO_TARGET_AARCH64_UNKNOWN_LINUX_GNU_LINKER", ARM_LINKER);
     })?;
@@ -52,8 +53,8 @@ pub(crate) fn check_arm(root: &Path, counts: &mut Counts) -> Result<(), String> 
     let libraries = Path::new(libc.trim()).with_file_name("..");
     let words = vec!["qemu-aarch64".into(), "-L".into(), libraries.into(), binary.join("anachron").into()];
     let runner = Runner { words, variables: Vec::new(), python: "python3".into() };
-    fingerprints::replay(root, &|| runner.command(), ARM_SAMPLE_INTERVAL, counts)?;
-    let mut comparison = Comparison::new(root, ARM, &runner, counts)?;
+    fingerprints::replay(root, &|| runner.command(), ARM_SAMPLE_INTERVAL)?;
+    let mut comparison = Comparison::new(root, ARM, &runner)?;
     comparison.check_portable_commands();
     let suite = "grade assignment/suite.json --no-store --timeout 1h --bin PYTHON -- assignment/solution.py";
     comparison.expect(suite, 0, "100/100");
@@ -69,20 +70,15 @@ pub(crate) fn check_arm(root: &Path, counts: &mut Counts) -> Result<(), String> 
     comparison.finish()
 }
 
-/// Returns the root of a toolchain for `target`, or counts a skip if that or one of `tools` is missing.
-fn prerequisites(
-    root: &Path,
-    target: &str,
-    tools: &[Tool],
-    counts: &mut Counts,
-) -> Result<Option<PathBuf>, String> {
+/// Returns the root of a toolchain for `target`, or records a skip if that or one of `tools` is missing.
+fn prerequisites(root: &Path, target: &str, tools: &[Tool]) -> Result<Option<PathBuf>, String> {
     if let Some(missing) = tools::ensure_installed(tools) {
-        counts.skip(&format!("{target}: run `apt-get install {missing}`"));
+        record_skip(&format!("{target}: run `apt-get install {missing}`"));
         return Ok(None);
     }
     let sysroot = portability::toolchain(root, target)?;
     if sysroot.is_none() {
-        counts.skip(&format!("{target}: run `rustup target add {target}`"));
+        record_skip(&format!("{target}: run `rustup target add {target}`"));
     }
     Ok(sysroot)
 }

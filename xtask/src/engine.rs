@@ -15,7 +15,7 @@ use std::process::Command;
 use crate::step::run_command;
 use crate::{cargo, remap_flags, target_dir};
 
-const TARGET: &str = "wasm32-unknown-unknown";
+pub(crate) const TARGET: &str = "wasm32-unknown-unknown";
 
 /// Builds the `wasm/` workspace and packs the module into `crates/page/engine/`.
 pub(crate) fn build(root: &Path, quick: bool) -> Result<(), String> {
@@ -38,14 +38,23 @@ pub(crate) fn build(root: &Path, quick: bool) -> Result<(), String> {
     let module = build_dir.join(TARGET).join(profile).join("anachron_wasm.wasm");
     // With `--workspace`, Cargo selects the same features as for the tests, and reuses their build.
     let mut build_packer = cargo(root);
-    build_packer.args(["build", "--quiet", "--locked", "--workspace", "--example", "pack"]);
+    build_packer.args([
+        "build",
+        "--quiet",
+        "--locked",
+        "--profile",
+        "ci",
+        "--workspace",
+        "--example",
+        "pack",
+    ]);
     // `RUSTC` may select a different compiler for the WebAssembly target, so unset it for the native build.
     build_packer.env_remove("RUSTC");
     run_command(&mut compile).map_err(|error| {
         format!("{error}\nhint: if the target is not installed, run `rustup target add {TARGET}`")
     })?;
     run_command(&mut build_packer)?;
-    let mut pack = Command::new(target_dir(root).join("debug/examples/pack"));
+    let mut pack = Command::new(target_dir(root).join("ci/examples/pack"));
     run_command(pack.current_dir(root).arg(module).arg("crates/page/engine"))?;
     println!("updated crates/page/engine/; commit the result");
     Ok(())

@@ -12,7 +12,7 @@ use std::path::Path;
 use std::process::Command;
 
 use crate::binary;
-use crate::step::{Counts, command_output, run_command};
+use crate::step::{command_output, run_command};
 
 const MAIN_SEEDS: u64 = 20_000;
 const OTHER_SEEDS: u64 = 2_000;
@@ -25,7 +25,7 @@ const GENERATORS: [(&str, u64); 4] = [
     ("--generator=classic", OTHER_SEEDS),
 ];
 
-pub(crate) fn check(root: &Path, counts: &mut Counts) -> Result<(), String> {
+pub(crate) fn check(root: &Path) -> Result<(), String> {
     let binary = binary::find_or_build_optimized(root)?;
     let first = first_seed(root)?;
 
@@ -33,13 +33,11 @@ pub(crate) fn check(root: &Path, counts: &mut Counts) -> Result<(), String> {
     for (generator, count) in GENERATORS {
         let seeds = format!("{first}..{}", first + count);
         println!("anachron campaign --all {generator} --seeds {seeds}");
-        match run_command(Command::new(&binary).args(["campaign", "--all", generator, "--seeds", &seeds])) {
-            Ok(()) => counts.passed += 1,
-            Err(failure) => failures.push(failure),
-        }
+        let result =
+            run_command(Command::new(&binary).args(["campaign", "--all", generator, "--seeds", &seeds]));
+        failures.extend(result.err());
     }
 
-    counts.failed += failures.len() as u64;
     if failures.is_empty() { Ok(()) } else { Err(failures.join("\n")) }
 }
 

@@ -1,6 +1,6 @@
 //! Replays the pinned runs with the optimized binary, and compares their verdicts and fingerprints with the recorded ones.
 //!
-//! The slow tests check the same runs in another Cargo profile, and the CI workflow runs this step on every
+//! The Rust tests check the same runs in another Cargo profile, and the CI workflow runs this step on every
 //! platform. Together they show that a run depends on neither the profile nor the platform.
 
 use std::fs;
@@ -8,22 +8,16 @@ use std::path::Path;
 use std::process::{Command, Output};
 
 use crate::binary;
-use crate::step::Counts;
 
 const PINNED_RUNS: &str = "crates/experiment/tests/pinned-runs.md";
 
-pub(crate) fn check(root: &Path, counts: &mut Counts) -> Result<(), String> {
+pub(crate) fn check(root: &Path) -> Result<(), String> {
     let binary = binary::find_or_build_optimized(root)?;
-    replay(root, &|| Command::new(&binary), 1, counts)
+    replay(root, &|| Command::new(&binary), 1)
 }
 
 /// Replays one in every `interval` runs with the binary that `anachron` starts.
-pub(crate) fn replay(
-    root: &Path,
-    anachron: &dyn Fn() -> Command,
-    interval: usize,
-    counts: &mut Counts,
-) -> Result<(), String> {
+pub(crate) fn replay(root: &Path, anachron: &dyn Fn() -> Command, interval: usize) -> Result<(), String> {
     let table = fs::read_to_string(root.join(PINNED_RUNS))
         .map_err(|error| format!("cannot read `{PINNED_RUNS}`: {error}"))?;
     let runs: Vec<PinnedRun> = table.lines().filter_map(PinnedRun::from_row).step_by(interval).collect();
@@ -37,8 +31,6 @@ pub(crate) fn replay(
             mismatches.push(format!("{} ({status}) {}", run.arguments.join(" "), stderr.trim_end()));
         }
     }
-    counts.passed += (runs.len() - mismatches.len()) as u64;
-    counts.failed += mismatches.len() as u64;
     match runs.len() {
         0 => Err(format!("no runs found in `{PINNED_RUNS}`")),
         _ if mismatches.is_empty() => Ok(()),

@@ -5,7 +5,8 @@ use std::process::{Command, Stdio};
 use std::{env, fs};
 
 use crate::dist::{self, Distribution, VERSION};
-use crate::step::{Counts, command_line, command_output, run_command};
+use crate::skips::record_skip;
+use crate::step::{command_line, command_output, run_command};
 use crate::{binary, cargo, create_empty_dir, target_dir, tools};
 
 /// A built-in scenario that is not linearizable.
@@ -24,16 +25,14 @@ const ARCHIVE_FILES: [&str; 6] = [
 /// Makes the Cargo builds of `command` use `work_dir`, and turns off optimization, which has no effect on which files a build
 /// needs. The archive's binary covers optimized code.
 fn unoptimized<'a>(command: &'a mut Command, work_dir: &Path) -> &'a mut Command {
-    command.env("CARGO_TARGET_DIR", work_dir).envs([
-        ("CARGO_PROFILE_DEV_OPT_LEVEL", "0"),
-        ("CARGO_PROFILE_RELEASE_OPT_LEVEL", "0"),
-        ("CARGO_PROFILE_RELEASE_LTO", "off"),
-    ])
+    command
+        .env("CARGO_TARGET_DIR", work_dir)
+        .envs([("CARGO_PROFILE_RELEASE_OPT_LEVEL", "0"), ("CARGO_PROFILE_RELEASE_LTO", "off")])
 }
 
 /// Packages and verifies every crate as for crates.io, installs the binary from the packages, and runs the
 /// catalogue with it.
-pub(crate) fn check_crates(root: &Path, counts: &mut Counts) -> Result<(), String> {
+pub(crate) fn check_crates(root: &Path) -> Result<(), String> {
     // Build outside the checkout, so that a file missing from a package causes an error.
     let work_dir = env::temp_dir().join(format!("anachron-packages-{}", std::process::id()));
     create_empty_dir(&work_dir)?;
@@ -43,7 +42,6 @@ pub(crate) fn check_crates(root: &Path, counts: &mut Counts) -> Result<(), Strin
     });
     let _ = fs::remove_dir_all(&work_dir);
     result?;
-    counts.passed += 2;
     Ok(())
 }
 
@@ -70,10 +68,10 @@ fn install_from_crates(root: &Path, work_dir: &Path) -> Result<PathBuf, String> 
 
 /// Installs the last commit with `cargo install --git` and with `pip install git+URL`, outside the checkout, and runs a
 /// scenario with each.
-pub(crate) fn check_git_installs(root: &Path, counts: &mut Counts) -> Result<(), String> {
+pub(crate) fn check_git_installs(root: &Path) -> Result<(), String> {
     // pip clones with `--filter=blob:none`. From a shallow local repository, Git then starts processes without end.
     if !is_full_clone(root) {
-        counts.skip("installation from Git: this checkout is not a full clone; run `git fetch --unshallow`");
+        record_skip("installation from Git: this checkout is not a full clone; run `git fetch --unshallow`");
         return Ok(());
     }
 
@@ -82,7 +80,6 @@ pub(crate) fn check_git_installs(root: &Path, counts: &mut Counts) -> Result<(),
     let result = install_from_git(&format!("file://{}", root.display()), &work_dir);
     let _ = fs::remove_dir_all(&work_dir);
     result?;
-    counts.passed += 2;
     Ok(())
 }
 
@@ -107,12 +104,12 @@ fn install_from_git(url: &str, work_dir: &Path) -> Result<(), String> {
 
 /// Builds the distribution, installs the archive and the wheel in empty directories, and runs a scenario with
 /// each. Later steps test the binary from the archive.
-pub(crate) fn check_archive_and_wheel(root: &Path, counts: &mut Counts) -> Result<(), String> {
+pub(crate) fn check_archive_and_wheel(root: &Path) -> Result<(), String> {
     let scripts = match dist::install_tools(root) {
         Ok(scripts) => scripts,
         Err(error) if tools::may_install() => return Err(error),
         Err(error) => {
-            counts.skip(&format!("archive and wheel: {error}"));
+            record_skip(&format!("archive and wheel: {error}"));
             return Ok(());
         }
     };
@@ -123,13 +120,11 @@ pub(crate) fn check_archive_and_wheel(root: &Path, counts: &mut Counts) -> Resul
     let anachron = install_archive(&distribution, &scripts, &work_dir)?;
     run_smoke_test(Command::new(&anachron).env("PATH", ""))?;
     check_wheel(&distribution.wheel, &work_dir.join("venv"))?;
-    counts.passed += 2;
     if let Some(sdist) = &distribution.sdist {
         check_sdist(sdist, &scripts, &work_dir)?;
-        counts.passed += 1;
     }
     if cfg!(all(target_os = "linux", target_arch = "x86_64")) {
-        check_old_glibc(root, &anachron, counts)?;
+        check_old_glibc(root, &anachron)?;
     }
     binary::select(anachron);
     Ok(())
@@ -189,15 +184,14 @@ fn check_sdist(sdist: &Path, scripts: &Path, dir: &Path) -> Result<(), String> {
 }
 
 /// Runs the binary with the C library of CentOS 7.
-fn check_old_glibc(root: &Path, anachron: &Path, counts: &mut Counts) -> Result<(), String> {
+fn check_old_glibc(root: &Path, anachron: &Path) -> Result<(), String> {
     let Some(prefix) = tools::conda_environment(root, &["sysroot_linux-64=2.17"])? else {
-        counts.skip("running the archive with glibc 2.17: needs `micromamba` and `ANACHRON_INSTALL=1`");
+        record_skip("running the archive with glibc 2.17: needs `micromamba` and `ANACHRON_INSTALL=1`");
         return Ok(());
     };
     let libraries = prefix.join("x86_64-conda-linux-gnu/sysroot/lib64");
     let mut loader = Command::new(libraries.join("ld-linux-x86-64.so.2"));
     run_smoke_test(loader.arg("--library-path").arg(&libraries).arg(anachron))?;
-    counts.passed += 1;
     Ok(())
 }
 

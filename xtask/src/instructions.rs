@@ -11,7 +11,8 @@ use std::path::Path;
 use std::process::Command;
 
 use crate::released_binary::{self, Release};
-use crate::step::{Counts, command_line};
+use crate::skips::record_skip;
+use crate::step::command_line;
 use crate::tools::succeeds;
 
 /// The largest increase that passes.
@@ -36,12 +37,12 @@ const COMMANDS: [&str; 8] = [
     "check violation.jsonl",
 ];
 
-pub(crate) fn check(root: &Path, counts: &mut Counts) -> Result<(), String> {
+pub(crate) fn check(root: &Path) -> Result<(), String> {
     if !succeeds(Command::new("valgrind").arg("--version")) {
-        counts.skip("instruction counts: install `valgrind`");
+        record_skip("instruction counts: install `valgrind`");
         return Ok(());
     }
-    let Some(Release { files, program }) = released_binary::prepare(root, counts)? else { return Ok(()) };
+    let Some(Release { files, program }) = released_binary::prepare(root)? else { return Ok(()) };
     // The binary of the archive has another profile, which would hide a regression of a few per cent.
     let current = released_binary::find_or_build(root, root, crate::binary::PROGRAM_VAR)?;
     for arguments in PREPARATIONS {
@@ -56,10 +57,7 @@ pub(crate) fn check(root: &Path, counts: &mut Counts) -> Result<(), String> {
         let growth = (after as f64 / before as f64 - 1.0) * 100.0;
         println!("   {arguments}: {} million instructions, {growth:+.1}%", after / 1_000_000);
         if is_regression(before, after) {
-            counts.failed += 1;
             slower.push(arguments);
-        } else {
-            counts.passed += 1;
         }
     }
     if slower.is_empty() {

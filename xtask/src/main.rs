@@ -23,6 +23,7 @@ mod released_scenarios;
 mod releases;
 mod renew;
 mod skips;
+mod starter;
 mod step;
 mod test;
 mod tools;
@@ -37,9 +38,9 @@ Development tasks for Anachron
 Usage: cargo xtask <COMMAND>
 
 Commands:
-  test              Check the formatting and run the quick tests
-  test --slow       Run the lints, and the slow, browser and Python tests
-  test --release    Test the packages and other platforms, and run all cases with the optimized binary
+  test              Test the simulator, the strategies and the checker, and a few whole commands
+  test --all        Run the lints, and every Rust, Python and browser test
+  test --release    Test the packages and other platforms, and run larger samples with the optimized binary
   test <STEP>...    Run selected steps
   dist              Build the release archive and Python packages in target/distrib
   bench [ARG]...    Run the benchmarks, passing any arguments to `cargo bench`
@@ -56,12 +57,12 @@ fn main() -> ExitCode {
     let arguments: Vec<String> = env::args().skip(1).collect();
     let root = workspace_root();
     match arguments.iter().map(String::as_str).collect::<Vec<_>>().as_slice() {
-        ["test", steps @ ..] => test::run(&root, steps),
+        ["test", steps @ ..] => exit_code(test::run(&root, steps)),
         ["dist"] => exit_code(dist::build(&root).map(|_| ())),
         ["bench", extra_args @ ..] => exit_code(step::run_command(
             cargo(&root).args(["bench", "--workspace", "--locked", "--benches"]).args(extra_args),
         )),
-        ["renew", steps @ ..] => renew::run(&root, steps),
+        ["renew", steps @ ..] => exit_code(renew::run(&root, steps)),
         ["engine", options @ ..] => exit_code(engine::build(&root, options.contains(&"--quick"))),
         ["bless", extra_args @ ..] => exit_code(cargo_tests::bless(&root, extra_args)),
         [] | ["help" | "-h" | "--help"] => {
@@ -87,7 +88,11 @@ fn target_dir(root: &Path) -> PathBuf {
 
 /// Returns a command that runs, in `root`, the same `cargo` that started this task.
 fn cargo(root: &Path) -> Command {
-    let mut command = Command::new(env::var_os("CARGO").unwrap_or_else(|| "cargo".into()));
+    nested_build(root, Command::new(env::var_os("CARGO").unwrap_or_else(|| "cargo".into())))
+}
+
+/// Prepares a command that builds in `root`.
+fn nested_build(root: &Path, mut command: Command) -> Command {
     command.current_dir(root);
     // The outer cargo set these for this crate. They must not leak into nested builds.
     for (name, _) in env::vars_os() {

@@ -11,7 +11,7 @@ use std::process::{Command, Stdio};
 
 use crate::cargo_tests::ALL_CASES_VAR;
 use crate::skips::record_skip;
-use crate::step::{Counts, run_command};
+use crate::step::run_command;
 use crate::tools::Tool;
 use crate::{binary, dist, target_dir, tools};
 
@@ -33,18 +33,18 @@ const TOOLS: [Tool; 3] = [
 ];
 
 /// Runs the step with a sample of the scenarios, seeds and screen sizes.
-pub(crate) fn run(root: &Path, counts: &mut Counts) -> Result<(), String> {
-    run_with(root, counts, &[])
+pub(crate) fn run(root: &Path) -> Result<(), String> {
+    run_with(root, &[])
 }
 
 /// Runs the step with all cases.
-pub(crate) fn run_all_cases(root: &Path, counts: &mut Counts) -> Result<(), String> {
-    run_with(root, counts, &[(ALL_CASES_VAR, "1")])
+pub(crate) fn run_all_cases(root: &Path) -> Result<(), String> {
+    run_with(root, &[(ALL_CASES_VAR, "1")])
 }
 
-fn run_with(root: &Path, counts: &mut Counts, variables: &[(&str, &str)]) -> Result<(), String> {
+fn run_with(root: &Path, variables: &[(&str, &str)]) -> Result<(), String> {
     if let Some(missing) = tools::ensure_installed(&TOOLS) {
-        counts.skip(&format!("browser tests: required tools not found; run `apt-get install {missing}`"));
+        record_skip(&format!("browser tests: required tools not found; run `apt-get install {missing}`"));
         return Ok(());
     }
     let web = root.join("crates/page/web");
@@ -73,13 +73,6 @@ fn run_with(root: &Path, counts: &mut Counts, variables: &[(&str, &str)]) -> Res
     let stdout = String::from_utf8_lossy(&output.stdout);
     // Save the output, which has the duration of every test.
     dist::write(&out_dir.join("tests.tap"), &stdout)?;
-    let count = |name: &str| {
-        let line = stdout.lines().rev().find_map(|line| line.strip_prefix(name));
-        line.and_then(|number| number.trim().parse::<u64>().ok()).unwrap_or(0)
-    };
-    counts.passed += count("# pass ");
-    counts.failed += count("# fail ");
-    counts.skipped += count("# skipped ");
     stdout.lines().filter_map(|line| Some(line.split_once(" # SKIP ")?.1)).for_each(record_skip);
     if output.status.success() {
         // Print the test names, and the timings that tests log as TAP comments.

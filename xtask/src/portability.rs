@@ -4,7 +4,8 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use crate::step::{Counts, command_output, run_command};
+use crate::skips::record_skip;
+use crate::step::{command_output, run_command};
 use crate::{cargo, target_dir, tools};
 
 pub(crate) const WINDOWS: &str = "x86_64-pc-windows-msvc";
@@ -23,34 +24,32 @@ const CONDA_TOOLCHAIN: [&str; 5] = [
 const MAX_PATH_LENGTH: usize = 160;
 
 /// Checks that every platform allows the names of all files.
-pub(crate) fn check_file_names(root: &Path, counts: &mut Counts) -> Result<(), String> {
+pub(crate) fn check_file_names(root: &Path) -> Result<(), String> {
     let paths = command_output(Command::new("git").current_dir(root).args(["ls-files", "-z"]))?;
     let problems = name_problems(paths.split_terminator('\0'));
     if !problems.is_empty() {
         return Err(format!("these files cannot be checked out on every platform:\n{}", problems.join("\n")));
     }
-    counts.passed += 1;
     Ok(())
 }
 
-pub(crate) fn check_windows(root: &Path, counts: &mut Counts) -> Result<(), String> {
-    compile(root, WINDOWS, counts)
+pub(crate) fn check_windows(root: &Path) -> Result<(), String> {
+    compile(root, WINDOWS)
 }
 
-pub(crate) fn check_macos(root: &Path, counts: &mut Counts) -> Result<(), String> {
-    compile(root, MACOS, counts)
+pub(crate) fn check_macos(root: &Path) -> Result<(), String> {
+    compile(root, MACOS)
 }
 
-fn compile(root: &Path, target: &str, counts: &mut Counts) -> Result<(), String> {
+fn compile(root: &Path, target: &str) -> Result<(), String> {
     let Some(sysroot) = toolchain(root, target)? else {
-        counts.skip(&format!("portability: run `rustup target add {target}`"));
+        record_skip(&format!("portability: run `rustup target add {target}`"));
         return Ok(());
     };
     let mut command = cargo(&clone_without_links(root)?);
     command.args(["check", "--quiet", "--locked", "--target", target, "--target-dir"]);
     command.arg(target_dir(root).join("portability")).env("RUSTC", rustc(&sysroot));
     run_command(command.env("RUSTFLAGS", "-D warnings"))?;
-    counts.passed += 1;
     Ok(())
 }
 
@@ -71,12 +70,17 @@ pub(crate) fn clone_without_links(root: &Path) -> Result<PathBuf, String> {
 /// Returns the root of the default toolchain if it has the standard library for `target`, and otherwise that of
 /// [`CONDA_TOOLCHAIN`], if it is available.
 pub(crate) fn toolchain(root: &Path, target: &str) -> Result<Option<PathBuf>, String> {
+    toolchain_from(root, target, &CONDA_TOOLCHAIN)
+}
+
+/// Like [`toolchain`], with other conda packages.
+pub(crate) fn toolchain_from(
+    root: &Path,
+    target: &str,
+    packages: &[&str],
+) -> Result<Option<PathBuf>, String> {
     let default = PathBuf::from(command_output(Command::new("rustc").args(["--print", "sysroot"]))?.trim());
-    if has_library(&default, target) {
-        Ok(Some(default))
-    } else {
-        tools::conda_environment(root, &CONDA_TOOLCHAIN)
-    }
+    if has_library(&default, target) { Ok(Some(default)) } else { tools::conda_environment(root, packages) }
 }
 
 pub(crate) fn has_library(sysroot: &Path, target: &str) -> bool {

@@ -9,7 +9,8 @@ use std::path::{Path, PathBuf};
 use std::sync::OnceLock;
 
 use crate::releases::{LAST_RELEASE, extract};
-use crate::step::{Counts, run_command};
+use crate::skips::record_skip;
+use crate::step::run_command;
 use crate::{binary, cargo, cargo_tests, target_dir};
 
 /// The environment variable that names the release's binary. If the user has set it, the release is not built.
@@ -24,26 +25,25 @@ pub(crate) struct Release {
 }
 
 /// Runs the tests in `crates/cli/tests/it/journeys/released.rs`.
-pub(crate) fn check(root: &Path, counts: &mut Counts) -> Result<(), String> {
-    let Some(Release { files, program }) = prepare(root, counts)? else { return Ok(()) };
+pub(crate) fn check(root: &Path) -> Result<(), String> {
+    let Some(Release { files, program }) = prepare(root)? else { return Ok(()) };
 
-    let mut test = cargo(root);
-    test.args(["test", "--quiet", "--locked", "--workspace", "--tests", "--"]);
-    test.args(["--nocapture", "results_of_the_last_release"]);
+    let mut test = cargo_tests::test_workspace(root);
+    test.args(["--tests", "--", "--nocapture", "results_of_the_last_release"]);
     test.env(binary::PROGRAM_VAR, binary::find_or_build_optimized(root)?);
     test.env(PROGRAM_VAR, program).env("ANACHRON_RELEASED_SCENARIOS", files.join("scenarios"));
-    cargo_tests::run_tests(&mut test, counts)
+    cargo_tests::run_tests(&mut test)
 }
 
-/// Extracts and builds the last release, once for all steps. Counts a skip if the checkout does not contain it.
-pub(crate) fn prepare(root: &Path, counts: &mut Counts) -> Result<Option<Release>, String> {
+/// Extracts and builds the last release, once for all steps. Records a skip if the checkout does not contain it.
+pub(crate) fn prepare(root: &Path) -> Result<Option<Release>, String> {
     static PREPARED: OnceLock<Release> = OnceLock::new();
     if let Some(release) = PREPARED.get() {
         return Ok(Some(release.clone()));
     }
     let files = target_dir(root).join("last-release");
     if !extract(root, LAST_RELEASE, &files)? {
-        counts.skip(&format!("last release's binary: this checkout does not contain commit {LAST_RELEASE}"));
+        record_skip(&format!("last release's binary: this checkout does not contain commit {LAST_RELEASE}"));
         return Ok(None);
     }
     let program = find_or_build(root, &files, PROGRAM_VAR)?;

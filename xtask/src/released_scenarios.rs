@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use crate::releases::{EARLIER_RELEASES, LAST_RELEASE, extract};
-use crate::step::Counts;
+use crate::skips::record_skip;
 use crate::{binary, list_entries, target_dir};
 
 const OUTDATED: &str = include_str!("../outdated-scenarios.txt");
@@ -18,9 +18,9 @@ const OTHER_ENTRIES: [&str; 2] = ["schema.json", "published"];
 const MAX_SEEDS: &str = "10";
 
 /// Fails if a released scenario file does not meet its expectations.
-pub(crate) fn check(root: &Path, counts: &mut Counts) -> Result<(), String> {
+pub(crate) fn check(root: &Path) -> Result<(), String> {
     let binary = binary::find_or_build(root)?;
-    // The slow tests run the current files.
+    // The Rust tests run the current files.
     let mut seen = BTreeSet::new();
     find_new_files(&root.join("scenarios"), &mut seen)?;
 
@@ -38,14 +38,11 @@ pub(crate) fn check(root: &Path, counts: &mut Counts) -> Result<(), String> {
             for file in outdated {
                 passes &= exits_with(&binary, &[file], &[1, 5, 6])?;
             }
-            if passes {
-                counts.passed += 1;
-            } else {
-                counts.failed += 1;
+            if !passes {
                 broken.push(commit);
             }
         } else {
-            counts.skip(&format!("released scenarios: this checkout does not contain commit {commit}"));
+            record_skip(&format!("released scenarios: this checkout does not contain commit {commit}"));
         }
     }
     if broken.is_empty() { Ok(()) } else { Err(format!("the scenarios of {} fail", broken.join(", "))) }

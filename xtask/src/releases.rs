@@ -8,12 +8,12 @@ use crate::create_empty_dir;
 use crate::step::run_command;
 
 /// The commit of the last release.
-pub(crate) const LAST_RELEASE: &str = "2eaee26b";
+pub(crate) const LAST_RELEASE: &str = "302b72062";
 
 /// The commits of the other releases, oldest first.
 pub(crate) const EARLIER_RELEASES: &[&str] = &[
     "7cbd060", "75e585e", "8f4f13f", "a9be2f9b", "8c6ad1e6", "250aee7e", "dceb7f4b", "09d7463a", "85231092",
-    "78a96d8f", "90f53199",
+    "78a96d8f", "90f53199", "2eaee26b",
 ];
 
 /// Replaces `directory` with the files of a Git commit or tree. Returns `false` if the checkout does not contain it.

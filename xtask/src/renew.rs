@@ -15,16 +15,16 @@
 //! - If a page names a flag of another program, list that in `crates/cli/tests/it/course/names.rs`.
 
 use std::path::Path;
-use std::process::{Command, ExitCode};
+use std::process::Command;
 
-use crate::step::{Counts, OnFailure, Phase, Step, run_all, run_command};
+use crate::step::{OnFailure, Step, run_command, run_selected};
 use crate::{binary, cargo_tests, engine, python};
 
 const STEPS: &[Step] = &[
     Step {
         name: "script bundle for HTML pages",
         hint: "building crates/page/web requires Node.js and npm",
-        run: |root, _| {
+        run: |root| {
             let npm = |arguments: &[&str]| {
                 run_command(Command::new("npm").current_dir(root.join("crates/page/web")).args(arguments))
             };
@@ -35,12 +35,12 @@ const STEPS: &[Step] = &[
     Step {
         name: "WebAssembly engine for HTML pages",
         hint: "see the build output above",
-        run: |root, _| engine::build(root, false),
+        run: |root| engine::build(root, false),
     },
     Step {
         name: "generated texts in tests/, docs/ and reports/",
         hint: "the golden files were updated, so any remaining test failure needs a fix",
-        run: |root, _| cargo_tests::bless(root, &[]),
+        run: |root| cargo_tests::bless(root, &[]),
     },
     Step {
         name: "notebook in docs/",
@@ -55,32 +55,14 @@ const STEPS: &[Step] = &[
 ];
 
 /// Runs the steps whose names contain one of `filters`, or all steps if there are no filters.
-pub(crate) fn run(root: &Path, filters: &[&str]) -> ExitCode {
-    let is_selected =
-        |step: &&Step| filters.is_empty() || filters.iter().any(|filter| step.name.contains(filter));
-    let steps: Vec<&Step> = STEPS.iter().filter(is_selected).collect();
-    if steps.is_empty() {
-        let names: Vec<&str> = STEPS.iter().map(|step| step.name).collect();
-        eprintln!(
-            "error: no step matches `{}`\nhint: the steps are:\n  {}",
-            filters.join("` or `"),
-            names.join("\n  ")
-        );
-        return ExitCode::from(2);
-    }
-    match run_all(&[Phase::new(steps)], &[], root, OnFailure::Stop).1 {
-        Ok(()) => {
-            println!("review the changes with `git diff --stat` before committing");
-            ExitCode::SUCCESS
-        }
-        Err(error) => {
-            println!("\nerror: {error}");
-            ExitCode::FAILURE
-        }
-    }
+pub(crate) fn run(root: &Path, filters: &[&str]) -> Result<(), String> {
+    let filters = if filters.is_empty() { &[""] } else { filters };
+    run_selected(&STEPS.iter().collect::<Vec<_>>(), filters, root, OnFailure::Stop)?;
+    println!("review the changes with `git diff --stat` before committing");
+    Ok(())
 }
 
-fn regenerate_long_reports(root: &Path, _: &mut Counts) -> Result<(), String> {
+fn regenerate_long_reports(root: &Path) -> Result<(), String> {
     let anachron = binary::find_or_build_optimized(root)?;
 
     // Exit code 3 means that a result needs more seeds, which the report states.

@@ -12,22 +12,13 @@ use crate::list_entries;
 /// Parts of the messages of the skips that CI permits.
 const PERMITTED: &str = include_str!("../permitted-skips.txt");
 
-/// The start of the line that announces a skip.
-const PREFIX: &str = "   skipped: ";
-
 /// The skipped checks, each with its reason.
 static SKIPPED: Mutex<Vec<String>> = Mutex::new(Vec::new());
 
 /// Announces a skipped check, and records it for [`summarize`].
 pub(crate) fn record_skip(message: &str) {
-    println!("{PREFIX}{message}");
+    println!("   skipped: {message}");
     SKIPPED.lock().expect("the lock is not poisoned").push(message.to_owned());
-}
-
-/// Records the skips that a child `cargo xtask test` announced in its output.
-pub(crate) fn record_from_child(stdout: &str) {
-    let skips = stdout.lines().filter_map(|line| line.strip_prefix(PREFIX));
-    SKIPPED.lock().expect("the lock is not poisoned").extend(skips.map(str::to_owned));
 }
 
 /// Lists the skipped checks. If `ANACHRON_STRICT_SKIPS=1`, fails unless all of them are permitted.

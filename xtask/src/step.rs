@@ -1,12 +1,11 @@
-//! Runs named steps, and collects their timings and test counts.
+//! Runs named steps, and reports their times.
 
-use std::path::{Path, PathBuf};
-use std::process::{Command, Output, Stdio};
-use std::sync::LazyLock;
+use std::path::Path;
+use std::process::{Command, Stdio};
 use std::time::Instant;
-use std::{env, fs, io, thread};
+use std::{fs, slice, thread};
 
-use crate::{binary, skips};
+use crate::skips;
 
 /// A step of `cargo xtask test` or `cargo xtask renew`.
 pub(crate) struct Step {
@@ -15,148 +14,90 @@ pub(crate) struct Step {
     /// The hint that is printed if the step fails.
     pub(crate) hint: &'static str,
     /// Runs the step, given the workspace root.
-    pub(crate) run: fn(&Path, &mut Counts) -> Result<(), String>,
+    pub(crate) run: fn(&Path) -> Result<(), String>,
 }
 
-/// The numbers of tests that passed, failed and were skipped.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(crate) struct Counts {
-    pub(crate) passed: u64,
-    pub(crate) failed: u64,
-    pub(crate) skipped: u64,
-}
+/// Lists of steps that run side by side, because one list alone would leave a core idle. Each list runs in order.
+pub(crate) type Stage<'a> = &'a [&'a [Step]];
 
-impl std::ops::AddAssign for Counts {
-    fn add_assign(&mut self, other: Self) {
-        self.passed += other.passed;
-        self.failed += other.failed;
-        self.skipped += other.skipped;
-    }
-}
-
-impl Counts {
-    /// Counts a check that cannot run on this machine as one skipped test, and records the reason.
-    pub(crate) fn skip(&mut self, reason: &str) {
-        self.skipped += 1;
-        skips::record_skip(reason);
-    }
-}
-
-/// The path of this program. It is read once, because Linux reports another path after a build replaces the file.
-static EXECUTABLE: LazyLock<PathBuf> = LazyLock::new(|| env::current_exe().expect("the program has a path"));
-
-/// A group of steps. `steps` run in order, while a child process runs the `background` steps concurrently.
-pub(crate) struct Phase<'a> {
-    pub(crate) steps: Vec<&'a Step>,
-    pub(crate) background: Vec<&'a Step>,
-}
-
-impl<'a> Phase<'a> {
-    pub(crate) fn new(steps: impl IntoIterator<Item = &'a Step>) -> Self {
-        Self { steps: steps.into_iter().collect(), background: Vec::new() }
-    }
-
-    pub(crate) fn with_background(self, background: &'a [Step]) -> Self {
-        Self { background: background.iter().collect(), ..self }
-    }
-}
-
-/// What happens to the remaining steps after one has failed.
+/// What happens to the remaining stages after a step has failed.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum OnFailure {
     Stop,
     Continue,
 }
 
-/// Runs `phases`, then prints the timings and the skipped checks. The error lists every failure.
-///
-/// `idle_steps` run alongside all phases, on Unix at the lowest priority, and so on the CPU time that the others leave unused. Their output
-/// is printed last, and that of a phase's background steps at the end of the phase.
-pub(crate) fn run_all(
-    phases: &[Phase<'_>],
-    idle_steps: &[Step],
+/// The result of a step that has run.
+struct Outcome {
+    name: &'static str,
+    seconds: f64,
+    error: Option<String>,
+}
+
+/// Runs `stages` in order, then prints their times and the skipped checks. The error lists every failure.
+pub(crate) fn run_all(stages: &[Stage<'_>], root: &Path, on_failure: OnFailure) -> Result<(), String> {
+    let mut times = Vec::new();
+    let mut errors = Vec::new();
+    for (number, stage) in (1..).zip(stages) {
+        let started = Instant::now();
+        let cpu_before = cpu_seconds();
+        let outcomes = run_stage(stage, root);
+
+        let seconds = started.elapsed().as_secs_f64();
+        let cpu =
+            cpu_seconds().zip(cpu_before).map(|(now, before)| format!(" ({:.0} s of CPU)", now - before));
+        times.push(format!("{seconds:>6.0} s  stage {number}{}", cpu.unwrap_or_default()));
+        for Outcome { name, seconds, error } in outcomes {
+            times.push(format!("{seconds:>6.0} s    {name}"));
+            errors.extend(error);
+        }
+        if !errors.is_empty() && on_failure == OnFailure::Stop {
+            break;
+        }
+    }
+
+    println!("── times\n{}", times.join("\n"));
+    errors.extend(skips::summarize().err());
+    if errors.is_empty() { Ok(()) } else { Err(errors.join("\nerror: ")) }
+}
+
+/// Runs the steps whose names contain one of `filters`, one at a time.
+pub(crate) fn run_selected(
+    steps: &[&Step],
+    filters: &[&str],
     root: &Path,
     on_failure: OnFailure,
-) -> (Counts, Result<(), String>) {
-    // A step may rebuild this program.
-    LazyLock::force(&EXECUTABLE);
-    let mut counts = Counts::default();
-    let (mut times, mut errors) = (Vec::new(), Vec::new());
-    let may_continue = |errors: &[String]| errors.is_empty() || on_failure == OnFailure::Continue;
-    let idle = (!idle_steps.is_empty()).then(|| spawn_background(lowest_priority(), idle_steps));
-    for phase in phases {
-        let has_background = !phase.background.is_empty() && may_continue(&errors);
-        let background = has_background
-            .then(|| spawn_background(Command::new(&*EXECUTABLE), phase.background.iter().copied()));
-        for step in &phase.steps {
-            if may_continue(&errors) {
-                errors.extend(run_step(step, root, &mut counts, &mut times).err());
-            }
-        }
-        errors.extend(background.and_then(|handle| join_background(handle, &mut counts).err()));
-    }
-    errors.extend(idle.and_then(|handle| join_background(handle, &mut counts).err()));
-    println!("── timings\n{}", times.join("\n"));
-    errors.extend(skips::summarize().err());
-    (counts, if errors.is_empty() { Ok(()) } else { Err(errors.join("\nerror: ")) })
-}
-
-fn run_step(step: &Step, root: &Path, counts: &mut Counts, times: &mut Vec<String>) -> Result<(), String> {
-    println!("── {}", step.name);
-    let (started, cpu_before) = (Instant::now(), cpu_seconds());
-    let result = (step.run)(root, counts);
-    let seconds = started.elapsed().as_secs_f64();
-    let cpu = cpu_seconds()
-        .zip(cpu_before)
-        .map_or(String::new(), |(now, before)| format!("{:>8.1} s CPU", now - before));
-    times.push(format!("{seconds:>8.1} s{cpu}  {}", step.name));
-    result.map_err(|error| format!("step `{}` failed: {error}\nhint: {}", step.name, step.hint))
-}
-
-/// Returns a command that runs this program, on Unix at the lowest priority.
-fn lowest_priority() -> Command {
-    if !cfg!(unix) {
-        return Command::new(&*EXECUTABLE);
-    }
-    let mut command = Command::new("nice");
-    command.args(["-n", "19"]).arg(&*EXECUTABLE);
-    command
-}
-
-/// Runs `steps` in a child process that `xtask` starts, and captures its standard output.
-fn spawn_background<'a>(
-    mut xtask: Command,
-    steps: impl IntoIterator<Item = &'a Step>,
-) -> thread::JoinHandle<io::Result<Output>> {
-    xtask.envs(binary::selected().map(|path| (binary::PROGRAM_VAR, path)));
-    xtask.arg("test").args(steps.into_iter().map(|step| step.name)).stderr(Stdio::inherit());
-    thread::spawn(move || xtask.output())
-}
-
-/// Waits for the background steps, prints their output, and adds their results to `counts`.
-fn join_background(
-    handle: thread::JoinHandle<io::Result<Output>>,
-    counts: &mut Counts,
 ) -> Result<(), String> {
-    let output = handle.join().expect("the waiting thread does not panic");
-    let output = output.map_err(|error| format!("cannot start the background steps: {error}"))?;
-    let stdout = String::from_utf8_lossy(&output.stdout);
-    print!("{stdout}");
-    *counts += parse_totals(&stdout);
-    skips::record_from_child(&stdout);
-    if output.status.success() {
-        Ok(())
-    } else {
-        Err("a background step failed\nhint: see its output above".to_owned())
+    if let Some(filter) = filters.iter().find(|filter| !steps.iter().any(|step| step.name.contains(*filter)))
+    {
+        let names: Vec<&str> = steps.iter().map(|step| step.name).collect();
+        return Err(format!("no step matches `{filter}`\nhint: the steps are:\n  {}", names.join("\n  ")));
     }
+
+    let selected = steps.iter().filter(|step| filters.iter().any(|filter| step.name.contains(filter)));
+    let lists: Vec<&[Step]> = selected.map(|step| slice::from_ref(*step)).collect();
+    run_all(&lists.chunks(1).collect::<Vec<_>>(), root, on_failure)
 }
 
-/// Parses the last line of `cargo xtask test`: `101 passed, 0 failed, 2 skipped`.
-fn parse_totals(stdout: &str) -> Counts {
-    let last = stdout.lines().last().unwrap_or_default();
-    let mut numbers = last.split_whitespace().filter_map(|word| word.parse().ok());
-    let mut next = || numbers.next().unwrap_or(0);
-    Counts { passed: next(), failed: next(), skipped: next() }
+fn run_stage(stage: Stage<'_>, root: &Path) -> Vec<Outcome> {
+    thread::scope(|scope| {
+        let threads: Vec<_> = stage
+            .iter()
+            .map(|steps| scope.spawn(|| steps.iter().map(|step| run_step(step, root)).collect::<Vec<_>>()))
+            .collect();
+        threads.into_iter().flat_map(|thread| thread.join().expect("a step does not panic")).collect()
+    })
+}
+
+fn run_step(step: &Step, root: &Path) -> Outcome {
+    println!("── {}", step.name);
+    let started = Instant::now();
+    let result = (step.run)(root);
+    Outcome {
+        name: step.name,
+        seconds: started.elapsed().as_secs_f64(),
+        error: result.err().map(|error| format!("step `{}` failed: {error}\nhint: {}", step.name, step.hint)),
+    }
 }
 
 /// Returns the CPU time of all child processes that have exited, or `None` on systems other than Linux.
@@ -202,10 +143,28 @@ pub(crate) fn command_line(command: &Command) -> String {
 mod tests {
     use super::*;
 
+    const PASSES: Step = Step { name: "passes", hint: "", run: |_| Ok(()) };
+    const FAILS: Step = Step { name: "fails", hint: "", run: |_| Err("broken".to_owned()) };
+
+    fn count_failures(result: Result<(), String>) -> usize {
+        result.err().unwrap_or_default().matches("broken").count()
+    }
+
     #[test]
-    fn parses_background_step_totals() {
-        let totals = parse_totals("── Python package\n100 passed, 1 failed, 2 skipped\n");
-        assert_eq!(totals, Counts { passed: 100, failed: 1, skipped: 2 });
-        assert_eq!(parse_totals(""), Counts::default());
+    fn a_failure_in_any_list_fails_the_run() {
+        let stages: [Stage<'_>; 3] = [&[&[PASSES]], &[&[PASSES], &[FAILS, PASSES]], &[&[FAILS]]];
+        let root = Path::new(".");
+        assert_eq!(run_all(&stages[..1], root, OnFailure::Stop), Ok(()));
+        assert_eq!(count_failures(run_all(&stages, root, OnFailure::Stop)), 1);
+        assert_eq!(count_failures(run_all(&stages, root, OnFailure::Continue)), 2);
+    }
+
+    #[test]
+    fn filters_select_steps_and_must_match_one() {
+        let run =
+            |filters: &[&str]| run_selected(&[&PASSES, &FAILS], filters, Path::new("."), OnFailure::Stop);
+        assert_eq!(run(&["pass"]), Ok(()));
+        assert_eq!(count_failures(run(&["pass", "fail"])), 1);
+        assert!(run(&["pass", "other"]).unwrap_err().contains("no step matches `other`"));
     }
 }

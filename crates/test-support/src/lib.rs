@@ -28,6 +28,11 @@ pub fn runs_all_cases() -> bool {
     env::var_os("ANACHRON_ALL_CASES").is_some()
 }
 
+/// Returns the size or the cases that a test uses: `all` in the release tier, and otherwise `sample`.
+pub fn cases<T>(sample: T, all: T) -> T {
+    if runs_all_cases() { all } else { sample }
+}
+
 /// Returns `../shared`, the directory of third-party test data next to the repository.
 ///
 /// If it does not exist, reports the current test as skipped and returns `None`.

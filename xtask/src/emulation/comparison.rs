@@ -9,7 +9,7 @@ use std::time::Duration;
 use std::{fs, thread};
 
 use super::Runner;
-use crate::step::{Counts, command_output, run_command};
+use crate::step::{command_output, run_command};
 use crate::{binary, create_empty_dir, dist, target_dir};
 
 /// The files of the repository that the commands read, and their names in the working directory.
@@ -72,16 +72,10 @@ pub(super) struct Comparison<'a> {
     /// The subcommands that have not been tested yet.
     untested: BTreeSet<String>,
     failures: Vec<String>,
-    counts: &'a mut Counts,
 }
 
 impl<'a> Comparison<'a> {
-    pub(super) fn new(
-        root: &Path,
-        name: &str,
-        runner: &'a Runner,
-        counts: &'a mut Counts,
-    ) -> Result<Self, String> {
+    pub(super) fn new(root: &Path, name: &str, runner: &'a Runner) -> Result<Self, String> {
         let words = vec![binary::find_or_build(root)?.into()];
         let linux = Runner { words, variables: Vec::new(), python: "python3".into() };
         let base = target_dir(root).join("emulation").join(format!("{name} runs"));
@@ -101,13 +95,7 @@ impl<'a> Comparison<'a> {
         let overview = command_output(linux.command().arg("--help"))?;
         let names = overview.lines().filter_map(|line| line.strip_prefix("  ")?.split(' ').next());
         let untested = names.filter(|name| !["anachron", ""].contains(name)).map(str::to_owned).collect();
-        Ok(Self {
-            subject: (runner, dir),
-            reference: (linux, linux_dir),
-            untested,
-            failures: Vec::new(),
-            counts,
-        })
+        Ok(Self { subject: (runner, dir), reference: (linux, linux_dir), untested, failures: Vec::new() })
     }
 
     /// Returns the working directory of the platform's binary.
@@ -182,11 +170,9 @@ impl<'a> Comparison<'a> {
         self.record(line, result);
     }
 
-    /// Counts a test. If its name starts with a subcommand, that has now been tested.
+    /// Records the result of a test. If its name starts with a subcommand, that has now been tested.
     pub(super) fn record(&mut self, name: &str, result: Result<(), String>) {
         self.untested.remove(name.split(' ').next().unwrap_or_default());
-        self.counts.passed += u64::from(result.is_ok());
-        self.counts.failed += u64::from(result.is_err());
         self.failures.extend(result.err().map(|error| format!("{name}: {error}")));
     }
 

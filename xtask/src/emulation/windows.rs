@@ -8,7 +8,8 @@ use std::process::{Command, Stdio};
 use super::comparison::expect_output;
 use super::{Comparison, Runner, build, prerequisites};
 use crate::portability::WINDOWS;
-use crate::step::{Counts, command_output, run_command};
+use crate::skips::record_skip;
+use crate::step::{command_output, run_command};
 use crate::tools::Tool;
 use crate::{dist, fingerprints, target_dir, tools};
 
@@ -28,10 +29,10 @@ const EXTRA_IMPORTS: [(&str, &str); 2] =
 const PYTHON_SWEEP: &str =
     "import anachron; print(ascii(str(anachron.sweep('reading.json', seeds=range(60), variant='lease'))))";
 
-pub(crate) fn check(root: &Path, counts: &mut Counts) -> Result<(), String> {
-    let Some(sysroot) = prerequisites(root, WINDOWS, &TOOLS, counts)? else { return Ok(()) };
+pub(crate) fn check(root: &Path) -> Result<(), String> {
+    let Some(sysroot) = prerequisites(root, WINDOWS, &TOOLS)? else { return Ok(()) };
     let Some(python) = tools::conda_environment_for(root, "win-64", &["python=3.12"])? else {
-        counts.skip(&format!("{WINDOWS}: installing Python for Windows requires `micromamba`"));
+        record_skip(&format!("{WINDOWS}: installing Python for Windows requires `micromamba`"));
         return Ok(());
     };
     let dir = target_dir(root).join("wine");
@@ -66,16 +67,16 @@ pub(crate) fn check(root: &Path, counts: &mut Counts) -> Result<(), String> {
     fs::create_dir_all(dir.join("prefix"))
         .map_err(|error| format!("cannot create Wine's directory: {error}"))?;
     let _ = server("--persistent=60");
-    let result = run_tests(root, &runner, counts);
+    let result = run_tests(root, &runner);
     let _ = server("--kill");
     result
 }
 
-fn run_tests(root: &Path, runner: &Runner, counts: &mut Counts) -> Result<(), String> {
+fn run_tests(root: &Path, runner: &Runner) -> Result<(), String> {
     // The first process starts the services, which would keep its pipes open.
     run_command(runner.command().arg("--version"))?;
-    fingerprints::replay(root, &|| runner.command(), 1, counts)?;
-    let mut comparison = Comparison::new(root, WINDOWS, runner, counts)?;
+    fingerprints::replay(root, &|| runner.command(), 1)?;
+    let mut comparison = Comparison::new(root, WINDOWS, runner)?;
     comparison.compare("site public --course 1");
     comparison.check_portable_commands();
     comparison.compare("catalogue --max-seeds 1");
