@@ -2,9 +2,12 @@
 import { execFileSync } from "node:child_process";
 import { chromium } from "playwright-core";
 
+/** The names of Chromium. The headless shell opens a page in a third of the whole browser's CPU time. */
+const PROGRAMS = ["chromium-headless-shell", "chromium", "chromium-browser", "google-chrome"];
+
 /** Returns the path of Chromium, from `CHROMIUM` or `PATH`. */
 export function chromiumPath() {
-  for (const name of [process.env.CHROMIUM, "chromium", "chromium-browser", "google-chrome"]) {
+  for (const name of [process.env.CHROMIUM, ...PROGRAMS]) {
     if (!name) continue;
     try {
       return execFileSync("sh", ["-c", 'command -v "$1"', "sh", name], { encoding: "utf8" }).trim();
@@ -22,6 +25,10 @@ const LAUNCH_ARGS = [
   "--disable-background-networking",
   "--disable-component-update",
   "--disable-sync",
+  // The headless shell otherwise rounds the widths of glyphs, and so lays out text unlike the whole browser.
+  "--font-render-hinting=none",
+  // Most pages close before optimizing the WebAssembly module pays off, so only its hottest functions are optimized.
+  "--js-flags=--wasm-tiering-budget=200000000",
 ];
 
 export async function launchBrowser() {
