@@ -5,7 +5,7 @@ import { readdirSync, readFileSync } from "node:fs";
 import { test } from "node:test";
 import { checkCaptions } from "./caption-oracle.mjs";
 import { replayInFull } from "./replay.mjs";
-import { runsAllCases, sample } from "./sample.mjs";
+import { cases, sample } from "./sample.mjs";
 import { importSources, send } from "./wasm.mjs";
 
 const {
@@ -35,7 +35,7 @@ const {
 const root = new URL("../../../../", import.meta.url);
 const readJson = (path) => JSON.parse(readFileSync(new URL(path, root), "utf8"));
 const CHALLENGES = readJson("docs/course/exercises/challenges.json");
-const SEEDS = runsAllCases ? 10 : 1;
+const SEEDS = cases(1, 10);
 const MS = 1e6;
 
 /** Returns actions such as `write 1 A`, `read B`, `promote n2` and `cut A B`, 30 ms apart. */
@@ -183,7 +183,7 @@ test("random actions on every strategy leave the past unchanged and give the com
     const [first] = new LiveRun(await simulator.run(start)).operations;
     assert.ok(first.outcome === "o" && first.end < HEALTHY_START, `${id} is not healthy at the start`);
     for (let seed = 0; seed < SEEDS; seed++)
-      verdicts.add(await playAtRandom(simulator, start, 1000 * seed + index, 20, counts));
+      verdicts.add(await playAtRandom(simulator, start, 1000 * seed + index, cases(12, 20), counts));
   }
   assert.ok(verdicts.has("linearizable") && verdicts.has("not-linearizable"));
   assert.ok(counts.timeout >= 10 && counts.election >= 10 && counts.discard >= 1, JSON.stringify(counts));
@@ -318,7 +318,7 @@ test("random actions continue a scenario from the middle of its run", async () =
     });
     const forked = await simulator.run({ actions: [], reached: 0 });
     assert.deepEqual(forked.view.operations.call, view.operations.call, file);
-    await playAtRandom(simulator, { actions: [], reached: Math.round(view.end / 2) }, seed, 10);
+    await playAtRandom(simulator, { actions: [], reached: Math.round(view.end / 2) }, seed, cases(5, 10));
   }
 });
 

@@ -49,7 +49,7 @@ function configurations(name, index) {
 async function seriousViolations(page, options) {
   return await page.evaluate(`(async () => {
     if (window.axe === undefined) { ${axe} }
-    const { violations } = await axe.run(document, ${JSON.stringify(options)});
+    const { violations } = await axe.run(document, ${JSON.stringify({ resultTypes: ["violations"], ...options })});
     return violations.filter(({ impact }) => impact === "serious" || impact === "critical").map(({ id, nodes }) => id + ": " + nodes.slice(0, 3).map(({ html }) => html.slice(0, 200)).join(" "));
   })()`);
 }
@@ -80,7 +80,7 @@ test("pages have no serious accessibility violations and do not overflow horizon
   const selected = [...pages, "answers.html#1.1=3@33-37"].filter((name) => pageFilter.test(name));
   // The chapters and the pages of the manual share a template.
   const isText = (name) => /^(course.(?!index)|models|scenario-format|teaching|writing-a-story)/.test(name);
-  const scenarios = sample([...new Set(selected.filter(singleRunKind).map(scenarioOf))]);
+  const scenarios = sample([...new Set(selected.filter(singleRunKind).map(scenarioOf))], 36);
   const texts = sample(selected.filter(isText));
   const queue = selected
     .filter((name) => singleRunKind(name) === undefined || scenarios.includes(scenarioOf(name)))

@@ -7,7 +7,9 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
 import { gzipSync } from "node:zlib";
+import { comparesWording } from "./sample.mjs";
 import { visit } from "./visit.mjs";
+import { send } from "./wasm.mjs";
 
 const timed = (operations) =>
   operations.map((fields, index) => ({
@@ -155,15 +157,44 @@ const choose = (page, name, contents) =>
   });
 const finalState = (page) => page.getAttribute('.result[data-state]:not([data-state="busy"])', "data-state");
 
-/** Asserts that the heading is the whole first line of a wide terminal, and that each of its notes is shown once. */
-async function assertHeadingAndNotes(page, { stdout, stderr }) {
-  assert.equal(await page.textContent(".result > h2"), stdout.split("\n")[0]);
+/** Returns the response of the WebAssembly module, which the page must show. */
+const checkInModule = (name, contents, { initial, ...fields }) =>
+  send({
+    do: "check",
+    name,
+    contents: Buffer.from(contents).toString("base64"),
+    initial_text: initial,
+    ...fields,
+  });
+
+/** Returns that response without the hints of its notes, which the page shows apart from them. */
+async function moduleResponse(name, contents, fields) {
+  const response = await checkInModule(name, contents, fields);
+  return { ...response, notes: response.notes.map((note) => note.split("; ")[0]) };
+}
+
+const notesIn = (stderr) => stderr.match(/(?<=^note: [\w.]+: ).*/gm) ?? [];
+
+/** Returns the text, heading and notes of the command line, in the form of the module's response. */
+function terminalResponse(name, contents, fields) {
+  const wide = checkInTerminal(name, contents, fields, 1000);
+  return {
+    text: checkInTerminal(name, contents, fields).stdout,
+    heading: wide.stdout.split("\n")[0],
+    notes: notesIn(wide.stderr),
+  };
+}
+
+/** Asserts that the page shows a response's text and heading, and at least `noteCount` of its notes, each once. */
+async function assertShows(page, { text, heading, notes }, noteCount) {
+  const withoutTime = text.replace(/( · |\n)checking took .*/, "");
+  assert.equal((await page.textContent(".result > pre")).trim(), withoutTime.trim());
+  assert.equal(await page.textContent(".result > h2"), heading);
   await page.locator(".result .run:not(:has(.timeline svg))").waitFor({ state: "detached" });
   const shown = await page.locator(".result :is(p.note, .remarks li, .omitted)").allTextContents();
-  for (const [, note] of stderr.matchAll(/^note: [\w.]+: (.*)/gm)) {
-    const plain = (text) => text.replaceAll("`", "");
-    assert.equal(shown.filter((text) => plain(text).includes(plain(note))).length, 1, note);
-  }
+  const plain = (words) => words.replaceAll("`", "");
+  const counts = notes.map((note) => shown.filter((other) => plain(other).includes(plain(note))).length);
+  assert.ok(Math.max(...counts) <= 1 && counts.filter(Boolean).length >= noteCount, `${counts}: ${notes}`);
 }
 
 test("a file gets the command line's result, and stays in the browser", async (context) => {
@@ -184,22 +215,24 @@ test("a file gets the command line's result, and stays in the browser", async (c
         fields,
       );
       await choose(page, name, contents);
-      const { status, stdout, stderr } = checkInTerminal(name, contents, fields);
+      const { status, stderr } = checkInTerminal(name, contents, fields);
       assert.deepEqual(
         [await finalState(page), status],
         [expected, { pass: 0, violation: 1, error: 2, empty: 5 }[expected]],
         stderr,
       );
-      const text = await page.textContent(".result > pre");
+      if (status < 2) await page.locator(".result .timeline svg").first().waitFor();
       if (expected === "error") {
+        const text = await page.textContent(".result > pre");
+        const source = comparesWording ? stderr : await checkInModule(name, contents, fields).catch(String);
         // The terminal shows the advice in parentheses as a hint.
         const message = text.split("\n")[0].split(": ").at(-1);
         for (const part of message.replace(/\)$/, "").split(" ("))
-          assert.ok(stderr.includes(part), `${text}\n${stderr}`);
-      } else assert.equal(text.trim(), stdout.replace(/( · |\n)checking took .*/, "").trim());
-      if (status < 2) await page.locator(".result .timeline svg").first().waitFor();
-      if (expected !== "error")
-        await assertHeadingAndNotes(page, checkInTerminal(name, contents, fields, 1000));
+          assert.ok(source.includes(part), `${text}\n${source}`);
+      } else {
+        const respond = comparesWording ? terminalResponse : moduleResponse;
+        await assertShows(page, await respond(name, contents, fields), notesIn(stderr).length);
+      }
       assert.equal(await page.locator(".result :is(img, script)").count(), 0);
     });
   assert.deepEqual(

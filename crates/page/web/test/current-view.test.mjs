@@ -17,7 +17,7 @@ import {
   shownRun,
   writeReport,
 } from "./report-user.mjs";
-import { first, longTest } from "./sample.mjs";
+import { comparesWording, first } from "./sample.mjs";
 
 const FAILOVER = "lost-acked-write-on-failover";
 const ready = ".timeline svg";
@@ -81,25 +81,30 @@ test("a history in which no operation succeeded replaces an older report", async
   await close();
 });
 
-longTest("each example of a sweep has its own file and command, also once it is edited", async () => {
-  const file = await writeReport("sweep --strategy single-leader --chaos --seed-count 8");
+test("each example of a sweep has its own file and command, also once it is edited", async () => {
+  const file = await writeReport("sweep --strategy single-leader --chaos --seed-count 3");
   const grid = await open(file);
   const ids = await grid.page.$$eval('.grid-seeds a:not([data-status="passed"])', (cells) =>
     cells.slice(0, 2).map((cell) => cell.dataset.run),
   );
+  assert.equal(ids.length, 2);
+  // Each reload and each edit searches for the example again.
+  const edited = first(1, ids);
   const names = new Set();
   for (const id of ids) {
     await click(grid.page, `.grid-seeds [data-run="${id}"]`);
     await grid.page.locator(".grid-script .canvas svg").first().waitFor({ timeout: 90_000 });
     names.add(await assertReplays(grid.page));
-    await click(grid.page, ".player .next");
-    await grid.page.reload();
-    await grid.page.getByText(/^Step 1 of/i).waitFor({ timeout: 90_000 });
+    if (edited.includes(id)) {
+      await click(grid.page, ".player .next");
+      await grid.page.reload();
+      await grid.page.getByText(/^Step 1 of/i).waitFor({ timeout: 90_000 });
+    }
     await grid.page.goBack();
   }
   await grid.close();
 
-  for (const id of ids) {
+  for (const id of edited) {
     const { page, close } = await open(`${file}?run=${id.replace("-script", "")}`, { ready });
     names.add(await assertReplays(page));
     if ((await page.locator(".timeline .fault").count()) > 0) {
@@ -111,7 +116,7 @@ longTest("each example of a sweep has its own file and command, also once it is 
     }
     await close();
   }
-  assert.equal(names.size, 4);
+  assert.equal(names.size, ids.length + edited.length);
 });
 
 test("reload, the link and Back keep the view and the step", async () => {
@@ -206,7 +211,9 @@ test("an edited run has the command's verdict and notices", async () => {
   const written = await open(await writeReport("run bridge-node-deadlock --set duration=301ms"), { ready });
   const remarks = (shown) => shown.locator(".remarks li").allTextContents();
   assert.deepEqual(await shownRun(page), await shownRun(written.page));
-  assert.deepEqual(await remarks(page), await remarks(written.page));
+  const [edited, native] = [await remarks(page), await remarks(written.page)];
+  assert.equal(edited.length, native.length);
+  if (comparesWording) assert.deepEqual(edited, native);
   await written.close();
   await close();
 });

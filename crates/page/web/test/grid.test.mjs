@@ -11,7 +11,7 @@ import { gunzipSync, gzipSync } from "node:zlib";
 import { launchBrowser, openReport } from "./browser.mjs";
 import { overlappingText } from "./geometry.mjs";
 import { LINEARIZABLE, VIOLATION } from "./report.mjs";
-import { longTest, sample } from "./sample.mjs";
+import { cases, sample } from "./sample.mjs";
 import { importSources, send } from "./wasm.mjs";
 
 const DATA = /(?<=id="data" type="text\/plain">)[^<]*/;
@@ -68,7 +68,7 @@ test("a sweep has the terminal's results, and its cells open their runs", async 
     await page.evaluate(readFileSync(createRequire(import.meta.url).resolve("axe-core/axe.min.js"), "utf8"));
     assert.deepEqual(
       await page.evaluate(
-        "axe.run({ preload: false }).then((result) => result.violations.map(({ id }) => id))",
+        "axe.run({ preload: false, resultTypes: ['violations'] }).then((result) => result.violations.map(({ id }) => id))",
       ),
       [],
     );
@@ -117,42 +117,42 @@ async function layoutProblems(page, name) {
   return problems;
 }
 
-longTest(
-  "30 cells of a chaos sweep open small examples and full runs, without overlapping text",
-  async () => {
-    anachron(
-      "sweep --strategy single-leader,lamport,version-vectors,multi-leader,raft --chaos --seed-count 6 --output jsonl",
-    );
-    await visit(1366, async (page) => {
-      page.setDefaultTimeout(90_000);
-      const ids = await page.$$eval(".grid-seeds a", (cells) => cells.map((cell) => cell.dataset.run));
-      assert.equal(ids.length, 30);
+test("the cells of a chaos sweep open small examples and full runs, without overlapping text", async () => {
+  const strategies = cases(
+    ["single-leader"],
+    ["single-leader", "lamport", "version-vectors", "multi-leader", "raft"],
+  );
+  const seeds = cases(2, 6);
+  anachron(`sweep --strategy ${strategies.join()} --chaos --seed-count ${seeds} --output jsonl`);
+  await visit(1366, async (page) => {
+    page.setDefaultTimeout(90_000);
+    const ids = await page.$$eval(".grid-seeds a", (cells) => cells.map((cell) => cell.dataset.run));
+    assert.equal(ids.length, strategies.length * seeds);
 
-      const problems = [];
-      let [examples, scripts] = [0, 0];
-      for (const id of ids) {
-        await openCell(page, `.grid-seeds [data-run="${id}"]`, ".headline");
-        const isScript = await page.locator(".grid-script").isVisible();
-        if (isScript) scripts++;
-        else problems.push(...(await layoutProblems(page, id)));
+    const problems = [];
+    let [examples, scripts] = [0, 0];
+    for (const id of ids) {
+      await openCell(page, `.grid-seeds [data-run="${id}"]`, ".headline");
+      const isScript = await page.locator(".grid-script").isVisible();
+      if (isScript) scripts++;
+      else problems.push(...(await layoutProblems(page, id)));
 
-        if (await page.getByRole("link", { name: "Full run" }).isVisible()) {
-          examples++;
-          await Promise.all([page.waitForEvent("download"), page.click('[data-do="save"]')]);
-          const verdict = await page.locator(".verdict-line").textContent();
-          assert.ok((await page.locator(".timeline .op").count()) <= 16, id);
-          await openCell(page, ".grid-bar [data-run]", VIOLATION);
-          assert.equal(await page.locator(".verdict-line").textContent(), verdict, id);
-          problems.push(...(await layoutProblems(page, `${id}-full`)));
-        }
-        await page.getByRole("link", { name: "All runs" }).click();
+      if (await page.getByRole("link", { name: "Full run" }).isVisible()) {
+        examples++;
+        await Promise.all([page.waitForEvent("download"), page.click('[data-do="save"]')]);
+        const verdict = await page.locator(".verdict-line").textContent();
+        assert.ok((await page.locator(".timeline .op").count()) <= 16, id);
+        await openCell(page, ".grid-bar [data-run]", VIOLATION);
+        assert.equal(await page.locator(".verdict-line").textContent(), verdict, id);
+        problems.push(...(await layoutProblems(page, `${id}-full`)));
       }
-      assert.deepEqual(problems, []);
-      assert.ok(examples >= 10, `only ${examples} cells have a small example`);
-      assert.ok(scripts >= 10, `only ${scripts} cells open as a script`);
-    });
-  },
-);
+      await page.getByRole("link", { name: "All runs" }).click();
+    }
+    assert.deepEqual(problems, []);
+    assert.ok(examples >= cases(1, 10), `only ${examples} cells have a small example`);
+    assert.ok(scripts >= cases(1, 10), `only ${scripts} cells open as a script`);
+  });
+});
 
 test("a long run first draws only the faults that its cause cites", async () => {
   anachron("run --output jsonl", join(import.meta.dirname, "../../../cli/tests/data/cases/many-faults.json"));

@@ -121,7 +121,9 @@ test("a failover by hand is explained, survives under Raft, and can be undone an
   );
   const axe = readFileSync(createRequire(import.meta.url).resolve("axe-core/axe.min.js"), "utf8");
   await user.press("Actions for n2");
-  const { violations } = await page.evaluate(`${axe}; axe.run(".playground")`);
+  const { violations } = await page.evaluate(
+    `${axe}; axe.run(".playground", { resultTypes: ["violations"] })`,
+  );
   assert.deepEqual(
     violations
       .filter(({ impact }) => impact === "serious" || impact === "critical")

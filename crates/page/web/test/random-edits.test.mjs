@@ -12,11 +12,11 @@ import {
   shownRun,
   writeReport,
 } from "./report-user.mjs";
-import { runsAllCases } from "./sample.mjs";
+import { cases } from "./sample.mjs";
 
 const SEED = Number(process.env.SEED ?? 1);
-const REPORTS = Number(process.env.REPORTS ?? (runsAllCases ? 6 : 3));
-const SEQUENCES = runsAllCases ? 3 : 2;
+const REPORTS = Number(process.env.REPORTS ?? cases(3, 6));
+const SEQUENCES = cases(1, 3);
 
 /** A generator of random choices (mulberry32). */
 function generator(seed) {

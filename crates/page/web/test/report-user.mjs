@@ -7,6 +7,7 @@ import { join } from "node:path";
 import { after, before } from "node:test";
 import { launchBrowser, openReport } from "./browser.mjs";
 import { nextFrame } from "./report.mjs";
+import { comparesWording } from "./sample.mjs";
 
 export const directory = mkdtempSync(join(tmpdir(), "anachron-report-"));
 let browser;
@@ -65,12 +66,14 @@ export async function setParameter(page, name, value) {
   await settle(page);
 }
 
-/** Returns the fingerprint and the verdict's line that a page shows. */
-export const shownRun = (page) =>
-  page.evaluate(() => ({
-    fingerprint: document.querySelector(".headline").dataset.fingerprint,
-    verdict: document.querySelector(".verdict-line").textContent,
-  }));
+/** Returns the fingerprint and the verdict's line that a page shows. Unless wording is compared, the line is only its mark. */
+export async function shownRun(page) {
+  const [fingerprint, line] = await page.evaluate(() => [
+    document.querySelector(".headline").dataset.fingerprint,
+    document.querySelector(".verdict-line").textContent,
+  ]);
+  return { fingerprint, verdict: comparesWording ? line : line.slice(0, 1) };
+}
 
 export const shownCommand = (page) =>
   page.evaluate(
@@ -110,7 +113,8 @@ export async function difference(command, { fingerprint, verdict }) {
 
   // A saved file accepts its idle faults, so it may have fewer warnings.
   const line = verdict.replace(/, with \d+ warnings?$/, "");
-  if (line === "" || !text.stdout.replace(/\s+/g, " ").includes(line))
+  const printed = text.stdout.slice(text.stdout.search(/^[✓✗?○] /mu)).replace(/\s+/g, " ");
+  if (line === "" || !(comparesWording ? printed.includes(line) : printed.startsWith(line)))
     return `the page says “${verdict}”, but the command prints:\n${text.stdout.slice(0, 400)}`;
   return undefined;
 }

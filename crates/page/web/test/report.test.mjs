@@ -14,7 +14,7 @@ import {
   waitForVariant,
   VIOLATION,
 } from "./report.mjs";
-import { sample } from "./sample.mjs";
+import { comparesWording, sample } from "./sample.mjs";
 
 const directory = process.env.PAGES ?? "";
 const file = (name) => join(directory, `${name}.html`);
@@ -153,7 +153,7 @@ test("there are no serious accessibility violations in light or dark mode", asyn
     await page.waitForSelector(".state");
     // Inject axe through the debugger, because the Content Security Policy blocks other scripts.
     const violations = await page.evaluate(
-      `${axe}; axe.run(document).then((results) => results.violations.filter(({ impact }) => impact === "serious" || impact === "critical").map(({ id, nodes }) => id + ": " + nodes.map((node) => node.html).slice(0, 3).join(" ")))`,
+      `${axe}; axe.run(document, { resultTypes: ["violations"] }).then((results) => results.violations.filter(({ impact }) => impact === "serious" || impact === "critical").map(({ id, nodes }) => id + ": " + nodes.map((node) => node.html).slice(0, 3).join(" ")))`,
     );
     assert.deepEqual(violations, [], scheme);
     await close();
@@ -269,7 +269,9 @@ test("disabling a fault removes the violation only if the fault is required", as
   await page.waitForSelector(".dot.idle");
   await page.locator(".fault .dot.idle").first().click();
   await page.waitForSelector(".changes li");
-  await waitForViolation(page);
+  if (comparesWording) await waitForViolation(page);
+  await page.locator(VIOLATION).waitFor();
+  assert.deepEqual(await page.locator("h1 :is(.got, .want)").allTextContents(), ["5", "10"]);
   await page.locator(".fault").first().click();
   await waitForLinearizable(page);
   // Each background result redraws the timeline. The focus survives only if the last input came from the keyboard.

@@ -4,7 +4,7 @@ import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { misplacedTexts } from "./misplaced-texts.mjs";
-import { first, longTest } from "./sample.mjs";
+import { cases, first, runsAllCases } from "./sample.mjs";
 import {
   click,
   fill,
@@ -347,25 +347,31 @@ for (const [example, step] of [
   ["Failover", 2],
   ["Reading 1, 5, 1", 2],
 ])
-  longTest(`every offer of every menu works after step ${step} of ${example}`, async () => {
+  test(`the offers of every menu work after step ${step} of ${example}`, async () => {
     const { page, close } = await openPage({ example });
     async function openMenu(target) {
       await goToStep(page, step);
-      await page.getByRole("button", { name: target, exact: true }).press("Enter");
+      await page.press(`.script-targets > [aria-label="${target}"]`, "Enter");
       await page.waitForSelector(".popover");
       return page.locator(".popover .box").allTextContents();
     }
 
     await goToStep(page, step);
-    const tried = [];
+    const original = await text(page);
+    const offered = [];
+    const tried = new Set();
+    // By default, one offer stands for all that differ only in their nodes, clients and values.
+    const kindOf = (line) => (runsAllCases ? line : line.replaceAll(/\b(n\d|[A-Z]|\d+)\b/g, "_"));
     for (const target of await page
       .locator(".script-targets > g")
       .evaluateAll((all) => all.map((g) => g.ariaLabel))) {
       const lines = await openMenu(target);
       await page.keyboard.press("Escape");
-      for (const line of lines.filter((other) => !tried.includes(other))) {
+      offered.push(...lines.filter((line) => !offered.includes(line)));
+      for (const line of lines) {
+        if (tried.has(kindOf(line))) continue;
         await openMenu(target);
-        await click(page, line);
+        await page.locator(".popover").getByText(line, { exact: true }).press("Enter");
         await settle(page);
         assert.equal(await page.textContent(".problem"), "", line);
         assert.equal(await page.textContent(".caption"), line);
@@ -375,15 +381,17 @@ for (const [example, step] of [
             !(await page.textContent(".script-editor")).includes(`(\`${line}\`) has no effect`),
             line,
           );
-        tried.push(line);
-        await click(page, "Undo");
+        tried.add(kindOf(line));
+        await page.keyboard.press("Control+z");
         await settle(page);
+        assert.equal(await text(page), original, line);
       }
     }
-    assert.ok(tried.length >= 20, `only ${tried.length} offers`);
-    assert.equal(tried.includes("crash n1"), example === "Failover");
-    assert.equal(tried.includes("promote n2"), example === "Failover");
-    assert.ok(!tried.includes("promote A"));
+    assert.ok(offered.length >= 20, `only ${offered.length} offers`);
+    assert.ok(tried.size >= cases(8, 20), `only ${tried.size} offers were tried`);
+    assert.equal(offered.includes("crash n1"), example === "Failover");
+    assert.equal(offered.includes("promote n2"), example === "Failover");
+    assert.ok(!offered.includes("promote A"));
 
     const strategies = await page
       .locator("[name=strategy] option")
@@ -471,12 +479,13 @@ for (const seed of first(1, [1, 2, 3]))
     await page.evaluate(watchForStaleResults);
     const below = randomBelow(seed);
     const names = Object.keys(ACTIONS);
+    const stride = cases(2, 4);
     const texts = new Set();
     let compared = 0;
 
-    for (let round = 0; round < 28; round++) {
+    for (let round = 0; round < stride * names.length; round++) {
       // Every action occurs, and some start before the last one's result is there.
-      await ACTIONS[names[round % 4 === 0 ? round / 4 : below(names.length)]](page, below);
+      await ACTIONS[names[round % stride === 0 ? round / stride : below(names.length)]](page, below);
       texts.add(await text(page));
       if (below(2) === 0) continue;
 

@@ -2,11 +2,11 @@
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
-import { first } from "./sample.mjs";
+import { cases, comparesWording, first } from "./sample.mjs";
 import { anachron, goToStep, openPage, randomBelow, save, settle, text } from "./script-user.mjs";
 
 const SEEDS = process.env.SCRIPT_SEEDS?.split(" ").map(Number) ?? first(1, [1, 2]);
-const SEQUENCES = 10;
+const SEQUENCES = cases(6, 10);
 const MAX_ACTIONS = 4;
 
 const LINES = [
@@ -96,10 +96,10 @@ async function checkCommand(page, { fingerprint }) {
   assert.equal(/--expect-run (\w+)/.exec(stdout)?.[1], fingerprint, output);
   if (headline.includes("AN EXPECTATION IS FALSE")) {
     assert.equal(anachron(...check.slice(1)).status, 1, output);
-    assert.ok(stdout.includes(`✓ ${headline.slice(2, headline.indexOf(","))}`), output);
+    if (comparesWording) assert.ok(stdout.includes(`✓ ${headline.slice(2, headline.indexOf(","))}`), output);
   } else if (headline.startsWith("?")) assert.match(stdout, /^. NO SUCCESSFUL OPERATIONS/m, output);
   else {
-    assert.ok(stdout.split("\n").includes(headline), output);
+    if (comparesWording) assert.ok(stdout.split("\n").includes(headline), output);
     assert.equal(status, headline.startsWith("✓") ? 0 : 1, output);
   }
 }

@@ -30,17 +30,19 @@ const shippedScripts = () => readdirSync(SCRIPTS).filter((name) => name.endsWith
 
 test("every shipped script has a legible figure", async () => {
   assert.ok(shippedScripts().length >= 18);
-  for (const name of shippedScripts()) {
-    const file = writeReport(join(SCRIPTS, name), `${name}.html`, "--small");
-    const { page, errors, close } = await openReport(browser, file, { ready: FIGURE });
+  const files = shippedScripts().map((name) => writeReport(join(SCRIPTS, name), `${name}.html`, "--small"));
+  const { page, errors, close } = await openReport(browser, files[0], { ready: FIGURE });
+  for (const file of files) {
+    await page.goto(`file://${file}`);
+    await page.waitForSelector(FIGURE);
     for (const width of [390, 1366]) {
       await page.setViewportSize({ width, height: 768 });
-      assert.deepEqual(await misplacedTexts(page.locator(FIGURE)), [], `${name} at ${width}`);
-      assert.ok(await page.evaluate(() => document.documentElement.scrollWidth <= window.innerWidth), name);
+      assert.deepEqual(await misplacedTexts(page.locator(FIGURE)), [], `${file} at ${width}`);
+      assert.ok(await page.evaluate(() => document.documentElement.scrollWidth <= window.innerWidth), file);
     }
-    assert.deepEqual(errors, []);
-    await close();
   }
+  assert.deepEqual(errors, []);
+  await close();
 });
 
 /** Returns a slide's aspect ratio, and the size in points of its smallest text if it is 960 points wide. */

@@ -251,7 +251,10 @@ test("following the tip removes the violation in the course's scenarios", async 
 });
 
 test("labels do not overlap other labels or lines in the scenarios", async () => {
-  const scenarioPages = sample(files.filter((name) => /^stories.(?!index)/.test(name)));
+  const scenarioPages = sample(
+    files.filter((name) => /^stories.(?!index)/.test(name)),
+    24,
+  );
   for (const width of [1280, 390]) {
     const { page, errors } = await openPage("index.html", width);
     for (const name of scenarioPages) {

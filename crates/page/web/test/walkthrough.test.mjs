@@ -1,16 +1,21 @@
-// Browser tests of the walkthrough. Layout is checked on a sample of the reports in `PAGES/catalogue`,
-// and interaction on reports in `PAGES`.
+// Browser tests of the walkthrough. Layout is checked on a sample of the catalogue, and interaction on
+// reports in `PAGES`.
 import assert from "node:assert/strict";
-import { readdirSync } from "node:fs";
+import { spawnSync } from "node:child_process";
+import { mkdtempSync, readdirSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
 import { openReport, launchBrowser } from "./browser.mjs";
 import { sample } from "./sample.mjs";
 
-const directory = join(process.env.PAGES ?? "", "catalogue");
+const directory = mkdtempSync(join(tmpdir(), "anachron-walkthrough-"));
 let browser;
 before(async () => (browser = await launchBrowser()));
-after(async () => await browser.close());
+after(async () => {
+  await browser.close();
+  rmSync(directory, { recursive: true });
+});
 
 /** Runs in the page. Visits every step of every variant and returns the labels that overlap or overflow. */
 async function findOverlaps() {
@@ -81,13 +86,24 @@ async function findOverlaps() {
 }
 
 test("labels do not overlap other labels or nodes in the catalogue's variants", async () => {
-  const reports = readdirSync(directory).filter((name) => name.endsWith(".html"));
-  assert.ok(reports.length > 60, `${reports.length} reports in ${directory}`);
+  const scenarios = readdirSync(new URL("../../../../scenarios", import.meta.url))
+    .filter((name) => /(?<!schema)\.json$/.test(name))
+    .map((name) => name.replace(".json", ""));
+  assert.ok(scenarios.length > 60, `${scenarios.length} scenarios`);
   const context = await browser.newContext({ reducedMotion: "reduce" });
   const page = await context.newPage();
   const problems = [];
-  for (const report of sample(reports)) {
-    await page.goto(`file://${join(directory, report)}`);
+  for (const scenario of sample(scenarios, 24)) {
+    const report = join(directory, `${scenario}.html`);
+    const { status, stderr } = spawnSync(process.env.ANACHRON, [
+      "run",
+      scenario,
+      "--small",
+      "--report",
+      report,
+    ]);
+    assert.ok([0, 1].includes(status), `${scenario}: ${stderr}`);
+    await page.goto(`file://${report}`);
     await page.waitForSelector(".timeline svg");
     for (const [width, height] of [
       [1280, 720],
@@ -96,7 +112,7 @@ test("labels do not overlap other labels or nodes in the catalogue's variants", 
     ]) {
       await page.setViewportSize({ width, height });
       for (const problem of await page.evaluate(findOverlaps))
-        problems.push(`${report.replace(".html", "")} ${width} ${problem}`);
+        problems.push(`${scenario} ${width} ${problem}`);
     }
   }
   await context.close();
