@@ -2,7 +2,6 @@
 
 import itertools
 import json
-import os
 import re
 from collections import Counter
 from pathlib import Path
@@ -10,10 +9,11 @@ from pathlib import Path
 import cause_oracle
 import pytest
 from cause_scenarios import FAMILIES, generate
+from sample import sized
 from test_generated import call, save
 
 # The number of violations for each family.
-CASES = 40 if os.environ.get("ANACHRON_ALL_CASES") else 6
+CASES = sized(6, 40)
 
 
 def explain(directory, scenario):

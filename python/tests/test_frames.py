@@ -3,7 +3,6 @@
 import gc
 import json
 import math
-import os
 import random
 from collections.abc import Callable
 from datetime import datetime, timezone
@@ -15,6 +14,7 @@ import numpy as np
 import pandas as pd
 import pytest
 from hypothesis import HealthCheck, given, settings
+from sample import sized
 
 import anachron as an
 from anachron import _fast_json, _frames
@@ -66,7 +66,7 @@ def check_file(file: Path, rows: list[dict[str, Any]]) -> tuple[str, str | None]
 @pytest.mark.filterwarnings("ignore::FutureWarning")
 @pytest.mark.parametrize("builder", FRAME_BUILDERS)
 @settings(
-    max_examples=60 if os.environ.get("ANACHRON_ALL_CASES") else 20,
+    max_examples=sized(12, 60),
     deadline=None,
     derandomize=True,
     suppress_health_check=list(HealthCheck),
@@ -88,7 +88,9 @@ def test_frame_matches_jsonl_or_is_rejected(
         assert (verdict.verdict, verdict.anomaly) == check_file(file, rows)
 
 
-@settings(max_examples=60, deadline=None, derandomize=True, suppress_health_check=list(HealthCheck))
+@settings(
+    max_examples=sized(25, 60), deadline=None, derandomize=True, suppress_health_check=list(HealthCheck)
+)
 @given(rows=histories(SMALL))
 def test_csv_round_trip_matches_jsonl(
     tmp_path_factory: pytest.TempPathFactory, rows: list[dict[str, Any]]
@@ -119,7 +121,9 @@ COLUMNS = {
 
 
 @pytest.mark.parametrize("builder", FRAME_BUILDERS)
-@settings(max_examples=100, deadline=None, derandomize=True, suppress_health_check=list(HealthCheck))
+@settings(
+    max_examples=sized(40, 100), deadline=None, derandomize=True, suppress_health_check=list(HealthCheck)
+)
 @given(data=st.data())
 def test_fast_path_matches_the_general_path(builder: str, data: st.DataObject) -> None:
     names = data.draw(st.lists(st.sampled_from(sorted(COLUMNS)), min_size=1, unique=True))
@@ -246,13 +250,15 @@ def test_datetime_columns_are_supported() -> None:
     )
 
 
-@pytest.mark.long
-def test_frame_verdict_matches_run_for_every_scenario(root: Path) -> None:
+def test_frame_verdict_matches_run_for_scenarios_of_every_model(root: Path) -> None:
     scenarios = [
-        json.loads(file.read_text()) for file in root.glob("scenarios/*.json") if file.stem != "schema"
+        json.loads(file.read_text())
+        for file in sorted(root.glob("scenarios/*.json"))
+        if file.stem != "schema"
     ]
     assert len(scenarios) > 50
-    for scenario in scenarios:
+    one_per_model = {scenario["model"]: scenario for scenario in scenarios}.values()
+    for scenario in sized([*one_per_model, *scenarios[::12]], scenarios):
         run = an.run(scenario["id"])
         verdict = an.check(run.operations, model=scenario["model"], initial=scenario.get("initial"))
         if verdict.verdict == "nothing-observed" and "no successful reads" in str(verdict):

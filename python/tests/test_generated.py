@@ -8,20 +8,26 @@ from collections import Counter
 
 import pytest
 import scenario_generator
+from sample import sized
 
 import anachron as an
 
 # One round has every mode.
-ROUNDS = 10 if os.environ.get("ANACHRON_ALL_CASES") else 1
+ROUNDS = sized(1, 10)
 
 ENGINES = [3, 4]
+
+# Few cases have a violation, so the sample includes a seed that has one.
+VIOLATING_SEEDS = {3: 3209, 4: 4069}
 
 
 def cases(engine):
     program = os.environ["ANACHRON_PROGRAM"]
-    # A single round may have no violation.
-    count = max(ROUNDS, 2) * len(scenario_generator.modes(program))
-    for seed in range(engine * 1000, engine * 1000 + count):
+    modes = len(scenario_generator.modes(program))
+    seeds = range(engine * 1000, engine * 1000 + ROUNDS * modes)
+    # In the sample, the engines share the modes.
+    half = [seed for seed in seeds if seed % modes % 2 == engine % 2]
+    for seed in sized([*half, VIOLATING_SEEDS[engine]], list(seeds)):
         yield seed, scenario_generator.generate(program, seed, engine)
 
 
@@ -47,7 +53,6 @@ def observed(coverage):
     return {name: value for name, value in coverage.items() if name != "options"}
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("engine", ENGINES)
 def test_commands_agree_and_safe_modes_pass(tmp_path, engine):
     counts = Counter()
@@ -77,12 +82,11 @@ def test_commands_agree_and_safe_modes_pass(tmp_path, engine):
         for (record,) in [catalogue["expectation"], *(search["sweep"] for search in searches)]:
             assert observed(record["coverage"]) == observed(run["coverage"]), file
         counts.update(safe=case.is_safe, compared=case.is_comparable, violations=code == 1)
-    assert counts["safe"] >= 15 * ROUNDS, counts
-    assert counts["compared"] >= 15 * ROUNDS, counts
+    assert counts["safe"] >= sized(7, 150), counts
+    assert counts["compared"] >= sized(7, 150), counts
     assert counts["violations"] >= ROUNDS, counts
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("engine", ENGINES)
 def test_removing_what_is_idle_leaves_the_history_unchanged(tmp_path, engine):
     counts = Counter()
@@ -102,9 +106,9 @@ def test_removing_what_is_idle_leaves_the_history_unchanged(tmp_path, engine):
             assert is_same or names == control, f"{file}: {names}"
             counts.update(changed=not is_same)
         counts.update(planted=len(case.planted), unplanted=len(unplanted))
-    assert counts["planted"] >= 80 * ROUNDS, counts
-    assert counts["unplanted"] >= 20 * ROUNDS, counts
-    assert counts["changed"] >= 10 * ROUNDS, counts
+    assert counts["planted"] >= sized(40, 800), counts
+    assert counts["unplanted"] >= sized(10, 200), counts
+    assert counts["changed"] >= sized(3, 100), counts
 
 
 def without(scenario, coverage, names):

@@ -68,7 +68,6 @@ def field(output: str, name: str) -> str:
     return match[1]
 
 
-@pytest.mark.long
 def test_failure_replays_from_its_seed(tmp_path: Path) -> None:
     first = simulate(tmp_path, STALE_READ, "--lab-seed", "3")
     assert "NotLinearizable: " in first, first
@@ -136,7 +135,6 @@ def test_daemon(lab):
     assert "1 passed" in output, output
 
 
-@pytest.mark.long
 def test_outcomes_are_those_of_the_child(tmp_path: Path) -> None:
     conftest = "def pytest_addoption(parser):\n    parser.getgroup('db').addoption('--flavor')\n"
     (tmp_path / "conftest.py").write_text(conftest, encoding="utf-8")

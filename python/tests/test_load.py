@@ -1,18 +1,16 @@
 """Compares load and confidence intervals with results that are known in closed form."""
 
 import math
-import os
 from collections import Counter
 from itertools import pairwise
 
 import pytest
 from metric_oracle import MS, Oracle, percentile
+from sample import sized
 from test_generated import call, save
 from test_metrics import measure
 
 import anachron as an
-
-ALL_CASES = bool(os.environ.get("ANACHRON_ALL_CASES"))
 
 
 def server(rate, duration="1s", each="1ms", **client):
@@ -31,7 +29,7 @@ def server(rate, duration="1s", each="1ms", **client):
     }
 
 
-@pytest.mark.parametrize(("load", "seeds"), [(0.3, 1), (0.6, 2), (0.9, 60)][: 3 if ALL_CASES else 2])
+@pytest.mark.parametrize(("load", "seeds"), [(0.3, 1), (0.6, 2), (0.9, 60)][: sized(2, 3)])
 def test_one_node_is_an_md1_queue(load, seeds):
     fields = {"measurement.warm_up": "1s", "clients.c.workload.mix": {"read": 1}}
     sweep = an.sweep(
@@ -166,7 +164,7 @@ def test_intervals_cover_known_values(tmp_path, shift):
         times = {f"latency.read.ok.{name}": shift + scale * value for name, value in gamma.items()}
         return times | {"slow": (1 + 3 / scale) * math.exp(-3 / scale)}
 
-    sweeps, seeds, required = (200, 20, 180) if ALL_CASES else (10, 10, 7)
+    sweeps, seeds, required = sized((10, 10, 7), (200, 20, 180))
     options = ["--metric", ",".join(truth(1)), "--define", f"slow = took > {shift + 3}ms"]
     options += ["--vary", "cluster.network.clients.latency.shifted.latency.exponential.mean=1ms,1.5ms"]
     file = save(tmp_path, "shifted", shifted(shift))

@@ -4,6 +4,7 @@ import json
 import math
 
 import pytest
+from sample import sized
 from test_generated import call, save
 from test_load import server
 
@@ -361,7 +362,6 @@ def test_events_are_counted(sweep):
     assert [row[name] for name in ("sent.mean", "began.mean", "ended.mean", "own")] == [40, 42, 500, 0.1]
 
 
-@pytest.mark.long
 def test_millions_of_events_are_counted(sweep):
     scenario = cluster(
         "raft",
@@ -374,7 +374,7 @@ def test_millions_of_events_are_counted(sweep):
     assert row["sent.mean"] == pytest.approx(7200 * 100 * 4, rel=0.001)
 
 
-@pytest.mark.parametrize(("sweeps", "percent"), [(1, 90), pytest.param(40, 99, marks=pytest.mark.long)])
+@pytest.mark.parametrize(("sweeps", "percent"), [(1, 90), (sized(10, 40), 99)])
 def test_percentile_of_a_queue_is_covered_or_marked(tmp_path, sweeps, percent):
     # The time in an M/M/1 queue is exponential, with the difference of the two rates.
     truth = -1000 * math.log(1 - percent / 100) / (200 - 140)

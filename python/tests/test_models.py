@@ -172,7 +172,6 @@ def test_guide(root: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> N
     assert all(sentence in text for sentence in from_file.explanations[0]["sentences"])
 
 
-@pytest.mark.long
 def test_timeouts_do_not_multiply_the_calls_to_a_model() -> None:
     calls = 0
 

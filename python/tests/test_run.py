@@ -68,7 +68,9 @@ def test_verdict_is_truthy_only_if_linearizable() -> None:
 
 @pytest.mark.skipif(os.name == "nt", reason="requires Unix signals")
 def test_ctrl_c_stops_the_executable(tmp_path: Path) -> None:
-    code = f"import anachron as an; an.sweep({SCENARIO!r}, seeds=10**9, directory={str(tmp_path)!r})"
+    # Background shell jobs ignore SIGINT.
+    code = "import signal; signal.signal(signal.SIGINT, signal.default_int_handler)\n"
+    code += f"import anachron as an; an.sweep({SCENARIO!r}, seeds=10**9, directory={str(tmp_path)!r})"
     python = subprocess.Popen([sys.executable, "-c", code], stderr=subprocess.PIPE, text=True)
     file = tmp_path / "all.jsonl"
     for _ in range(600):

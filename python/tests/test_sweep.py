@@ -104,7 +104,6 @@ def test_changed_scenario_is_not_resumed(tmp_path: Path, root: Path) -> None:
             an.sweep(scenario, seeds=4, executor=executor, directory=tmp_path / "out", shards=2)
 
 
-@pytest.mark.long
 def test_dask_needs_no_shared_disk_and_tolerates_kills(tmp_path: Path) -> None:
     pytest.importorskip("distributed")
     isolated = ["unshare", "--net", "--mount"]
