@@ -28,13 +28,13 @@ mod searches;
 mod system_calls;
 mod workloads;
 
-use std::path::{Path, PathBuf};
-use std::process::Command;
+use std::path::Path;
 use std::sync::LazyLock;
 
 use serde_json::Value as Json;
 
 use crate::harness::{TestCommand, TestDir, TestOutput, report_skip};
+use crate::programs::toolchain;
 
 /// A shell command that prints a valid history.
 const PRINT_HISTORY: &str = r#"printf '{"process":0,"type":"%s","f":"write","value":1}\n' invoke ok"#;
@@ -42,11 +42,8 @@ const PRINT_HISTORY: &str = r#"printf '{"process":0,"type":"%s","f":"write","val
 /// A shell command for a server that does nothing.
 const IDLE: &str = "exec sleep 9999";
 
-/// The path of the Python interpreter. `python3` on the path may be a wrapper script.
-static PYTHON: LazyLock<PathBuf> = LazyLock::new(|| {
-    let output = Command::new("python3").args(["-c", "import sys; print(sys.executable)"]).output();
-    String::from_utf8(output.expect("Python is installed").stdout).expect("a path").trim().into()
-});
+/// The path of the Python interpreter.
+static PYTHON: LazyLock<&Path> = LazyLock::new(|| Path::new(&*toolchain::PYTHON));
 
 /// Returns a shell command that runs a script in `tests/data/clusters`. The script's name may be followed by arguments.
 fn python(script: &str) -> String {
@@ -82,13 +79,11 @@ fn planted_bug(name: &str) -> Option<TestDir> {
     let (sources, dir) =
         (Path::new(env!("CARGO_MANIFEST_DIR")).join("../../python/benches/planted_bugs"), TestDir::new());
     for program in [name, "client"] {
-        let mut compiler = Command::new("cc");
-        compiler.arg(sources.join(format!("{program}.c"))).arg("-o").arg(dir.path().join(program));
-        let Ok(status) = compiler.status() else {
+        let Some(executable) = toolchain::compile(&["cc"], &sources.join(format!("{program}.c"))) else {
             report_skip("cc not found");
             return None;
         };
-        assert!(status.success(), "cannot compile {program}");
+        std::os::unix::fs::symlink(executable, dir.path().join(program)).expect("a link");
     }
     dir.write("test.toml", std::fs::read(sources.join(format!("{name}.toml"))).expect("a cluster file"));
     Some(dir)

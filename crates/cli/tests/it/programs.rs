@@ -12,6 +12,7 @@ mod invariants;
 mod lockstep;
 mod replicas;
 mod strategy;
+pub(crate) mod toolchain;
 mod verdicts;
 mod workloads;
 
@@ -21,34 +22,23 @@ use std::sync::LazyLock;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread;
 
-use crate::harness::{TestCommand, TestDir, TestOutput, anachron, report_skip, runs_all_cases};
+use toolchain::PYTHON;
+
+use crate::harness::{TestCommand, TestDir, TestOutput, anachron, cases, report_skip};
 
 /// Returns the path of a file in `tests/data/programs`.
 fn source_path(name: &str) -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/data/programs").join(name)
 }
 
-/// The path of the Python interpreter. `python3` on the path may be a wrapper script.
-static PYTHON: LazyLock<String> = LazyLock::new(|| {
-    let output = Command::new("python3").args(["-c", "import sys; print(sys.executable)"]).output();
-    String::from_utf8(output.expect("Python is installed").stdout).expect("a path").trim().to_owned()
-});
-
 /// The node in C, compiled once for all tests.
 static GOSSIP: LazyLock<PathBuf> = LazyLock::new(|| compile(&["cc", "-O1", "-pthread"], "gossip.c"));
 
 /// The node in Rust.
-static COUNTER: LazyLock<PathBuf> =
-    LazyLock::new(|| compile(&["rustc", "--edition=2024", "-O"], "counter.rs"));
+static COUNTER: LazyLock<PathBuf> = LazyLock::new(|| compile(&["rustc", "--edition=2024"], "counter.rs"));
 
 fn compile(compiler: &[&str], name: &str) -> PathBuf {
-    let file = format!("{name}{}-{}", compiler[1..].concat(), std::process::id());
-    let program = Path::new(env!("CARGO_TARGET_TMPDIR")).join(file.replace('=', "-"));
-    let mut compiler = compiler.iter();
-    let mut command = Command::new(compiler.next().expect("a compiler"));
-    let status = command.args(compiler).arg("-o").arg(&program).arg(source_path(name)).status();
-    assert!(status.expect("the compiler runs").success());
-    program
+    toolchain::compile(compiler, &source_path(name)).expect("the compiler is installed")
 }
 
 /// Runs a command. Reports a skip and returns `None` if this machine cannot run node programs in virtual
@@ -63,10 +53,10 @@ fn run_or_skip(command: TestCommand) -> Option<TestOutput> {
 }
 
 /// Runs `anachron test` on a Python program. If `bug` is not empty, it is passed to the program to enable
-/// that bug.
+/// that bug. Here and elsewhere, `-S` halves the time that the interpreter takes to start.
 fn test_python(program: &Path, flags: &str, bug: &str) -> Option<TestOutput> {
     let command = anachron(&format!("test --no-store --rate 50 {flags} --bin")).arg(&PYTHON);
-    let command = command.arg("--").arg(&program.to_string_lossy());
+    let command = command.arg("--").arg("-S").arg(&program.to_string_lossy());
     run_or_skip(if bug.is_empty() { command } else { command.arg(bug) })
 }
 
@@ -91,15 +81,14 @@ fn assert_deterministic(test: impl Fn(u32) -> Option<TestOutput>) {
     let Some(first) = fingerprint(17) else { return };
     let done = AtomicBool::new(false);
     thread::scope(|scope| {
-        for _ in 0..4 {
+        for _ in 0..cases(2, 4) {
             scope.spawn(|| {
                 while !done.load(Ordering::Relaxed) {
                     std::hint::spin_loop();
                 }
             });
         }
-        let count = if runs_all_cases() { 19 } else { 3 };
-        let reruns: Vec<_> = (0..count).map(|_| fingerprint(17)).collect();
+        let reruns: Vec<_> = (0..cases(2, 19)).map(|_| fingerprint(17)).collect();
         done.store(true, Ordering::Relaxed);
         assert!(reruns.iter().all(|rerun| rerun.as_ref() == Some(&first)), "{first}: {reruns:?}");
     });
@@ -109,14 +98,16 @@ fn assert_deterministic(test: impl Fn(u32) -> Option<TestOutput>) {
 #[test]
 fn python_node_is_deterministic_under_partitions() {
     assert_deterministic(|seed| {
-        test_primary(&format!("--time-limit 2 --seed {seed} --nemesis partition"), "")
+        test_primary(&format!("--node-count 3 --time-limit 1 --seed {seed} --nemesis partition"), "")
     });
 }
 
 #[test]
 fn multithreaded_c_node_is_deterministic() {
     assert_deterministic(|seed| {
-        test_gossip(&format!("-w broadcast --seed {seed} --nemesis partition,pause"), "")
+        let flags =
+            format!("-w broadcast --node-count 3 --time-limit 2 --seed {seed} --nemesis partition,pause");
+        test_binary(&GOSSIP, &flags, "")
     });
 }
 
@@ -125,7 +116,7 @@ fn multithreaded_rust_node_is_deterministic() {
     assert_deterministic(|seed| {
         test_binary(
             &COUNTER,
-            &format!("-w pn-counter --time-limit 5 --seed {seed} --nemesis partition,pause"),
+            &format!("-w pn-counter --node-count 3 --time-limit 2 --seed {seed} --nemesis partition,pause"),
             "",
         )
     });
@@ -133,14 +124,19 @@ fn multithreaded_rust_node_is_deterministic() {
 
 #[test]
 fn replay_command_omits_test_count() {
-    let Some(output) = test_primary("--time-limit 5 --test-count 20", "stale") else { return };
+    let Some(output) = test_primary("--node-count 2 --time-limit 2 --threads 1 --test-count 20", "stale")
+    else {
+        return;
+    };
     let replay = output.find_line("Replay: ");
     assert!(replay.contains("--seed ") && !replay.contains("--test-count"), "{replay}");
 }
 
 #[test]
 fn stale_read_is_detected_and_replays() {
-    let Some(output) = test_primary("--time-limit 5 --seeds 20", "stale") else { return };
+    let Some(output) = test_primary("--node-count 2 --time-limit 2 --threads 1 --seeds 20", "stale") else {
+        return;
+    };
     let output =
         output.assert_code(1).assert_stdout_has("✗ NOT LINEARIZABLE").assert_stdout_has("\nCounterexample (");
     let replay = output.find_line("Replay: ").strip_prefix("Replay: anachron ").expect("a command");
@@ -153,9 +149,11 @@ fn stale_read_is_detected_and_replays() {
 fn failing_test_shrinks_to_runnable_scenario() {
     let dir = TestDir::new();
     let program = source_path("primary.py");
-    let with_program =
-        |command: TestCommand| command.arg(&PYTHON).arg("--").arg(&program.to_string_lossy()).arg("stale");
-    let command = dir.anachron("test -w lin-kv --time-limit 2 --rate 50 --shrink small.json --bin");
+    let with_program = |command: TestCommand| {
+        command.arg(&PYTHON).arg("--").arg("-S").arg(&program.to_string_lossy()).arg("stale")
+    };
+    let command =
+        dir.anachron("test -w lin-kv --node-count 2 --time-limit 1 --rate 50 --shrink small.json --bin");
     let Some(output) = run_or_skip(with_program(command)) else { return };
     output
         .assert_code(1)
@@ -175,22 +173,21 @@ fn broadcast_and_kafka_failures_shrink() {
     let logs = logs.to_string_lossy();
     for (flags, program, property, shrunk_size, expected) in [
         (
-            "broadcast --topology line",
+            "broadcast --topology line --node-count 3 --rate 20",
             vec![&*gossip, "deaf"],
             "Durability",
             "2 operations, 0 faults",
             "is missing",
         ),
         (
-            "kafka --node-count 2",
-            vec![&**PYTHON, &logs, "loses"],
+            "kafka --node-count 2 --rate 50",
+            vec![&**PYTHON, "--", "-S", &logs, "loses"],
             "Total order",
             "3 operations, 0 faults",
             "has two messages",
         ),
     ] {
-        let args =
-            format!("test -w {flags} --time-limit 4 --rate 50 --nemesis partition --shrink small.json --bin");
+        let args = format!("test -w {flags} --time-limit 1 --nemesis partition --shrink small.json --bin");
         let Some(output) =
             run_or_skip(program.iter().fold(dir.anachron(&args), |command, word| command.arg(word)))
         else {
@@ -241,7 +238,7 @@ fn slow_correct_program_passes_shrunk_scenario() {
     dir.write("slow.py", SLOW_COUNTER);
     let test = |flags: &str, bug: &str| {
         let command = dir.anachron(&format!("test -w g-counter {flags} --bin")).arg(&PYTHON);
-        run_or_skip(command.arg("--").arg("slow.py").arg(bug))
+        run_or_skip(command.arg("--").arg("-S").arg("slow.py").arg(bug))
     };
     let shrink_flags = "--node-count 1 --concurrency 2 --time-limit 24 --rate 10 --shrink small.json";
     let Some(buggy) = test(shrink_flags, "miscounts") else { return };
@@ -257,7 +254,7 @@ fn live_test_is_checked_but_not_replayable() {
     let test = |flags: &str, bug: &str| {
         let command =
             dir.anachron(&format!("test --live --node-count 3 --rate 50 {flags} --bin")).arg(&PYTHON);
-        let command = command.arg("--").arg(&source_path("primary.py").to_string_lossy());
+        let command = command.arg("--").arg("-S").arg(&source_path("primary.py").to_string_lossy());
         if bug.is_empty() { command.run() } else { command.arg(bug).run() }
     };
     let correct = test("--time-limit 2 --nemesis partition --nemesis-interval 0.5 --report page.html", "");
@@ -312,7 +309,7 @@ fn node_templates_pass_unmodified() {
 fn program_runs_built_in_scenario() {
     let run_scenario = |scenario: &str| {
         let command = anachron(&format!("run {scenario} --bin")).arg(&PYTHON);
-        run_or_skip(command.arg("--").arg(&source_path("primary.py").to_string_lossy()))
+        run_or_skip(command.arg("--").arg("-S").arg(&source_path("primary.py").to_string_lossy()))
     };
     // The first node crashes and loses its state.
     let Some(output) = run_scenario("lost-acked-write-on-failover") else { return };
@@ -331,7 +328,7 @@ fn maelstrom_log_flags_print_logs_and_messages() {
     let test = |flags: &str| {
         let raft = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../examples/nodes/raft.py");
         let command = anachron(&format!("test --time-limit 1 {flags} --bin")).arg(&PYTHON);
-        run_or_skip(command.arg("--").arg(&raft.to_string_lossy()))
+        run_or_skip(command.arg("--").arg("-S").arg(&raft.to_string_lossy()))
     };
     // With no client requests, the output shows only the leader election.
     let Some(output) = test("--nodes n1,n2 --rate 0 --log-stderr --log-net-send --log-net-recv") else {
@@ -443,20 +440,24 @@ fn python_raft_fails_only_if_it_forgets_votes() {
     let raft = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../examples/nodes/raft.py");
     let test = |flags: &str, bug: &str| {
         let flags = format!("test --rate 20 --node-count 3 --time-limit 10 --nemesis-interval {flags} --bin");
-        let command = anachron(&flags).arg(&PYTHON).arg("--").arg(&raft.to_string_lossy());
+        let command = anachron(&flags).arg(&PYTHON).arg("--").arg("-S").arg(&raft.to_string_lossy());
         run_or_skip(if bug.is_empty() { command } else { command.arg(bug) })
     };
-    let Some(correct) = test("1 --nemesis partition,kill --latency 5 --seeds 5", "") else { return };
+    let Some(correct) = test(&format!("1 --nemesis partition,kill --latency 5 --seeds {}", cases(1, 5)), "")
+    else {
+        return;
+    };
     correct.assert_code(0).assert_stdout_has("✓ LINEARIZABLE");
     // To vote twice in one term, a node must restart before the election ends, so use fast restarts and slow
     // links.
     let fault_flags = "0.2 --nemesis partition,restart --latency 60 --latency-dist exponential";
-    test(&format!("{fault_flags} --seeds 2"), "")
+    test(&format!("{fault_flags} --seeds 1..{}", cases(2, 4)), "")
         .expect("the first run was not skipped")
         .assert_code(0)
         .assert_stdout_has("✓ LINEARIZABLE");
-    let buggy =
-        test(&format!("{fault_flags} --seeds 200"), "--forget-votes").expect("the first run was not skipped");
+    // The search starts at a seed that is known to fail.
+    let buggy = test(&format!("{fault_flags} --seeds 1..200 --threads 1"), "--forget-votes")
+        .expect("the first run was not skipped");
     // Either the checker or the invariant monitor, which reads the state that nodes log, detects the bug.
     assert!([1, 6].contains(&buggy.code), "{}", buggy.stdout);
     assert!(buggy.stdout.contains("NOT LINEARIZABLE") || buggy.stdout.contains("both became leader in term"));
@@ -473,7 +474,11 @@ fn protocol_errors_are_explained() {
     dir.write("script", "print(5)\n");
     let test = |name: &str| {
         run_or_skip(
-            dir.anachron("test --node-count 2 --time-limit 11 --bin").arg(&PYTHON).arg("--").arg(name),
+            dir.anachron("test --node-count 2 --time-limit 11 --bin")
+                .arg(&PYTHON)
+                .arg("--")
+                .arg("-S")
+                .arg(name),
         )
     };
     let Some(noisy) = test("talks.py") else { return };

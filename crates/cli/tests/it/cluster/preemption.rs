@@ -1,9 +1,11 @@
 //! Threads on a host are preempted at function calls, and yield when they spin.
 
+use std::path::Path;
 use std::process::Command;
 
 use super::{IDLE, assert_replays, client, run, servers, summary, write_cluster};
-use crate::harness::{TestDir, report_skip};
+use crate::harness::{TestDir, cases, report_skip};
+use crate::programs::toolchain::compile;
 
 const C: [&str; 4] = ["cc", "-O2", "-pthread", "preempted.c"];
 const GO: [&str; 3] = ["go", "build", "preempted.go"];
@@ -16,16 +18,14 @@ fn write_server(dir: &TestDir, settings: &str) {
 
 /// Returns a directory with the compiled program and its cluster.
 fn build(command: &[&str]) -> Option<TestDir> {
-    let (dir, [compiler, flags @ .., source]) = (TestDir::new(), command) else { unreachable!() };
-    let mut command = Command::new(compiler);
-    command.args(flags).arg("-o").arg(dir.path().join("program")).arg(source);
-    let Ok(status) =
-        command.current_dir(concat!(env!("CARGO_MANIFEST_DIR"), "/tests/data/clusters")).status()
-    else {
-        report_skip(&format!("{compiler} not found"));
+    let (source, compiler) = command.split_last().expect("a command");
+    let source = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/data/clusters").join(source);
+    let Some(program) = compile(compiler, &source) else {
+        report_skip(&format!("{} not found", compiler[0]));
         return None;
     };
-    assert!(status.success());
+    let dir = TestDir::new();
+    std::os::unix::fs::symlink(program, dir.path().join("program")).expect("a link");
     write_server(&dir, "");
     Some(dir)
 }
@@ -46,7 +46,7 @@ fn assert_finds_race(command: &[&str], locks: &[&str]) {
     output.assert_code(6).assert_stdout_has("no update is lost");
     write_server(&dir, "preempt = 'always'");
     for lock in locks {
-        run(&dir, &format!("--env CASE={lock} --seed-count 4")).unwrap().assert_code(0);
+        run(&dir, &format!("--env CASE={lock} --seed-count {}", cases(2, 4))).unwrap().assert_code(0);
     }
 }
 

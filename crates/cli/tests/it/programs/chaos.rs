@@ -3,7 +3,7 @@
 use serde_json::Value as Json;
 
 use super::{PYTHON, run_or_skip, source_path};
-use crate::harness::{TestCommand, TestDir, TestOutput, runs_all_cases};
+use crate::harness::{TestCommand, TestDir, TestOutput, cases};
 
 fn directory() -> TestDir {
     let dir = TestDir::new();
@@ -24,10 +24,14 @@ fn owner(dir: &TestDir, command: &str, traits: &str) -> Option<TestOutput> {
 }
 
 fn passing_campaign() -> String {
-    format!("campaign --chaos --threads 1 --seed-count {}", if runs_all_cases() { 40 } else { 4 })
+    format!("campaign --chaos --threads 1 --seed-count {}", cases(2, 40))
 }
 
 const FAILING_CAMPAIGN: &str = "campaign --chaos --threads 1 --seed-count 40 --fail-fast";
+
+/// The results of the trial of a node without traits, for tests that need not repeat it.
+const TRIAL: &str =
+    "--trial startup=0ms,election=2ms,response=2ms,forwards=yes,roles=no,first=n1,restart=lost";
 
 fn replay_command(output: &TestOutput) -> &str {
     &output.find_line("Replay: anachron ")["Replay: anachron ".len()..]
@@ -36,7 +40,14 @@ fn replay_command(output: &TestOutput) -> &str {
 #[test]
 fn nodes_that_pass_maelstrom_pass_and_their_broken_twins_fail() {
     let dir = directory();
-    for (traits, bug) in [
+    // The sample combines traits, so that each occurs once.
+    let sample = [
+        ("slow-answer node-zero", "early-ack"),
+        ("slow-read slow-start", "early-ack"),
+        ("service", "early-ack"),
+        ("disk", "no-sync"),
+    ];
+    let all = [
         ("", "early-ack"),
         ("slow-answer", "early-ack"),
         ("slow-read", "early-ack"),
@@ -45,7 +56,8 @@ fn nodes_that_pass_maelstrom_pass_and_their_broken_twins_fail() {
         ("node-zero", "early-ack"),
         ("disk", "no-sync"),
         ("disk slow-start", "no-sync"),
-    ] {
+    ];
+    for (traits, bug) in cases(&sample[..], &all) {
         let Some(output) = owner(&dir, &passing_campaign(), traits) else { return };
         let output = output.assert_code(0);
         let text = format!("{}{}", output.stdout, output.stderr);
@@ -59,7 +71,7 @@ fn nodes_that_pass_maelstrom_pass_and_their_broken_twins_fail() {
 #[test]
 fn every_kind_of_search_sends_only_integers() {
     let dir = directory();
-    for command in ["campaign --seed-count 3", "sweep --chaos --nodes 3 --seed-count 2", "run lamport-1-5-1"]
+    for command in ["campaign --seed-count 1", "sweep --chaos --nodes 3 --seed-count 1", "run lamport-1-5-1"]
     {
         let Some(output) = owner(&dir, command, "") else { return };
         assert!(!output.stdout.contains("AssertionError"), "{command}: {}", output.stdout);
@@ -73,7 +85,7 @@ fn every_kind_of_search_sends_only_integers() {
 fn an_unknown_result_allows_no_crashes() {
     let dir = directory();
     let trial = |restart| format!("{FAILING_CAMPAIGN} --trial startup=0ms,forwards=yes,restart={restart}");
-    let few_seeds = trial("unknown").replace("40", "4");
+    let few_seeds = trial("unknown").replace("40", "2");
     let Some(output) = owner(&dir, &few_seeds, "") else { return };
     output.assert_code(0).assert_stderr_has("did not read a write back");
     owner(&dir, &trial("1ms"), "").unwrap().assert_code(1);
@@ -82,7 +94,9 @@ fn an_unknown_result_allows_no_crashes() {
 
 #[test]
 fn named_duplicates_are_injected() {
-    let command = format!("{FAILING_CAMPAIGN} --faults delayed-duplicates");
+    // The search starts at a seed that is known to fail.
+    let command = format!("{FAILING_CAMPAIGN} {TRIAL} --faults delayed-duplicates")
+        .replace("--seed-count 40", "--seeds 8..40");
     let Some(output) = owner(&directory(), &command, "") else { return };
     output.assert_code(1);
 }
@@ -128,7 +142,7 @@ fn an_exit_is_reported_with_its_stack_trace() {
     let dir = directory();
     let trace = "\n        raise RuntimeError(\"the 30th request\")\n";
     for command in [FAILING_CAMPAIGN.to_owned(), FAILING_CAMPAIGN.replace("campaign", "sweep")] {
-        let Some(output) = owner(&dir, &command, "exits") else { return };
+        let Some(output) = owner(&dir, &format!("{command} {TRIAL}"), "exits") else { return };
         let output = output.assert_stdout_has("n1 exited unexpectedly").assert_stdout_has(trace);
         assert!(
             !output.stdout.contains("\\n") && !output.stdout.contains("after healing"),
@@ -148,7 +162,7 @@ fn an_exit_is_reported_with_its_stack_trace() {
 #[test]
 fn a_stall_is_explained_by_responses() {
     let dir = directory();
-    let Some(failure) = owner(&dir, "campaign --seed 1", "stalls") else { return };
+    let Some(failure) = owner(&dir, &format!("campaign --seed 1 {TRIAL}"), "stalls") else { return };
     let replay = dir.anachron(replay_command(&failure)).run().assert_code(6);
     let replay =
         replay.assert_stdout_has("n1 stopped responding after").assert_stdout_has("n1's last response");

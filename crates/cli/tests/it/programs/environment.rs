@@ -4,7 +4,7 @@
 use std::process::Command;
 
 use super::{PYTHON, source_path};
-use crate::harness::{TestDir, runs_all_cases};
+use crate::harness::{TestDir, cases};
 
 /// What a CI job or another shell might do before it runs a test.
 const OTHER_SHELL: &str = "trap '' HUP INT USR1; umask 077; ulimit -Ss 4000; mkdir -p temporary; \
@@ -13,7 +13,7 @@ const OTHER_SHELL: &str = "trap '' HUP INT USR1; umask 077; ulimit -Ss 4000; mkd
 /// Tests the racing node after a shell's `setup`, and returns the exit code and the output.
 fn test_ids(dir: &TestDir, setup: &str, flags: &str) -> (i32, String) {
     let script = format!(
-        r#"{setup}; exec "$0" test -w unique-ids --nodes 1 --concurrency 8 --rate 300 --time-limit 0.3 {flags} --bin "$1" -- "$2" 2>&1"#
+        r#"{setup}; exec "$0" test -w unique-ids --nodes 1 --concurrency 8 --rate 300 --time-limit 0.3 {flags} --bin "$1" -- -S "$2" 2>&1"#
     );
     let mut command = Command::new("sh");
     command.args(["-c", &script, env!("CARGO_BIN_EXE_anachron"), &PYTHON]).arg(source_path("racing_ids.py"));
@@ -24,8 +24,9 @@ fn test_ids(dir: &TestDir, setup: &str, flags: &str) -> (i32, String) {
 #[test]
 fn thread_races_replay_in_another_shell() {
     let dir = TestDir::new();
-    let wanted = if runs_all_cases() { 30 } else { 2 };
-    let failures = (0..1000).filter_map(|seed| {
+    let wanted = cases(1, 30);
+    // The search starts at a seed that is known to fail.
+    let failures = (9..1000).filter_map(|seed| {
         let flags = format!("--no-store --clean-env --seed {seed}");
         let (code, output) = test_ids(&dir, ":", &flags);
         let identity = output.split_whitespace().skip_while(|word| *word != "--expect-run").nth(1);

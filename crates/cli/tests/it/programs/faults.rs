@@ -7,7 +7,7 @@ use crate::harness::{TestDir, TestOutput};
 
 fn run_node(dir: &TestDir, flags: &str, mode: &str) -> Option<TestOutput> {
     let command = dir.anachron(&format!("test --no-store --width 500 {flags} --bin")).arg(&PYTHON);
-    run_or_skip(command.arg(&source_path("cluster.py").to_string_lossy()).arg(mode))
+    run_or_skip(command.arg("--").arg("-S").arg(&source_path("cluster.py").to_string_lossy()).arg(mode))
 }
 
 /// Runs `cluster.py` and asserts the exit code and a part of the output.

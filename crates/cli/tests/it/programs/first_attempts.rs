@@ -4,7 +4,7 @@ use std::fs;
 use std::process::Command;
 
 use super::{PYTHON, run_or_skip, source_path, test_python};
-use crate::harness::{TestDir, TestOutput, anachron, report_skip};
+use crate::harness::{TestDir, TestOutput, anachron, cases, report_skip};
 
 const ECHO: &str = "test --no-store -w echo --nodes 1 --time-limit 1 --output jsonl";
 
@@ -38,7 +38,7 @@ fn assert_echoes(dir: &TestDir, program: &str) {
 
 #[test]
 fn python_executor_has_a_second_worker() {
-    assert_echoes(&TestDir::new(), &format!("{} -- {}", *PYTHON, source_path("pools/pool.py").display()));
+    assert_echoes(&TestDir::new(), &format!("{} -- -S {}", *PYTHON, source_path("pools/pool.py").display()));
 }
 
 #[test]
@@ -52,7 +52,12 @@ fn go_pool_has_a_second_worker() {
 #[test]
 fn java_pool_has_a_second_worker() {
     let dir = TestDir::new();
-    if build(&dir, Command::new("javac").args(["-d", "."]).arg(source_path("pools/Pool.java"))) {
+    if build(
+        &dir,
+        Command::new("javac")
+            .args(["-J-XX:TieredStopAtLevel=1", "-d", "."])
+            .arg(source_path("pools/Pool.java")),
+    ) {
         assert_echoes(&dir, "java -- -XX:-UseContainerSupport -cp . Pool");
     }
 }
@@ -79,7 +84,7 @@ fn failed_start_shows_what_each_thread_waits_for() {
 }
 
 fn search(command: &str, script: &str, argument: &str) -> Option<TestOutput> {
-    let command = anachron(&format!("{command} --bin")).arg(&PYTHON).arg("--");
+    let command = anachron(&format!("{command} --bin")).arg(&PYTHON).arg("--").arg("-S");
     run_or_skip(command.arg(&source_path(script).to_string_lossy()).arg(argument))
 }
 
@@ -104,7 +109,7 @@ fn trial_has_the_nodes_of_the_search() {
 fn flood_without_deduplication_is_stopped_by_its_growth() {
     let node = source_path("first_attempts.py");
     for (design, latency) in [("flood", 0), ("flood", 1), ("flood", 20), ("threaded-flood", 0)] {
-        let flags = format!("-w broadcast --nodes 5 --time-limit 3 --rate 3 --latency {latency}");
+        let flags = format!("-w broadcast --nodes 5 {} --latency {latency}", few_broadcasts());
         let Some(flood) = test_python(&node, &flags, design) else { return };
         let flood = flood.assert_code(6);
         assert!(has_phrase(&flood.stdout, "each copy causes several more"), "{}", flood.stdout);
@@ -112,31 +117,48 @@ fn flood_without_deduplication_is_stopped_by_its_growth() {
     }
 }
 
+/// Returns the flags for one broadcast, or for several in the release tier.
+fn few_broadcasts() -> &'static str {
+    cases("--time-limit 0.1 --rate 1", "--time-limit 1 --rate 3")
+}
+
+#[track_caller]
+fn assert_gossip_passes(output: TestOutput) {
+    let output = output.assert_code(0);
+    assert!(!has_phrase(&output.stdout, " 0.00 server messages"), "{}", output.stdout);
+}
+
 #[test]
 fn flood_with_a_limit_on_its_hops_is_no_storm() {
     for latency in [0, 20] {
-        let flags = format!("-w broadcast --nodes 5 --time-limit 1 --rate 3 --latency {latency}");
+        let flags = format!("-w broadcast --nodes 5 {} --latency {latency}", few_broadcasts());
         let Some(output) = test_python(&source_path("first_attempts.py"), &flags, "seven-hops") else {
             return;
         };
-        output.assert_code(0);
+        assert_gossip_passes(output);
     }
 }
 
-/// The ways in which `busy_gossip.py` reads its input and writes its output.
-const BUSY_RUNTIMES: [&str; 6] = ["pool", "tasks", "threads", "background", "spin", "sleep"];
-
 fn test_busy_gossip(runtime: &str, gossip: &str, flags: &str) -> Option<TestOutput> {
-    let command = anachron(&format!("test -w broadcast --no-store {flags} --bin")).arg(&PYTHON).arg("--");
+    let command =
+        anachron(&format!("test -w broadcast --no-store {flags} --bin")).arg(&PYTHON).arg("--").arg("-S");
     run_or_skip(command.arg(&source_path("busy_gossip.py").to_string_lossy()).arg(runtime).arg(gossip))
 }
 
 #[test]
 fn flood_is_stopped_although_its_nodes_are_never_idle() {
-    for runtime in BUSY_RUNTIMES {
-        for flags in ["--nodes 5 --time-limit 5 --rate 10", "--nodes 3 --time-limit 5 --rate 10 --latency 20"]
-        {
-            let Some(flood) = test_busy_gossip(runtime, "flood", flags) else { return };
+    let networks @ [fast, slow] = ["--nodes 5", "--nodes 3 --latency 20"];
+    for (runtime, sample) in [
+        ("pool", slow),
+        ("tasks", fast),
+        ("threads", slow),
+        ("background", slow),
+        ("spin", slow),
+        ("sleep", fast),
+    ] {
+        for network in cases(&[sample][..], &networks) {
+            let flags = format!("{network} --time-limit 5 --rate 10");
+            let Some(flood) = test_busy_gossip(runtime, "flood", &flags) else { return };
             let flood = flood.assert_code(6);
             assert!(
                 has_phrase(&flood.stdout, "each copy causes several more"),
@@ -150,13 +172,13 @@ fn flood_is_stopped_although_its_nodes_are_never_idle() {
 #[test]
 fn correct_gossip_of_nodes_that_are_never_idle_is_no_storm() {
     // The other two runtimes busy-wait, so each complete run of theirs takes a minute of CPU time.
-    for runtime in ["pool", "tasks", "threads", "sleep"] {
-        for gossip in ["deduplicate", "hops", "retry"] {
-            let Some(output) = test_busy_gossip(runtime, gossip, "--nodes 5 --time-limit 1 --rate 3") else {
-                return;
-            };
-            let output = output.assert_code(0);
-            assert!(!has_phrase(&output.stdout, " 0.00 server messages"), "{}", output.stdout);
+    for (runtime, sample, nodes) in
+        [("pool", "retry", 5), ("tasks", "hops", 5), ("threads", "retry", 5), ("sleep", "deduplicate", 2)]
+    {
+        for gossip in cases(&[sample][..], &["deduplicate", "hops", "retry"]) {
+            let flags = format!("--nodes {} {}", cases(nodes, 5), few_broadcasts());
+            let Some(output) = test_busy_gossip(runtime, gossip, &flags) else { return };
+            assert_gossip_passes(output);
         }
     }
 }
@@ -176,9 +198,8 @@ fn search_ends_if_the_program_has_another_workload() {
 #[test]
 fn search_blames_a_key_value_store_that_does_not_work() {
     for design in ["unavailable", "ignores-writes"] {
-        let Some(output) = search("campaign --chaos --seed-count 3", "other_workloads.py", design) else {
-            return;
-        };
+        let command = format!("campaign --chaos --seed-count {}", cases(1, 3));
+        let Some(output) = search(&command, "other_workloads.py", design) else { return };
         output.assert_code(1).assert_stdout_has("broke its own guarantee");
     }
 }

@@ -1,6 +1,7 @@
 //! `anachron test` gives Maelstrom's verdict on nodes that have one quirk or bug each.
 
 use super::{source_path, test_python};
+use crate::harness::runs_all_cases;
 
 /// Runs `quirks.py` and asserts the exit code and a part of the output.
 #[track_caller]
@@ -145,6 +146,9 @@ fn requests_arrive_together() {
 #[test]
 fn endless_loops_are_reported() {
     let flags = "-w echo --node-count 2 --time-limit 60";
-    assert_verdict(flags, "ping-pong", 6, "endless loop of `ping` messages");
     assert_verdict(flags, "retries-forever", 6, "endless loop of `read` messages");
+    // `endless_loop_is_reported_in_a_threaded_node` also has a loop between two nodes.
+    if runs_all_cases() {
+        assert_verdict(flags, "ping-pong", 6, "endless loop of `ping` messages");
+    }
 }

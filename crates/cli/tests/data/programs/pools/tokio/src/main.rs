@@ -1,13 +1,21 @@
 //! An echo node on tokio's default pool, which has a worker for each CPU. One worker blocks on the input.
 
-use serde_json::{Value, json};
 use tokio::runtime::Runtime;
 
-async fn answer(request: Value) {
-    let mut body = request["body"].clone();
-    body["type"] = format!("{}_ok", body["type"].as_str().unwrap()).into();
-    body["in_reply_to"] = body["msg_id"].clone();
-    println!("{}", json!({"src": request["dest"], "dest": request["src"], "body": body}));
+/// Edits the request as text, because a JSON library would double the time to build this.
+async fn answer(request: String) {
+    let mut response = request;
+    for (old, new) in [
+        ("src", "to"),
+        ("dest", "src"),
+        ("to", "dest"),
+        ("msg_id", "in_reply_to"),
+        (r#"type":"init"#, r#"type":"init_ok"#),
+        (r#"type":"echo"#, r#"type":"echo_ok"#),
+    ] {
+        response = response.replace(&format!("\"{old}\""), &format!("\"{new}\""));
+    }
+    println!("{response}");
 }
 
 fn main() {
@@ -15,7 +23,7 @@ fn main() {
     let (sender, requests) = std::sync::mpsc::channel();
     runtime.spawn(async move {
         for line in std::io::stdin().lines() {
-            sender.send(serde_json::from_str(&line.unwrap()).unwrap()).unwrap();
+            sender.send(line.unwrap()).unwrap();
         }
     });
     for request in requests {
