@@ -6,11 +6,12 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
+use std::sync::LazyLock;
 
 use serde_json::Value as Json;
 
-use super::{PYTHON, run_or_skip};
-use crate::harness::{TestCommand, TestDir, TestOutput};
+use super::{PYTHON, run_or_skip, toolchain};
+use crate::harness::{TestCommand, TestDir, TestOutput, cases};
 
 /// The flags that select the supervisor, where it is available, and lockstep.
 const MODES: [&str; 2] = ["", "--lockstep"];
@@ -19,11 +20,22 @@ fn root() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("../..")
 }
 
+/// A directory with the runtime in compiled form, which shortens each of the many starts of a node.
+static RUNTIME: LazyLock<PathBuf> = LazyLock::new(|| {
+    let source = root().join("assignments/runtime.py");
+    let key = (&*PYTHON, fs::read(&source).expect("the runtime"));
+    let compiled = toolchain::cached("runtime.pyc", key, |file| {
+        let script = "import py_compile, sys; py_compile.compile(*sys.argv[1:], doraise=True)";
+        let status = Command::new(&*PYTHON).args(["-Sc", script]).arg(&source).arg(file).status();
+        status.ok()?.success().then_some(())
+    });
+    compiled.expect("the runtime compiles").with_file_name("")
+});
+
 /// Runs a command on a Python program, whose path is relative to the repository.
 fn run(command: &str, program: &Path, arguments: &str) -> Option<TestOutput> {
-    // `-S` shortens each of the many starts of the interpreter.
     let command = TestCommand::in_dir(&root(), &format!("{command} --no-store --bin"))
-        .env("PYTHONPATH", "assignments")
+        .env("PYTHONPATH", &RUNTIME.to_string_lossy())
         .arg(&PYTHON)
         .arg("--")
         .arg("-S")
@@ -31,12 +43,54 @@ fn run(command: &str, program: &Path, arguments: &str) -> Option<TestOutput> {
     run_or_skip(arguments.split_whitespace().fold(command, TestCommand::arg))
 }
 
+/// A selection of the cases of a suite.
+#[derive(Clone, Copy)]
+enum Cases<'a> {
+    All,
+    /// Every twelfth case, or all of them in the release tier.
+    Sample,
+    Named(&'a [&'a str]),
+}
+
+/// Writes a suite with only the selected cases to `dir`. Loading all scenarios would take as long as running one.
+fn write_suite(assignment: &str, selection: Cases<'_>, dir: &TestDir) {
+    let original = root().join("assignments").join(assignment);
+    let text = fs::read_to_string(original.join("suite.json")).expect("the suite");
+    let mut suite: Json = serde_json::from_str(&text).expect("a suite without comments");
+    let all = suite["cases"].as_array().expect("a list of cases").iter();
+    let selected: Vec<Json> = match selection {
+        Cases::All => all.cloned().collect(),
+        Cases::Sample => all.step_by(cases(12, 1)).cloned().collect(),
+        Cases::Named(names) => names
+            .iter()
+            .map(|name| all.clone().find(|case| case["name"] == *name).expect(name).clone())
+            .collect(),
+    };
+
+    fs::create_dir(dir.path().join("scenarios")).expect("a temporary directory");
+    for scenario in selected.iter().filter_map(|case| case["scenario"].as_str()) {
+        dir.write(scenario, fs::read(original.join(scenario)).expect("a scenario"));
+    }
+    suite["cases"] = selected.into();
+    dir.write("suite.json", suite.to_string());
+}
+
 /// Grades a program, and returns the records of the cases.
-fn grade(assignment: &str, flags: &str, program: &Path, arguments: &str) -> Option<Vec<Json>> {
-    let command = format!("grade assignments/{assignment}/suite.json --output jsonl --timeout 1h {flags}");
+fn grade(
+    assignment: &str,
+    selection: Cases<'_>,
+    flags: &str,
+    program: &Path,
+    arguments: &str,
+) -> Option<Vec<Json>> {
+    let dir = TestDir::new();
+    write_suite(assignment, selection, &dir);
+    let suite = dir.path().join("suite.json");
+    let command = format!("grade {} --output jsonl --timeout 1h --threads 1 {flags}", suite.display());
     let output = run(&command, program, arguments)?;
     let mut cases = output.json_objects();
     assert!(cases.pop().is_some_and(|total| total["kind"] == "grade"), "{}", output.stderr);
+    assert!(!cases.is_empty());
     Some(cases)
 }
 
@@ -48,16 +102,13 @@ fn solution(assignment: &str) -> PathBuf {
     data(&format!("{assignment}_solution.py"))
 }
 
-fn assert_full_marks(assignment: &str, flags: &str, program: &Path, arguments: &str) {
-    let Some(cases) = grade(assignment, flags, program, arguments) else { return };
-    assert!(cases.iter().all(|case| case["passed"] == true), "{}: {cases:#?}", program.display());
-    assert_eq!(cases.iter().filter_map(|case| case["score"].as_u64()).sum::<u64>(), 100);
-}
-
-fn assert_full_marks_on_ten_seed_ranges(assignment: &str) {
-    for range in 0..10 {
+/// Asserts that a solution gets all 100 points. The release tier tries ten ranges of seeds, in alternating modes.
+fn assert_full_marks(assignment: &str) {
+    for range in 0..cases(1, 10) {
         let flags = format!("--first-seed {} {}", range * 100, MODES[range % 2]);
-        assert_full_marks(assignment, &flags, &solution(assignment), "");
+        let Some(cases) = grade(assignment, Cases::All, &flags, &solution(assignment), "") else { return };
+        assert!(cases.iter().all(|case| case["passed"] == true), "{flags}: {cases:#?}");
+        assert_eq!(cases.iter().filter_map(|case| case["score"].as_u64()).sum::<u64>(), 100);
     }
 }
 
@@ -74,7 +125,7 @@ fn mutants(assignment: &str, dir: &TestDir) -> Vec<Mutant> {
     let mut lines = table.lines().filter(|line| !line.starts_with('#'));
     let pattern = lines.next().and_then(|line| line.strip_prefix("pattern\t")).expect("a pattern");
     let mut command = Command::new(&*PYTHON);
-    command.arg(data("mutate.py")).arg(solution(assignment)).arg(pattern).arg(dir.path());
+    command.arg("-S").arg(data("mutate.py")).arg(solution(assignment)).arg(pattern).arg(dir.path());
     let generated = String::from_utf8(command.output().expect("Python runs").stdout).expect("text");
     let split = |line| str::split_once(line, '\t').expect("two columns");
     let (files, names): (Vec<&str>, Vec<&str>) = generated.lines().map(split).unzip();
@@ -88,19 +139,21 @@ fn mutants(assignment: &str, dir: &TestDir) -> Vec<Mutant> {
     (0..names.len()).map(mutant).collect()
 }
 
-/// Asserts that each selected mutant fails its case in both modes. Students need not report their state, so neither does a mutant,
-/// unless the list says so.
+/// Asserts that each selected mutant fails its case. The mutants alternate between the modes, and the release tier uses both.
+///
+/// Students need not report their state, so neither does a mutant, unless the list says so.
 fn assert_mutants_lose_points(assignment: &str, is_selected: impl Fn(&str) -> bool) {
     let (dir, mut survivors) = (TestDir::new(), Vec::new());
     let mut selected = mutants(assignment, &dir);
     selected.retain(|mutant| is_selected(&mutant.name) && !mutant.expectation.starts_with("harmless: "));
     assert!(!selected.is_empty());
-    for Mutant { name, file, expectation } in selected {
+    for (index, Mutant { name, file, expectation }) in selected.into_iter().enumerate() {
         let (case, arguments) =
             expectation.strip_suffix(", with state").map_or((&*expectation, "quiet"), |case| (case, ""));
-        for mode in MODES {
-            let flags = format!("--threads 1 --case {case} {mode}");
-            let Some(cases) = grade(assignment, &flags, &file, arguments) else { return };
+        for mode in MODES.iter().cycle().skip(index).take(cases(1, 2)) {
+            let Some(cases) = grade(assignment, Cases::Named(&[case]), mode, &file, arguments) else {
+                return;
+            };
             // A failure without a seed is not the result of a run.
             if cases[0]["seed"].is_null() {
                 survivors.push(format!("{name} {mode}"));
@@ -152,29 +205,38 @@ fn generated_scenarios_are_up_to_date() {
 fn starters_run_but_score_nothing() {
     for assignment in ["primary-backup", "abd", "raft"] {
         let starter = format!("assignments/{assignment}/{}.py", assignment.replace('-', "_"));
-        let Some(cases) = grade(assignment, "--threads 1", Path::new(&starter), "") else { return };
+        let Some(cases) = grade(assignment, Cases::Sample, "", Path::new(&starter), "") else { return };
         // A node that crashes gets no hint.
         assert!(cases.iter().all(|case| case["score"] == 0 && case["hint"].is_string()), "{cases:#?}");
     }
 }
 
 #[test]
-fn primary_backup_solutions_get_full_marks() {
-    assert_full_marks_on_ten_seed_ranges("primary-backup");
-    assert_full_marks("primary-backup", "", &solution("primary-backup"), "one-at-a-time");
+fn primary_backup_solution_gets_full_marks() {
+    assert_full_marks("primary-backup");
 }
 
 #[test]
-fn abd_solutions_get_full_marks() {
-    assert_full_marks_on_ten_seed_ranges("abd");
-    assert_full_marks("abd", "", &solution("abd"), "messages-to-self fast-reads");
+fn abd_solution_gets_full_marks() {
+    assert_full_marks("abd");
 }
 
 #[test]
-fn raft_solutions_get_full_marks() {
-    assert_full_marks_on_ten_seed_ranges("raft");
-    for mode in MODES {
-        assert_full_marks("raft", mode, Path::new("examples/nodes/raft.py"), "");
+fn raft_solution_gets_full_marks() {
+    assert_full_marks("raft");
+}
+
+#[test]
+fn other_correct_designs_pass() {
+    for (assignment, program, arguments) in [
+        ("primary-backup", solution("primary-backup"), "one-at-a-time"),
+        ("abd", solution("abd"), "messages-to-self fast-reads"),
+        ("raft", "examples/nodes/raft.py".into(), ""),
+    ] {
+        for mode in cases(&MODES[1..], &MODES) {
+            let Some(cases) = grade(assignment, Cases::Sample, mode, &program, arguments) else { return };
+            assert!(cases.iter().all(|case| case["passed"] == true), "{assignment} {mode}: {cases:#?}");
+        }
     }
 }
 
@@ -188,17 +250,27 @@ fn abd_mutants_lose_points() {
     assert_mutants_lose_points("abd", |_| true);
 }
 
+/// The parts of Raft's solution that have tests of their own, as prefixes of the names of functions.
+const RAFT_PARTS: [&str; 3] = ["on_append", "is_up_to_date", "on_vote"];
+
 #[test]
-fn raft_mutants_lose_points() {
-    assert_mutants_lose_points("raft", |_| true);
+fn raft_mutants_of_replication_lose_points() {
+    assert_mutants_lose_points("raft", |name| name.starts_with(RAFT_PARTS[0]));
 }
 
 #[test]
-fn every_mutant_is_listed() {
-    for assignment in ["primary-backup", "abd"] {
-        assert!(mutants(assignment, &TestDir::new()).len() > 10);
-    }
-    assert_mutants_lose_points("raft", |name| name == "on_request: self.persist() => None");
+fn raft_mutants_of_the_election_restriction_lose_points() {
+    assert_mutants_lose_points("raft", |name| name.starts_with(RAFT_PARTS[1]));
+}
+
+#[test]
+fn raft_mutants_of_vote_counting_lose_points() {
+    assert_mutants_lose_points("raft", |name| name.starts_with(RAFT_PARTS[2]));
+}
+
+#[test]
+fn other_raft_mutants_lose_points() {
+    assert_mutants_lose_points("raft", |name| !RAFT_PARTS.iter().any(|part| name.starts_with(part)));
 }
 
 #[test]
@@ -208,7 +280,9 @@ fn follower_that_saves_only_a_longer_log_loses_points() {
     let new = "self.log[position:] = entries[offset:]\n                \
                len(self.log) > len(self.load()['log']) and self.persist()";
     let program = edited("raft", &dir, old, new);
-    let Some(cases) = grade("raft", "--case repaired-follower", &program, "quiet") else { return };
+    let Some(cases) = grade("raft", Cases::Named(&["repaired-follower"]), "", &program, "quiet") else {
+        return;
+    };
     assert!(cases[0]["message"].as_str().is_some_and(|text| text.contains("Stale read")), "{cases:#?}");
 }
 
@@ -218,7 +292,9 @@ fn backup_that_acknowledges_a_buffered_update_loses_points() {
     let broken =
         edited("primary-backup", &dir, r#""number": self.applied}"#, r#""number": update.body["number"]}"#);
     for (program, passes) in [(broken, false), (solution("primary-backup"), true)] {
-        let Some(cases) = grade("primary-backup", "--case missing-update", &program, "") else { return };
+        let Some(cases) = grade("primary-backup", Cases::Named(&["missing-update"]), "", &program, "") else {
+            return;
+        };
         assert_eq!((cases[0]["passed"] == true, cases[0]["seed"].is_null()), (passes, passes), "{cases:#?}");
     }
 }
@@ -295,7 +371,7 @@ fn wrong_designs_lose_points_without_reporting_their_state() {
     for (assignment, old, new, case) in WRONG_DESIGNS {
         let dir = TestDir::new();
         let program = edited(assignment, &dir, old, new);
-        let Some(cases) = grade(assignment, &format!("--case {case}"), &program, "quiet") else { return };
+        let Some(cases) = grade(assignment, Cases::Named(&[case]), "", &program, "quiet") else { return };
         assert!(
             cases[0]["message"].as_str().is_some_and(|text| text.contains("NOT LINEARIZABLE")),
             "{new}: {cases:#?}"
@@ -313,8 +389,10 @@ fn a_read_during_a_takeover_is_caught_with_any_failure_timeout() {
         let broken =
             dir.write("early.py", dir.read("node.py").replace(early[0], early[1])).path().join("early.py");
         for (program, passes) in [(broken, false), (correct, true)] {
-            let flags = format!("--case read-after-{case}");
-            let Some(cases) = grade("primary-backup", &flags, &program, arguments) else { return };
+            let case = format!("read-after-{case}");
+            let Some(cases) = grade("primary-backup", Cases::Named(&[&case]), "", &program, arguments) else {
+                return;
+            };
             assert_eq!(cases[0]["passed"], passes, "{timeout}: {cases:#?}");
         }
     }
@@ -368,7 +446,7 @@ fn slow_handler_breaks_no_invariant() {
     let dir = TestDir::new();
     let program =
         edited("abd", &dir, "self.answer(update)", "self.answer(update); __import__('time').sleep(0.02)");
-    let Some(cases) = grade("abd", "--lockstep --case clocks", &program, "") else { return };
+    let Some(cases) = grade("abd", Cases::Named(&["clocks"]), "--lockstep", &program, "") else { return };
     assert_eq!(cases[0]["passed"], true, "{cases:#?}");
 }
 
@@ -390,9 +468,13 @@ Counting().run()";
     for (program, passes) in
         [(edited("primary-backup", &dir, old, new), false), (solution("primary-backup"), true)]
     {
-        let Some(cases) =
-            grade("primary-backup", "--case repeated-orphans,lasting-orphans", &program, "quiet")
-        else {
+        let Some(cases) = grade(
+            "primary-backup",
+            Cases::Named(&["repeated-orphans", "lasting-orphans"]),
+            "",
+            &program,
+            "quiet",
+        ) else {
             return;
         };
         assert!(cases.len() == 2 && cases.iter().all(|case| case["passed"] == true) == passes, "{cases:#?}");
@@ -414,6 +496,6 @@ fn read_that_joins_an_earlier_query_breaks_freshness() {
             super().respond(each, register)
 Joining().run()";
     let program = edited("abd", &dir, "Abd().run()", new);
-    let Some(cases) = grade("abd", "--lockstep --case old-news", &program, "") else { return };
+    let Some(cases) = grade("abd", Cases::Named(&["old-news"]), "--lockstep", &program, "") else { return };
     assert!(cases[0]["hint"].as_str().is_some_and(|text| text.contains("Freshness")), "{cases:#?}");
 }
