@@ -1,4 +1,4 @@
-"""Runs the code in the documentation, and in the frozen copy of that of release 2eaee26b.
+"""Runs the code in the documentation, and in the frozen copy of that of the last release.
 
 `UPDATE_EXPECT=1 pytest -k notebook` updates the notebook's outputs. Edit the frozen copy only by following an upgrade step
 in `CHANGELOG.md`.
@@ -14,20 +14,30 @@ from pathlib import Path
 from typing import Any
 
 import pytest
+from sample import sized
 
 import anachron as an
 
-RELEASE = "crates/cli/tests/data/release-2eaee26b"
-
-
-@pytest.fixture(params=[".", f"{RELEASE}/documented"], ids=["current", "released"])
-def docs(root: Path, request: pytest.FixtureRequest) -> Path:
-    """A directory with `README.md` and `docs/`."""
-    return root / str(request.param)
+RELEASE = "crates/cli/tests/data/release-302b72062"
+"""The last release. The Python programs of the one before it are the same."""
 
 
 def _code_blocks(text: str, language: str = "python") -> list[str]:
     return re.findall(rf"```{language}\n(.*?)```", text, re.DOTALL)
+
+
+def _versions(*pages: str, inputs: str = "python") -> list[Any]:
+    """Returns the texts of pages, and their released copies if those differ in their Python code or its `inputs` blocks."""
+    root = Path(__file__).parents[2]
+    versions = []
+    for page in pages:
+        current = (root / page).read_text(encoding="utf-8")
+        released = (root / RELEASE / "documented" / page).read_text(encoding="utf-8")
+        versions.append(pytest.param(current, id=page))
+        has_same_inputs = set(_code_blocks(released, inputs)) <= set(_code_blocks(current, inputs))
+        if _code_blocks(released) != _code_blocks(current) or not has_same_inputs:
+            versions.append(pytest.param(released, id=f"released-{page}"))
+    return versions
 
 
 def _run_blocks(text: str) -> dict[str, Any]:
@@ -66,23 +76,24 @@ def test_released_notebook_runs(root: Path) -> None:
     assert len(namespace["sweep"].summary) == 6
 
 
-@pytest.mark.parametrize("page", ["README.md", "python/README.md"])
-def test_readme_example(docs: Path, page: str) -> None:
-    (code,) = _code_blocks((docs / page).read_text(encoding="utf-8"))
+@pytest.mark.parametrize("text", _versions("README.md", "python/README.md"))
+def test_readme_example(text: str) -> None:
+    (code,) = _code_blocks(text)
     assert "import anachron as an" in code
     exec(code, {})
 
 
-def test_custom_model_example(docs: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    text = (docs / "docs/models.md").read_text(encoding="utf-8")
+@pytest.mark.parametrize("text", _versions("docs/models.md", inputs="json"))
+def test_custom_model_example(text: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     (history,) = (block for block in _code_blocks(text, "json") if "withdraw" in block)
     (tmp_path / "history.jsonl").write_text(history, encoding="utf-8")
     monkeypatch.chdir(tmp_path)
     assert _run_blocks(text)["verdict"].verdict == "not-linearizable"
 
 
-def test_python_reference_examples(docs: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    text, _ = (docs / "docs/python.md").read_text(encoding="utf-8").split("## Test a database\n")
+@pytest.mark.parametrize("text", _versions("docs/python.md", inputs="sh"))
+def test_python_reference_examples(text: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    text, _ = text.split("## Test a database\n")
     monkeypatch.chdir(tmp_path)
     namespace = _run_blocks(text)
     assert namespace["verdict"].anomaly == "stale-read"
@@ -94,18 +105,19 @@ def test_python_reference_examples(docs: Path, tmp_path: Path, monkeypatch: pyte
     assert (tmp_path / "all.jsonl").read_bytes() == namespace["sweep"].file.read_bytes()
 
 
-@pytest.mark.long
-def test_redis_example_finds_stale_reads(docs: Path, tmp_path: Path) -> None:
+@pytest.mark.parametrize("text", _versions("docs/python.md"))
+def test_redis_example_finds_stale_reads(text: str, tmp_path: Path) -> None:
     pytest.importorskip("redis")
     if shutil.which("redis-server") is None:
         pytest.skip("redis-server not found; run `apt-get install redis-server`")
-    blocks = _code_blocks((docs / "docs/python.md").read_text(encoding="utf-8"))
-    (test,) = (block for block in blocks if "redis-server" in block)
+    (test,) = (block for block in _code_blocks(text) if "redis-server" in block)
     assert len(test.splitlines()) < 60
     (tmp_path / "test_replica.py").write_text(test, encoding="utf-8")
-    (tmp_path / "test_master.py").write_text(
-        test.replace("self.replica.get", "self.master.get"), encoding="utf-8"
+    # Only the failing test stops early.
+    passing = test.replace("self.replica.get", "self.master.get").replace(
+        "seconds=20", sized("seconds=2", "seconds=20")
     )
+    (tmp_path / "test_master.py").write_text(passing, encoding="utf-8")
     command = [sys.executable, "-m", "pytest", "-p", "anachron._pytest", "-q", "--tb=short", str(tmp_path)]
     output = subprocess.run(command, capture_output=True, text=True, timeout=120).stdout
     assert "1 failed, 1 passed" in output, output
@@ -113,9 +125,9 @@ def test_redis_example_finds_stale_reads(docs: Path, tmp_path: Path) -> None:
     assert "history  " in output
 
 
-def test_postgresql_example_replicates(docs: Path, lab: an.Lab) -> None:
+@pytest.mark.parametrize("text", _versions("docs/python.md"))
+def test_postgresql_example_replicates(text: str, lab: an.Lab) -> None:
     pytest.importorskip("psycopg")
-    text = (docs / "docs/python.md").read_text(encoding="utf-8")
     (code,) = (block for block in _code_blocks(text) if "initdb" in block)
     namespace: dict[str, Any] = {}
     exec(code, namespace)
@@ -147,8 +159,10 @@ def test_released_database_tests_fit_the_package(root: Path, tmp_path: Path) -> 
     assert process.returncode == 0, process.stdout + process.stderr
 
 
-def test_released_sweep_directory_continues(root: Path, tmp_path: Path) -> None:
-    directory = shutil.copytree(root / RELEASE / "stored/python-sweep", tmp_path / "sweep")
+@pytest.mark.parametrize("release", ["2eaee26b", "302b72062"])
+def test_released_sweep_directory_continues(root: Path, tmp_path: Path, release: str) -> None:
+    stored = root / f"crates/cli/tests/data/release-{release}/stored"
+    directory = shutil.copytree(stored / "python-sweep", tmp_path / "sweep")
     options: dict[str, Any] = {"variant": "asynchronous", "seeds": 5, "metric": "stale-reads"}
     assert an.Sweep(directory / "all.jsonl").summary["seeds"].tolist() == [3]
     continued = an.sweep("lost-acked-write-on-failover", directory=directory, **options)

@@ -1,4 +1,4 @@
-//! Uses the names that the release's user docs show outside the copied programs: in sentences and tables, and in the adapters
+//! Uses the names that the releases' user docs show outside the copied programs: in sentences and tables, and in the adapters
 //! of raft-rs and OmniPaxos, whose dependencies are too slow to build here.
 
 use std::time::Duration;
@@ -7,11 +7,11 @@ use anachron::check::{AnomalyKind, Checker, Model, Verdict};
 use anachron::record::{NondeterministicSpecification, Recorder};
 use anachron::strategy::description::{Promises, Purpose, Range, Situation, Survives, ValueType};
 use anachron::strategy::{
-    Answer, Applied, AuditedLog, Campaign, Claim, ClientId, Context, Disk, Failure, FailureKind, Key, Mode,
-    NodeId, Operation, OperatorCommand, Position, Refusal, Replica, Reply, Request, RequestId, StepFact,
-    StrategyEntry, Summary, Value, View, campaign, entry,
+    Answer, Applied, AuditedLog, Campaign, Claim, ClientId, Context, Convergence, Disk, Failure, FailureKind,
+    Key, Mode, NodeId, Operation, OperatorCommand, Position, Quorums, Refusal, Replica, Reply, Request,
+    RequestId, State, StepFact, StrategyEntry, Summary, Value, View, VirtualDuration, campaign, entry,
 };
-use anachron::types::mode::{Consistency, Level};
+use anachron::types::mode::{Consistency, Level, PaperCost};
 use anachron::{Experiment, ExperimentError, Run, Scenario};
 
 /// A replica that responds to every read with the empty value, and so forgets every write.
@@ -118,6 +118,10 @@ const RANGES: [Range; 3] = [Range::Number(1, 3), Range::OneOf(&["a", "b"]), Rang
 const TIMEOUT: (ValueType, Purpose) = (ValueType::DurationRange, Purpose::ElectionTimeout);
 const FAILURES: [FailureKind; 4] =
     [FailureKind::Invariant, FailureKind::Divergence, FailureKind::Panic, FailureKind::Nondeterminism];
+const DIVERGING: Mode = Mode { at_rest: Convergence::MayDiffer, ..Mode::BASE };
+const COST: PaperCost = PaperCost::TWO_ROUNDS;
+const QUORUMS: Quorums = Quorums::NONE.with_read(2);
+const FLAG: ValueType = ValueType::Flag;
 const SITUATIONS: [Situation; 2] = [Situation::LEADER_CHANGE, Situation::new("handoff")];
 
 fn promises() -> Promises {
@@ -140,6 +144,28 @@ fn use_context(request: RequestId, cx: &mut Context<'_, Forgetful>) -> [Claim; 2
     cx.refuse(request, Refusal::NotLeader { leader: None });
     let candidate = NodeId::from_index(cx.random().below(3) as usize);
     [Claim::Stands { term: cx.random().bits() }, Claim::Votes { term: 1, candidate }]
+}
+
+fn use_timers(request: RequestId, cx: &mut Context<'_, Forgetful>) {
+    let (_, _, _) = (cx.nodes(), cx.now(), cx.peers().count());
+    let delay = VirtualDuration::millis(cx.random().below(10));
+    cx.set_timer((), delay);
+    cx.cancel_timer(());
+    cx.send(cx.me(), ());
+    cx.refuse(request, Refusal::Conflict);
+}
+
+fn respond(operation: &Operation, value: Value) -> Answer {
+    match operation {
+        Operation::Read => Answer::Ok(Reply::Value(value)),
+        Operation::CompareAndSet { .. } => Answer::Ok(Reply::Answer(true)),
+        _ => Answer::Unknown,
+    }
+}
+
+fn describe(state: &mut State, request: RequestId) -> Summary {
+    state.set("term", 1_u64);
+    Summary::from_debug(&()).about(request)
 }
 
 fn targets(command: OperatorCommand) -> Vec<NodeId> {
