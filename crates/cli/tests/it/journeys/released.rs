@@ -1,9 +1,11 @@
 //! Compares this build with the last release: what that accepted has the same exit code and JSON values, apart from [`CORRECTIONS`].
 //!
 //! `cargo xtask test "last release's binary"` builds the release, and names it and its `scenarios/` in the variables below.
+//! Without them, the tests compare a small sample with the outputs that the release has left in [`SAMPLE`].
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
+use std::io::Write as _;
 use std::path::{Path, PathBuf};
 use std::sync::Mutex;
 
@@ -11,10 +13,16 @@ use serde_json::{Value as Json, json};
 
 use super::draw::{CUSTOM, Journey, with_options};
 use super::shell::{Output, Shell, records, standard_executable};
-use crate::harness::report_skip;
+use crate::harness::cases;
 
 const PROGRAM_VAR: &str = "ANACHRON_RELEASED_PROGRAM";
 const SCENARIOS_VAR: &str = "ANACHRON_RELEASED_SCENARIOS";
+
+/// The variable that names a file, to which the release's outputs are appended as a new recording.
+const RECORD_VAR: &str = "ANACHRON_RECORD_RELEASE";
+
+/// A directory with a few of the release's `scenarios/`, and its `outputs.jsonl` for those and for a few journeys.
+const SAMPLE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/data/release-302b72062/sample");
 
 /// The number of journeys, unless `ANACHRON_JOURNEYS` selects them.
 const JOURNEYS: u64 = 1_000;
@@ -38,127 +46,7 @@ struct Correction {
     wrong_result: &'static str,
 }
 
-/// The built-in scenarios that did not list an invariant which their bug violates.
-const CORRECTED_SCENARIOS: [&str; 2] = ["paxos-own-value", "raft-half-is-majority"];
-
-/// The start of every path, for a command that makes other runs.
-const EVERYTHING: &[&str] = &[""];
-
-const CORRECTIONS: &[Correction] = &[
-    Correction {
-        command: &["--seeds 2 "],
-        paths: EVERYTHING,
-        applies: |released, _| !released.command.starts_with("sweep --"),
-        wrong_result: "`--seeds N` ran only the seed N, unless flags built the scenario of a sweep.",
-    },
-    Correction {
-        command: &["false-stat"],
-        paths: &["exit 0 to 1", "exit 5 to 1", "seed", "sweep."],
-        applies: |_, current| current.code == 1,
-        wrong_result: "A script with a false statement passed.",
-    },
-    Correction {
-        command: &[],
-        paths: &["exit 0 to 5", "sweep.result", "sweep.notices"],
-        applies: |_, current| current.stdout.contains(r#""code":"no-failover""#),
-        wrong_result: "A sweep passed although nobody had replaced a lost leader.",
-    },
-    Correction {
-        command: &["--strategy "],
-        paths: EVERYTHING,
-        applies: |released, _| !released.command.contains("--chaos"),
-        wrong_result: "Flags built clients that distorted measurements, and no operator for manual failover.",
-    },
-    Correction {
-        command: &["--benchmark"],
-        paths: EVERYTHING,
-        applies: |_, _| true,
-        wrong_result: "A client that could not resend a request waited for its whole deadline.",
-    },
-    Correction {
-        command: &[],
-        paths: &["sweep.rate_", "sweep.measures", "sweep.differences", "sweep.anomalies", "sweep.notices"],
-        applies: |_, current| current.stdout.contains(r#""kind":"sweep""#),
-        wrong_result: "Some intervals were too narrow, `anomalies` counted one kind in a run, and notes described the clients.",
-    },
-    Correction {
-        command: &["--bin "],
-        paths: EVERYTHING,
-        applies: |_, _| true,
-        wrong_result: "A crash of a node program kept its unsynced writes, because the program had no simulated disk.",
-    },
-    Correction {
-        command: &["catalogue "],
-        paths: &["exit 0 to 6", "exit 1 to 6", "exit 5 to 6", "expectation.", "catalogue."],
-        applies: |_, current| current.code == 6,
-        wrong_result: "A variant with an injected bug, an expected anomaly or a known failure passed although it violated an unlisted invariant.",
-    },
-    Correction {
-        command: &["; run "],
-        paths: &["exit 6 to 0", "run.troubles"],
-        applies: passes_corrected_scenario,
-        wrong_result: "Two built-in scenarios failed by an invariant that their bug is meant to violate.",
-    },
-    Correction {
-        command: &["--chaos"],
-        paths: &["exit 5 to 0", "sweep.coverage.warnings"],
-        applies: notes_what_faults_rule_out,
-        wrong_result: "A search got a warning for a situation that the user's own choice of faults ruled out.",
-    },
-    Correction {
-        command: &["--inject-bug vr-amnesiac-replica-counts"],
-        paths: &[
-            "exit 0 to 1",
-            "campaign.broken",
-            "campaign.causes",
-            "finding.broken",
-            "finding.cause",
-            "finding.clean",
-            "sweep.broken_guarantees",
-            "sweep.result",
-        ],
-        applies: |released, current| (released.code, current.code) == (0, 1),
-        wrong_result: "A search passed although a recovering node had forgotten a view that it had announced.",
-    },
-];
-
-/// Returns whether a corrected scenario ran by its name, and lost only a violated invariant.
-fn passes_corrected_scenario(released: &Output, current: &Output) -> bool {
-    let is_corrected = |id: &&str| released.command.contains(&format!("run {id} "));
-    let troubles = |output: &Output| -> Vec<Json> {
-        let runs = records(&output.stdout, "run");
-        runs.iter()
-            .filter_map(|run| run["troubles"].as_array())
-            .flatten()
-            .map(|it| it["trouble"].clone())
-            .collect()
-    };
-    CORRECTED_SCENARIOS.iter().any(is_corrected)
-        && troubles(released) == ["broken-invariant"]
-        && troubles(current).is_empty()
-}
-
-/// Returns whether some rows have a note in place of the warning about unreachable situations, and no other warning differs.
-fn notes_what_faults_rule_out(released: &Output, current: &Output) -> bool {
-    let warnings = |row: &Json| -> Vec<Json> {
-        row["coverage"]["warnings"].as_array().into_iter().flatten().map(|it| it["name"].clone()).collect()
-    };
-    let mut is_corrected = false;
-    for (old, new) in records(&released.stdout, "sweep").iter().zip(&records(&current.stdout, "sweep")) {
-        let mut expected = warnings(old);
-        if expected != warnings(new) {
-            expected.retain(|name| name != "unreachable-situations");
-            let mut notices = new["notices"].as_array().into_iter().flatten();
-            if expected != warnings(new) || !notices.any(|notice| notice["code"] == "ruled-out-by-faults") {
-                return false;
-            }
-            is_corrected = true;
-        }
-    }
-    // Any warning that remains still fails `--strict`.
-    let has_warning = records(&current.stdout, "sweep").iter().any(|row| !warnings(row).is_empty());
-    is_corrected && (released.code == current.code || !has_warning)
-}
+const CORRECTIONS: &[Correction] = &[];
 
 struct Difference {
     /// `exit 0 to 1`, or the kind of a record followed by its fields, as in `run.verdict`.
@@ -167,12 +55,16 @@ struct Difference {
     current: String,
 }
 
+fn is_promised(field: &str) -> bool {
+    !UNPROMISED_FIELDS.split(' ').any(|other| other == field)
+}
+
 /// Adds the values that the release has printed, and that are missing or different. This build may have further fields.
 fn compare_values(path: &str, released: &Json, current: &Json, differences: &mut Vec<Difference>) {
     match (released, current) {
         (Json::Object(fields), Json::Object(_)) => {
             for (name, value) in fields {
-                if !UNPROMISED_FIELDS.split(' ').any(|field| field == name) {
+                if is_promised(name) {
                     compare_values(&format!("{path}.{name}"), value, &current[name], differences);
                 }
             }
@@ -221,9 +113,78 @@ struct Totals {
     unexplained: u64,
 }
 
-/// Runs commands with both binaries, each in a directory of its own.
+/// The source of the release's outputs.
+enum Release {
+    Program(PathBuf),
+    /// The lines of a file that [`record`] has written.
+    Recording(Vec<Json>),
+}
+
+impl Release {
+    fn find() -> Self {
+        if let Some(program) = std::env::var_os(PROGRAM_VAR) {
+            return Self::Program(program.into());
+        }
+        let lines = fs::read_to_string(Path::new(SAMPLE).join("outputs.jsonl")).unwrap();
+        Self::Recording(lines.lines().map(|line| serde_json::from_str(line).unwrap()).collect())
+    }
+}
+
+fn remove_unpromised_fields(value: &mut Json) {
+    match value {
+        Json::Object(fields) => {
+            fields.retain(|name, _| is_promised(name));
+            fields.values_mut().for_each(remove_unpromised_fields);
+        }
+        Json::Array(items) => items.iter_mut().for_each(remove_unpromised_fields),
+        _ => {}
+    }
+}
+
+/// Appends an output of the release to the file that [`RECORD_VAR`] names, if it is set.
+fn record(origin: &str, command: &str, output: &Output) {
+    let Some(path) = std::env::var_os(RECORD_VAR) else { return };
+    let mut records: Json =
+        output.stdout.lines().filter_map(|line| serde_json::from_str::<Json>(line).ok()).collect();
+    remove_unpromised_fields(&mut records);
+    let line = json!({"origin": origin, "command": command, "code": output.code, "records": records});
+    let mut file = fs::File::options().create(true).append(true).open(path).unwrap();
+    file.write_all(format!("{line}\n").as_bytes()).unwrap();
+}
+
+fn recorded_output(recording: &[Json], origin: &str, command: &str) -> Option<Output> {
+    let line = recording.iter().find(|line| line["origin"] == origin && line["command"] == command)?;
+    let records: Vec<String> = line["records"].as_array()?.iter().map(Json::to_string).collect();
+    let code = line["code"].as_i64()?.try_into().ok()?;
+    Some(Output { command: command.to_owned(), code, stdout: records.join("\n"), stderr: String::new() })
+}
+
+/// Returns each difference between two outputs of a command, with the correction that explains it. `context` has the command.
+fn explain<'c>(
+    corrections: &'c [Correction],
+    context: &str,
+    released: &Output,
+    current: &Output,
+) -> Vec<(Difference, Option<&'c Correction>)> {
+    let corrections = corrections.iter().filter(|correction| {
+        correction.command.iter().all(|word| context.contains(word))
+            && (correction.applies)(released, current)
+    });
+    let mut explained = Vec::new();
+    for difference in compare_outputs(released, current) {
+        let correction = corrections
+            .clone()
+            .find(|correction| correction.paths.iter().any(|start| difference.path.starts_with(start)));
+        explained.push((difference, correction));
+    }
+    explained
+}
+
+/// Runs commands with this build and with the release, each in a directory of its own.
 struct Comparison<'a> {
-    released: Shell,
+    /// The shell of the release's binary. Without one, its outputs are in `recording`.
+    released: Option<Shell>,
+    recording: &'a [Json],
     current: Shell,
     /// The command that has created the files on which later ones work.
     origin: &'a str,
@@ -231,15 +192,31 @@ struct Comparison<'a> {
 }
 
 impl<'a> Comparison<'a> {
-    fn new(program: &Path, origin: &'a str, totals: &'a Mutex<Totals>) -> Self {
-        let mut released = Shell::new(program.to_owned(), origin);
-        released.is_release = true;
-        Self { released, current: Shell::new(standard_executable(), origin), origin, totals }
+    fn new(release: &'a Release, origin: &'a str, totals: &'a Mutex<Totals>) -> Self {
+        let (released, recording) = match release {
+            Release::Program(program) => {
+                let mut shell = Shell::new(program.clone(), origin);
+                shell.is_release = true;
+                (Some(shell), &[][..])
+            }
+            Release::Recording(lines) => (None, &lines[..]),
+        };
+        Self { released, recording, current: Shell::new(standard_executable(), origin), origin, totals }
     }
 
     /// Returns the output of the release, if that has accepted the command.
+    fn released_output(&self, command: &str) -> Option<Output> {
+        let Some(shell) = &self.released else {
+            return recorded_output(self.recording, self.origin, command);
+        };
+        let output = shell.call(command).ok().filter(|output| output.code != 2)?;
+        record(self.origin, command, &output);
+        Some(output)
+    }
+
+    /// Compares the outputs of a command and returns that of the release, if that has accepted it.
     fn run(&self, command: &str) -> Option<Output> {
-        let Some(released) = self.released.call(command).ok().filter(|output| output.code != 2) else {
+        let Some(released) = self.released_output(command) else {
             self.totals.lock().unwrap().refused += 1;
             return None;
         };
@@ -249,14 +226,9 @@ impl<'a> Comparison<'a> {
         let mut corrected = BTreeSet::new();
         let mut totals = self.totals.lock().unwrap();
         totals.compared += 1;
-        let corrections = CORRECTIONS.iter().filter(|correction| {
-            correction.command.iter().all(|word| context.contains(word))
-                && (correction.applies)(&released, &current)
-        });
-        for Difference { path, released, current } in compare_outputs(&released, &current) {
-            let correction = corrections
-                .clone()
-                .find(|correction| correction.paths.iter().any(|start| path.starts_with(start)));
+        for (Difference { path, released, current }, correction) in
+            explain(CORRECTIONS, &context, &released, &current)
+        {
             if let Some(correction) = correction {
                 corrected.insert(correction.wrong_result);
             } else {
@@ -271,14 +243,6 @@ impl<'a> Comparison<'a> {
         }
         Some(released)
     }
-}
-
-fn released_path(variable: &str) -> Option<PathBuf> {
-    let path = std::env::var_os(variable).map(PathBuf::from);
-    if path.is_none() {
-        report_skip("only `cargo xtask test \"last release's binary\"` builds the last release");
-    }
-    path
 }
 
 /// Calls `compare` with each item on all cores, and fails if a difference is not a listed correction.
@@ -301,26 +265,37 @@ fn compare_all<T: Send>(items: Vec<T>, compare: impl Fn(T, &Mutex<Totals>) + Syn
     totals
 }
 
-#[test]
-fn journeys_give_the_results_of_the_last_release() {
-    let Some(program) = released_path(PROGRAM_VAR) else { return };
+/// Returns the commands with which the journeys start.
+fn searches(release: &Release) -> Vec<String> {
+    if let Release::Recording(lines) = release {
+        let origins = lines.iter().filter_map(|line| line["origin"].as_str()).filter(|it| !it.is_empty());
+        return origins.collect::<BTreeSet<_>>().into_iter().map(str::to_owned).collect();
+    }
     // The release's executable has no custom strategy.
     let searches = super::selected_seeds().unwrap_or(0..u64::MAX).map(|seed| Journey::draw(seed).search);
     let limit = if super::selected_seeds().is_some() { usize::MAX } else { JOURNEYS.try_into().unwrap() };
-    let searches: Vec<String> = searches.filter(|search| !search.contains(CUSTOM)).take(limit).collect();
+    let searches = searches.filter(|search| !search.contains(CUSTOM)).take(limit);
+    searches.map(|search| with_options(&search, "--output jsonl")).collect()
+}
+
+#[test]
+fn journeys_give_the_results_of_the_last_release() {
+    let release = Release::find();
+    let searches = searches(&release);
 
     let count = searches.len() as u64;
     let totals = compare_all(searches, |search, totals| {
-        let search = with_options(&search, "--output jsonl");
-        let comparison = Comparison::new(&program, &search, totals);
+        let comparison = Comparison::new(&release, &search, totals);
         if comparison.run(&format!("{search} --out all.jsonl")).is_some() {
-            // This build must also read the release's file as the release does.
             comparison.run("merge all.jsonl --strict --output jsonl");
-            comparison.current.dir.write("all.jsonl", comparison.released.dir.read("all.jsonl"));
+            // This build must also read the release's file as the release does.
+            if let Some(released) = &comparison.released {
+                comparison.current.dir.write("all.jsonl", released.dir.read("all.jsonl"));
+            }
             comparison.run("run all.jsonl --strict --output jsonl");
         }
     });
-    assert!(totals.compared >= 2 * count, "the release refuses too much");
+    assert!(count > 0 && totals.compared >= 2 * count, "the release refuses too much");
 }
 
 fn add_scenario_files(directory: &Path, files: &mut Vec<PathBuf>) {
@@ -335,65 +310,57 @@ fn add_scenario_files(directory: &Path, files: &mut Vec<PathBuf>) {
 
 #[test]
 fn shipped_scenarios_give_the_results_of_the_last_release() {
-    let Some((program, directory)) = released_path(PROGRAM_VAR).zip(released_path(SCENARIOS_VAR)) else {
-        return;
-    };
+    let release = Release::find();
+    let directory =
+        std::env::var_os(SCENARIOS_VAR).map_or(Path::new(SAMPLE).join("scenarios"), PathBuf::from);
     let mut files = Vec::new();
     add_scenario_files(&directory, &mut files);
     files.retain(|file| !file.ends_with("schema.json"));
 
     let count = files.len() as u64;
     let totals = compare_all(files, |file, totals| {
-        let comparison = Comparison::new(&program, "", totals);
-        let file = file.display();
+        let comparison = Comparison::new(&release, "", totals);
+        // A recording must not depend on where the file is.
+        let text = fs::read(&file).unwrap();
+        let file = file.file_name().unwrap().to_str().unwrap();
+        for shell in comparison.released.iter().chain([&comparison.current]) {
+            shell.dir.write(file, &text);
+        }
+
         let verified = comparison.run(&format!("catalogue {file} --max-seeds 1 --strict --output jsonl"));
         for record in records(&verified.map(|output| output.stdout).unwrap_or_default(), "expectation") {
             let variant = record["variant"].as_str().unwrap();
             comparison.run(&format!("run {file} --variant {variant} --strict --output jsonl"));
         }
     });
-    assert!(count > 100 && totals.compared >= 2 * count, "too few scenarios have run");
+    assert!(count >= cases(5, 100) && totals.compared >= 2 * count, "too few scenarios have run");
+}
+
+fn output(code: i32, stdout: &str) -> Output {
+    Output { command: String::new(), code, stdout: stdout.to_owned(), stderr: String::new() }
 }
 
 #[test]
-fn corrected_scenarios_differ_from_the_last_release_only_as_listed() {
-    let Some(program) = released_path(PROGRAM_VAR) else { return };
-    let totals = compare_all(CORRECTED_SCENARIOS.to_vec(), |id, totals| {
-        Comparison::new(&program, "", totals).run(&format!("run {id} --output jsonl"));
-    });
-    assert_eq!(totals.corrected.values().sum::<u64>(), 2);
-}
-
-#[test]
-fn correction_of_chaos_excuses_only_what_faults_rule_out() {
-    let output = |code, warnings: &[&str], note: &str| {
-        let warnings: Vec<Json> = warnings.iter().map(|name| json!({ "name": name })).collect();
-        let row =
-            json!({"v": 1, "kind": "sweep", "coverage": {"warnings": warnings}, "notices": [{"code": note}]});
-        Output { command: String::new(), code, stdout: row.to_string(), stderr: String::new() }
+fn correction_excuses_only_its_commands_and_paths() {
+    let corrections = [Correction {
+        command: &["--chaos"],
+        paths: &["exit 0 to"],
+        applies: |_, current| current.code == 1,
+        wrong_result: "A violation passed.",
+    }];
+    let excused = |command: &str, code: i32| -> Vec<bool> {
+        let released = output(0, r#"{"kind":"run","messages":1}"#);
+        let current = output(code, r#"{"kind":"run","messages":2}"#);
+        explain(&corrections, command, &released, &current).iter().map(|(_, it)| it.is_some()).collect()
     };
-    let (unreachable, note) = ("unreachable-situations", "ruled-out-by-faults");
-    for (released, current, is_excused) in [
-        (output(5, &[unreachable], ""), output(0, &[], note), true),
-        (output(5, &[unreachable, "crash"], ""), output(5, &["crash"], note), true),
-        (output(5, &[unreachable], ""), output(0, &[], "another"), false),
-        (output(5, &[unreachable, "crash"], ""), output(0, &[], note), false),
-        (output(5, &[unreachable, "crash"], ""), output(0, &["crash"], note), false),
-        (output(5, &[], ""), output(0, &[], note), false),
-    ] {
-        assert_eq!(notes_what_faults_rule_out(&released, &current), is_excused, "{}", current.stdout);
-    }
+    assert_eq!(excused("run --chaos", 1), [true, false]);
+    assert_eq!(excused("run --chaos", 5), [false, false]);
+    assert_eq!(excused("run", 1), [false, false]);
 }
 
 #[test]
 fn comparison_with_a_release_notices_every_change_but_text_and_new_fields() {
     let paths = |code: i32, stdout: &str| -> Vec<String> {
-        let output = |code, stdout: &str| Output {
-            command: String::new(),
-            code,
-            stdout: stdout.to_owned(),
-            stderr: String::new(),
-        };
         let released = output(0, r#"{"kind":"run","verdict":"linearizable","troubles":[],"text":"a"}"#);
         compare_outputs(&released, &output(code, stdout))
             .into_iter()
