@@ -1,10 +1,11 @@
 //! `anachron catalogue --baseline`: writing a baseline, reading it, and reporting differences.
 
 use std::fs;
+use std::path::Path;
 use std::time::Duration;
 
 use anachron::studies::{Baseline, Evaluator};
-use serde_json::json;
+use serde_json::{Value as Json, json};
 
 use crate::harness::{TestCommand, TestDir, assert_golden};
 
@@ -192,14 +193,99 @@ fn sample_of_seeds_is_no_difference() {
     }
 }
 
-#[test]
-fn baseline_of_90f53199_has_no_false_difference() {
-    let data = std::path::Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/data/baseline-90f53199");
-    let dir = TestDir::new();
+/// Copies the files of a directory in `tests/data/`.
+fn copy_data(from: &str, to: &Path) {
+    fs::create_dir_all(to).expect("a directory");
+    let data = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/data").join(from);
     for entry in fs::read_dir(data).expect("the test data") {
         let entry = entry.expect("a file");
-        fs::copy(entry.path(), dir.path().join(entry.file_name())).expect("a copy");
+        fs::copy(entry.path(), to.join(entry.file_name())).expect("a copy");
     }
+}
+
+/// Returns the removed and the added lines of each difference from a baseline.
+fn changed_lines(dir: &TestDir, command: &str) -> Vec<Json> {
+    let output = dir.anachron(&format!("{command} --output jsonl")).run().assert_code(1);
+    let summary = output.json_objects().pop().expect("a summary");
+    let differences = summary["baseline"]["differences"].as_array().expect("the differences");
+    differences.iter().map(|difference| json!([difference["removed"], difference["added"]])).collect()
+}
+
+#[test]
+fn bound_in_a_baseline_of_2eaee26b_differs_only_if_it_changes() {
+    let dir = TestDir::new();
+    let scenario = include_str!("../../data/baseline-2eaee26b/raft-random.json");
+    fs::create_dir(dir.path().join("suite")).expect("a directory");
+    dir.write("suite/raft-random.json", scenario);
+    dir.write("baseline.txt", include_str!("../../data/baseline-2eaee26b/raft-random.txt"));
+    let command = "catalogue suite --baseline baseline.txt";
+    dir.anachron(command).run().assert_code(0).assert_stdout_has("no differences");
+
+    dir.write("suite/raft-random.json", scenario.replace("60ms", "70ms"));
+    let changes = changed_lines(&dir, command);
+    assert_eq!(changes.len(), 1);
+    assert!(changes[0][1][0].as_str().is_some_and(|line| line.contains("{max: 70ms}")), "{changes:?}");
+}
+
+/// Creates a catalogue that uses every field of 2eaee26b, with the baseline that this release wrote for it.
+fn every_field_of_2eaee26b() -> TestDir {
+    let dir = TestDir::new();
+    copy_data("release-302b72062/stored/every-field", &dir.path().join("every-field"));
+    for newer in
+        ["since-302b72062.json", "known-failure.json", "fault-steps.steps", "fixes.steps", "fix-of-bug.steps"]
+    {
+        delete(&dir, &format!("every-field/{newer}"));
+    }
+    dir.write("baseline.txt", include_str!("../../data/baseline-2eaee26b/every-field.txt"));
+    dir
+}
+
+#[test]
+fn baseline_of_2eaee26b_has_no_false_difference() {
+    let dir = every_field_of_2eaee26b();
+    let command = "catalogue every-field --max-seeds 2 --baseline baseline.txt";
+    dir.anachron(command).run().assert_code(0).assert_stdout_has("no differences");
+
+    dir.write("every-field/moved.json", dir.read("every-field/earlier-names.json"));
+    delete(&dir, "every-field/earlier-names.json");
+    dir.anachron(command).run().assert_code(0).assert_stdout_has("no differences");
+
+    dir.anachron(&format!("{command} --update-baseline")).run().assert_code(0);
+    assert!(!dir.read("baseline.txt").contains("most: 60ms"));
+}
+
+#[test]
+fn change_beside_an_earlier_name_is_the_only_difference() {
+    let dir = every_field_of_2eaee26b();
+    let file = "every-field/earlier-names.json";
+    let text = dir.read(file);
+    let changes_after = |from: &str, to: &str| {
+        assert!(text.contains(from));
+        dir.write(file, text.replace(from, to));
+        changed_lines(&dir, &format!("catalogue {file} --max-seeds 2 --baseline baseline.txt"))
+    };
+
+    let [removed, added] = ["{least: 1ms, most: 70ms}", "{max: 80ms, min: 1ms}"]
+        .map(|bounds| format!("expect.metrics.latency.read.ok.p50: {bounds}"));
+    assert_eq!(changes_after("70ms", "80ms"), [json!([[removed], [added]])]);
+    assert_eq!(
+        changes_after("700ms", "800ms"),
+        [json!([["recovery: {settle: 700ms}"], ["recovery: {settle: 800ms}"]])]
+    );
+
+    // Only the hash of the command's line covers its last voter.
+    let changes = changes_after("thirty-chars7", "thirty-chars8");
+    let added = changes[0][1].as_array().expect("the added lines");
+    assert!(
+        added.iter().any(|line| line.as_str().is_some_and(|line| line.starts_with("operator: "))),
+        "{added:?}"
+    );
+}
+
+#[test]
+fn baseline_of_90f53199_has_no_false_difference() {
+    let dir = TestDir::new();
+    copy_data("baseline-90f53199", dir.path());
     let command = "catalogue . --max-seeds 2 --baseline baseline.txt --output jsonl";
     // Two of the scripts have steps without effect, which that release accepted.
     let assert_no_difference = || {

@@ -18,7 +18,7 @@ use anachron_trace::{Event, EventKind};
 use anachron_vocabulary::{Endpoint, NodeId};
 use serde_json::{Value as Json, json};
 
-use super::lines::Lines;
+use super::lines::{Field, Lines, fields_of};
 use super::results::add_results;
 use super::{Entry, Origin, VariantEntry, paths};
 use crate::catalogue::VariantResult;
@@ -30,23 +30,31 @@ const UNUSED_FIELDS: [&str; 3] = ["id", "settings", "claims"];
 const VARIANT_SETS: [&str; 4] =
     ["/strategy/injected_bugs", "/expect/holds", "/expect/violates", "/expect/retains"];
 
-/// Returns the entry for the results of one scenario, in the baseline at this path.
-pub(super) fn entry(results: &[VariantResult<'_>], receivers: &[Option<NodeId>], baseline: &Path) -> Entry {
+/// Returns a scenario as this build would save it.
+pub(super) fn file(source: &Source) -> Json {
+    // A scenario that code has changed may have no file format. Its text then describes it best.
+    let text = source.scenario.to_json().unwrap_or_else(|_| source.canonical_text());
+    serde_json::from_str(&text).expect("a valid scenario is JSON")
+}
+
+/// Returns the entry for the results of one scenario and its [`file()`], in the baseline at this path.
+pub(super) fn entry(
+    results: &[VariantResult<'_>],
+    mut file: Json,
+    receivers: &[Option<NodeId>],
+    baseline: &Path,
+) -> Entry {
     let source = results[0].source;
     let origin = match &source.path {
         Some(path) => Origin::File(paths::relative(path, baseline).replace(char::is_control, "?")),
         None => Origin::BuiltIn(source.scenario.id.clone()),
     };
 
-    // A scenario that code has changed may have no file format. Its text then describes it best.
-    let text = source.scenario.to_json().unwrap_or_else(|_| source.canonical_text());
-    let mut file: Json = serde_json::from_str(&text).expect("a valid scenario is JSON");
     let definitions = take(&mut file, "variants");
-
     let mut variants = Vec::new();
     for result in results {
         let mut lines = Lines::default();
-        add_variant(&mut lines, definitions[source.variant_index(result.variant)].clone());
+        lines.add_fields(&variant_fields(definitions[source.variant_index(result.variant)].clone()));
         add_statements(&mut lines, result);
         add_implied_checks(&mut lines, result);
         add_results(&mut lines, result);
@@ -59,22 +67,35 @@ pub(super) fn entry(results: &[VariantResult<'_>], receivers: &[Option<NodeId>],
     Entry { origin, lines, variants }
 }
 
-fn scenario_lines(source: &Source, mut file: Json) -> Lines {
+/// Returns the values that an entry takes from a [`file()`], for the scenario and all its variants.
+pub(super) fn all_fields(source: &Source, mut file: Json) -> Vec<Field> {
+    let variants = take(&mut file, "variants");
+    let mut fields = scenario_fields(source, file);
+    fields.extend(variants.as_array().into_iter().flatten().cloned().flat_map(variant_fields));
+    fields
+}
+
+fn scenario_fields(source: &Source, mut file: Json) -> Vec<Field> {
     remove_prose(&mut file);
     file["engine"] = source.scenario.engine_version().into();
     sort_lists(&mut file, &["/checks/require", "/checks/observe"]);
     let clients = take(&mut file, "clients");
     take(&mut file, "steps");
 
-    let mut lines = Lines::default();
-    lines.add_fields(&file);
+    let mut fields = fields_of(&file);
     for mut client in clients.as_array().cloned().unwrap_or_default() {
         let name = take(&mut client, "name");
         let name = name.as_str().unwrap_or_default();
         let operations = take(&mut client, "operations");
-        lines.add(&format!("client {name}"), &client);
-        lines.add(&format!("client {name} calls"), &operations);
+        fields.push((format!("client {name}"), client));
+        fields.push((format!("client {name} calls"), operations));
     }
+    fields
+}
+
+fn scenario_lines(source: &Source, file: Json) -> Lines {
+    let mut lines = Lines::default();
+    lines.add_fields(&scenario_fields(source, file));
     if let Some(script) = source.scenario.script() {
         if let Some(start) = &script.start {
             lines.add("start", &json!({ "term": start.term, "logs": start.logs }));
@@ -186,7 +207,7 @@ fn first_receiver(events: &[Event], step: &ScriptStep) -> Option<NodeId> {
     })
 }
 
-fn add_variant(lines: &mut Lines, mut variant: Json) {
+fn variant_fields(mut variant: Json) -> Vec<Field> {
     for field in ["name", "title", "result"] {
         take(&mut variant, field);
     }
@@ -194,7 +215,7 @@ fn add_variant(lines: &mut Lines, mut variant: Json) {
     if let Some(options) = variant.pointer_mut("/strategy/options") {
         normalize_durations(options);
     }
-    lines.add_fields(&variant);
+    fields_of(&variant)
 }
 
 /// Adds what the scenario says about a variant in other places than the variant itself.

@@ -116,7 +116,7 @@ fn parse_side(lines: &[(usize, &str)]) -> (Vec<Entry>, Option<Problem>) {
             problem.get_or_insert(Problem::Malformed(number));
         }
     }
-    entries.iter_mut().for_each(migrate::rename_fields);
+    entries.iter_mut().for_each(migrate::sort_fields);
     (entries, problem)
 }
 

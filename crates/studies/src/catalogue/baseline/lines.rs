@@ -9,15 +9,24 @@ const MAX_OBJECT_LENGTH: usize = 100;
 /// The length above which the rest of a value is replaced by a hash, as for a list of measured delays.
 const MAX_VALUE_LENGTH: usize = 240;
 
+/// A value and its label.
+pub(super) type Field = (String, Json);
+
+/// Returns the fields of an object, sorted by name.
+pub(super) fn fields_of(object: &Json) -> Vec<Field> {
+    let fields = object.as_object().into_iter().flat_map(sorted_fields);
+    fields.map(|(name, value)| (name.clone(), value.clone())).collect()
+}
+
 /// The lines of a scenario or a variant. They do not depend on the order of an object's fields.
 #[derive(Default)]
 pub(super) struct Lines(pub(super) Vec<String>);
 
 impl Lines {
-    /// Adds each field of an object.
-    pub(super) fn add_fields(&mut self, object: &Json) {
-        for (name, value) in object.as_object().into_iter().flat_map(sorted_fields) {
-            self.add(name, value);
+    /// Adds each value under its label.
+    pub(super) fn add_fields(&mut self, fields: &[Field]) {
+        for (label, value) in fields {
+            self.add(label, value);
         }
     }
 

@@ -17,6 +17,7 @@ use anachron_loader::Source;
 use anachron_studies_output::catalogue::{Change, Difference};
 use anachron_vocabulary::NodeId;
 
+use super::migrate::Spellings;
 use super::{Baseline, Entry, Origin, describe, difference, paths};
 use crate::catalogue::CatalogueResults;
 
@@ -35,6 +36,7 @@ pub(super) struct Current<'r> {
     pub entry: Entry,
     receivers: Vec<Option<NodeId>>,
     outline: String,
+    spellings: Spellings,
     /// The baseline's entries for the scenario, [in its present terms](Self::restate). Only a merge leaves more than one.
     recorded: Vec<Entry>,
     /// A sentence for each new name of the file or of a variant.
@@ -53,9 +55,19 @@ impl<'r> Matching<'r> {
         let scenarios = results.by_scenario().map(|results| {
             let source = results[0].source;
             let receivers = describe::receivers(source);
-            let entry = describe::entry(results, &receivers, &baseline.path);
+            let file = describe::file(source);
+            let spellings = Spellings::new(source, &file);
+            let entry = describe::entry(results, file, &receivers, &baseline.path);
             let outline = describe::outline(&entry.lines);
-            Current { source, entry, receivers, outline, recorded: Vec::new(), renamings: Vec::new() }
+            Current {
+                source,
+                entry,
+                receivers,
+                outline,
+                spellings,
+                recorded: Vec::new(),
+                renamings: Vec::new(),
+            }
         });
         let mut matching =
             Self { current: scenarios.collect(), missing: Vec::new(), unselected: Vec::new(), unloaded: 0 };
@@ -167,6 +179,7 @@ impl Current<'_> {
     }
 
     fn has_content_of(&self, Candidate { entry: recorded, outline }: &Candidate<'_>) -> bool {
+        let recorded = &*self.spellings.translate(recorded);
         // Restating a script compiles it, which is too slow for every pair of scenarios.
         let is_recorded = |lines: &[String]| recorded.variants.iter().any(|old| old.lines == lines);
         let compile = || {
@@ -209,7 +222,7 @@ impl Current<'_> {
     }
 
     fn add_record(&mut self, recorded: &Entry) {
-        let (restated, renamings) = self.restate(recorded);
+        let (restated, renamings) = self.restate(&self.spellings.translate(recorded));
         self.renamings.extend(renamings);
         if !self.has_origin_of(recorded) {
             self.renamings.push(format!(
