@@ -7,6 +7,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread;
 
 use nix::fcntl::{FcntlArg, FdFlag, fcntl};
+use test_support::cases;
 
 use crate::programs::{Transcript, c_program, go, python, run_until, rust, start};
 
@@ -27,7 +28,7 @@ fn under_load<T: Send>(work: impl FnOnce() -> T + Send) -> T {
     })
 }
 
-/// Asserts that 20 runs of a program are identical while other threads compete for the CPU.
+/// Asserts that repeated runs of a program are identical while other threads compete for the CPU.
 fn assert_deterministic(command: impl Fn() -> Command + Sync) {
     let input: Vec<(u64, String)> = (0..30).map(|line| (30 + line * 3, format!("line {line}"))).collect();
     let input: Vec<(u64, &str)> = input.iter().map(|(at, line)| (*at, &**line)).collect();
@@ -36,7 +37,7 @@ fn assert_deterministic(command: impl Fn() -> Command + Sync) {
     let responses = first.lines.iter().filter(|(_, line)| !line.contains("beat")).count();
     assert_eq!(responses, 30, "{first:?}");
     assert!(first.lines.len() > 38, "{first:?}");
-    let transcripts: Vec<Option<Transcript>> = under_load(|| (0..19).map(|_| run(17)).collect());
+    let transcripts: Vec<Option<Transcript>> = under_load(|| (0..cases(2, 19)).map(|_| run(17)).collect());
     for (number, transcript) in transcripts.iter().enumerate() {
         assert_eq!(transcript.as_ref(), Some(&first), "run {number}");
     }
@@ -63,9 +64,12 @@ fn go_program_is_deterministic() {
 
 #[test]
 fn time_does_not_advance_while_vfork_waits_for_cpu() {
-    let transcript = under_load(|| Some(run_until(&mut start(c_program("vforks"), 1)?, &[], 1_000)));
+    let children = cases(25, 200);
+    let mut command = c_program("vforks");
+    command.env("CHILDREN", children.to_string());
+    let transcript = under_load(|| Some(run_until(&mut start(command, 1)?, &[], 1_000)));
     let Some(transcript) = transcript else { return };
-    assert_eq!(transcript.lines, [(0.0, "children 200".to_owned())], "{:?}", transcript.status);
+    assert_eq!(transcript.lines, [(0.0, format!("children {children}"))], "{:?}", transcript.status);
 }
 
 /// A child that inherited the files of other simulations would keep them open until its `exec`.

@@ -372,9 +372,9 @@ static void retry_forever(void) {
 
 // With a low priority, the process may wait long for a CPU after the supervisor has resumed it.
 static void vfork_with_low_priority(void) {
-  int children = 0;
+  int children = 0, wanted = atoi(getenv("CHILDREN"));
   nice(10);
-  for (int status; children < 200; children++) {
+  for (int status; children < wanted; children++) {
     if (vfork() == 0) _exit(3);
     if (wait(&status) < 0 || WEXITSTATUS(status) != 3) break;
   }
