@@ -74,7 +74,7 @@ fn main() {
     let filters: Vec<String> =
         std::env::args().skip(1).filter(|argument| !argument.starts_with('-')).collect();
     let is_selected = |mutant: &Mutant| match &filters[..] {
-        [] => mutant.exemption().is_none(),
+        [] => mutant.exemption(Generator::Swarm).is_none(),
         filters => filters.iter().any(|filter| mutant.id().contains(filter)),
     };
     println!("| Bug | Swarm (CPU s) | Classic (CPU s) |\n|---|---:|---:|");

@@ -203,9 +203,9 @@ impl Mutant {
         if others.any(|other| other.name == bug) { format!("{bug}-in-{strategy}") } else { bug.to_owned() }
     }
 
-    /// Returns the reason why no campaign can find this bug, if there is one.
-    pub fn exemption(&self) -> Option<Exemption> {
-        exemptions::find(self.entry.name, self.weakening.name)
+    /// Returns the reason why no campaign with this generator can find the bug, if there is one.
+    pub fn exemption(&self, generator: Generator) -> Option<Exemption> {
+        exemptions::find(self.entry.name, self.weakening.name, generator)
     }
 
     /// Returns a runner with the bug injected for each mode of the strategy, skipping modes that reject the bug.

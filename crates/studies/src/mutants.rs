@@ -76,7 +76,7 @@ impl Evaluator<'_> {
             (search.generator, search.on_run) = (generator, on_run);
             // A bug that is believed to be harmless may still break a guarantee, so skip the additional seeds only if
             // the bug's code never runs.
-            let is_executed = !matches!(mutant.exemption(), Some(Exemption::NotExecuted(_)));
+            let is_executed = !matches!(mutant.exemption(generator), Some(Exemption::NotExecuted(_)));
             let max_seeds = if is_executed { max_seeds.max(seeds) } else { seeds };
             let detection = search
                 .measure_detection(&mutant, seeds)
@@ -107,7 +107,7 @@ impl Evaluator<'_> {
                 description: mutant.weakening.summary,
                 strategy: mutant.entry.name,
                 settings: budget.settings(),
-                exemption: mutant.exemption().map(describe_exemption),
+                exemption: mutant.exemption(generator).map(describe_exemption),
                 detection,
                 size: smallest.as_ref().map(case_size),
             };
