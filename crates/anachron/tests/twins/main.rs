@@ -14,6 +14,7 @@ use anachron_experiment::{Coverage, Experiment, RunResult};
 use anachron_report::Style;
 use pair::{Bug, Pair};
 use serde_json::{Value as Json, json};
+use test_support::runs_all_cases;
 
 const STRATEGIES: [StrategyEntry; 4] = [
     StrategyEntry::new("none", |_| Ok(Box::new(Configured::<Pair>(Bug::None)))),
@@ -112,7 +113,22 @@ static PYTHON: std::sync::LazyLock<String> = std::sync::LazyLock::new(|| {
     String::from_utf8(output.unwrap().stdout).unwrap().trim().to_owned()
 });
 
-/// Compares the languages under every fault, and returns the cases that are not linearizable.
+/// Returns the bug that a fault is likeliest to expose.
+fn matching_bug(case: &str) -> Bug {
+    match case {
+        "busy" | "client-crash" | "crash wiping" | "lying-sync" | "pause" | "rot unnoticed"
+        | "session-expiry" => Bug::None,
+        "disk-full" | "failing-write" | "kill" | "rot" | "slow-disk" => Bug::Disk,
+        _ if case.starts_with("crash") => Bug::Disk,
+        _ if case.starts_with("clock") => Bug::Clock,
+        _ => Bug::Network,
+    }
+}
+
+/// Compares the languages, and returns the cases that are not linearizable.
+///
+/// Python is slow to start, so only the release tier runs it with every pair of a bug and a fault. Otherwise it runs each fault
+/// with its [`matching_bug`].
 fn failing_cases(bug: Bug) -> String {
     let cases: serde_json::Map<String, Json> = serde_json::from_str(FAULTS).unwrap();
     let tested: BTreeSet<_> = cases.keys().filter_map(|case| case.split(' ').next()).collect();
@@ -121,9 +137,17 @@ fn failing_cases(bug: Bug) -> String {
     for (case, parameters) in &cases {
         let faults = schedule(case, parameters);
         let expected = run_rust(&scenario(bug, &faults, false)).verdict_kind();
-        assert_eq!(run_python(bug, scenario(bug, &faults, true)).0.verdict_kind(), expected, "{case}");
-        if expected == VerdictKind::NotLinearizable {
+        let fails = expected == VerdictKind::NotLinearizable;
+        if fails {
             failing.push(case.as_str());
+        }
+        if !runs_all_cases() && matching_bug(case) != bug {
+            continue;
+        }
+
+        assert_eq!(run_python(bug, scenario(bug, &faults, true)).0.verdict_kind(), expected, "{case}");
+        // A network fault does not involve the disk, so one of them represents the others.
+        if fails && (runs_all_cases() || bug != Bug::Network || case == "cut") {
             let (result, coverage) = run_python(bug, scenario(bug, &faults, false));
             let is_disclosed =
                 coverage.warnings().iter().any(|warning| warning.hint.contains("program_disk"));

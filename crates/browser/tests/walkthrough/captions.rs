@@ -40,8 +40,8 @@ fn view_data(run: &ScenarioRun<'_>, text: &str) -> Json {
         html[html.find("H4sI").expect("the report has data")..].split('<').next().unwrap_or_default();
     let compressed =
         base64::engine::general_purpose::STANDARD.decode(encoded.trim()).expect("the data is base64");
-    let mut report: Json =
-        serde_json::from_reader(flate2::read::GzDecoder::new(&*compressed)).expect("the data is JSON");
+    let data = std::io::read_to_string(flate2::read::GzDecoder::new(&*compressed)).expect("the data is gzip");
+    let mut report: Json = serde_json::from_str(&data).expect("the data is JSON");
     report["views"][0].take()
 }
 

@@ -23,9 +23,6 @@ use anachron_scenario::{Scenario, Variant};
 use observer::Observer;
 use sentences::SentenceChecker;
 
-/// The number of seeds per variant. Sentences must also be true of runs that were not hand-picked.
-const SEEDS: u64 = 3;
-
 fn scenario_files() -> Vec<PathBuf> {
     let directory = std::path::Path::new(env!("CARGO_MANIFEST_DIR")).join("../../scenarios");
     let files = std::fs::read_dir(directory)
@@ -110,7 +107,8 @@ fn walkthroughs_have_few_steps_and_short_sentences() {
 #[test]
 fn every_sentence_is_true() {
     let (mut sentences, mut failures) = (0, Vec::new());
-    for_each_run(SEEDS, |name, input, walkthrough| {
+    // Sentences must also be true of runs that were not hand-picked.
+    for_each_run(test_support::cases(2, 3), |name, input, walkthrough| {
         let observer = Observer::new(input);
         let checker = SentenceChecker { observer: &observer, walkthrough };
         for step in &walkthrough.all {

@@ -232,6 +232,8 @@ fn every_event_has_a_true_caption() {
             entry_phrase: "",
             facts: BTreeMap::new(),
         };
+        // Most captions are repeated heartbeats, which need only one check.
+        let mut checked = BTreeSet::new();
         let mut next = 0;
         for caption in narration.captions(VirtualTime::ZERO) {
             assert_eq!(caption.events.start, next, "{name}: captions must cover the trace");
@@ -240,6 +242,9 @@ fn every_event_has_a_true_caption() {
             let events = &input.events[caption.events.clone()];
             let (phrases, is_fault) = (reader.read(events), caption.kind.starts_with("fault"));
             let mut check = |text: &str, required: &[String], is_free: bool| {
+                if !checked.insert((text.to_owned(), required.to_vec(), is_free)) {
+                    return;
+                }
                 failures
                     .extend(fault(text, required, is_free).map(|fault| format!("{name}: `{text}` {fault}")));
             };
@@ -255,8 +260,7 @@ fn every_event_has_a_true_caption() {
             {
                 assert_eq!(narration.label(message), "yes", "{name}");
             }
-            let is_notable =
-                ["becomes", "votes for", "stores", "reads", "asks", "crashes"].map(|word| format!(" {word}"));
+            let is_notable = [" becomes", " votes for", " stores", " reads", " asks", " crashes"];
             assert!(
                 is_fault || !caption.is_routine || !is_notable.iter().any(|word| caption.text.contains(word)),
                 "{name}: `{}` is not routine",

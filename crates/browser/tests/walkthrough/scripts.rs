@@ -37,9 +37,6 @@ const STRATEGIES: [&str; 16] = [
     "multi-leader",
 ];
 
-/// The number of scripts for each strategy.
-const SEEDS: u64 = 25;
-
 /// A linear congruential generator.
 struct Random(u64);
 
@@ -117,8 +114,9 @@ fn statements_of(run: &ScenarioRun<'_>, script: &Script, accounts: &[StepAccount
 fn every_statement_about_a_step_is_true() {
     let mut failures = Vec::new();
     let mut all = String::new();
+    let (seeds, min_statements) = test_support::cases((10, 1), (25, 3));
     for (strategy, seed) in
-        STRATEGIES.iter().flat_map(|strategy| (0..SEEDS).map(move |seed| (strategy, seed)))
+        STRATEGIES.iter().flat_map(|strategy| (0..seeds).map(move |seed| (strategy, seed)))
     {
         let text = random_script(strategy, &mut Random(seed * 1000 + strategy.len() as u64));
         with_script(&text, |run, script, accounts| {
@@ -151,7 +149,7 @@ fn every_statement_about_a_step_is_true() {
         "is not elected: it has",
         "discard",
     ] {
-        assert!(all.matches(phrase).count() >= 3, "too few statements have `{phrase}`");
+        assert!(all.matches(phrase).count() >= min_statements, "too few statements have `{phrase}`");
     }
 }
 

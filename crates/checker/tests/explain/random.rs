@@ -79,11 +79,11 @@ fn explain_random(model: Model, count: usize, seed: u64) -> Stats {
     stats
 }
 
-/// Explains random histories and asserts that each expected kind occurs at least three times.
+/// Explains random histories and asserts that each expected kind occurs: in the release tier, at least three times.
 fn assert_kinds_occur(model: Model, count: usize, expected: &[AnomalyKind]) -> Stats {
     let stats = explain_random(model, count, 11);
     for kind in expected {
-        let occurs = stats.kinds.get(kind).is_some_and(|count| *count >= 3);
+        let occurs = stats.kinds.get(kind).is_some_and(|count| *count >= test_support::cases(1, 3));
         assert!(occurs, "{model}: {kind} is too rare: {:?}", stats.kinds);
     }
     stats
@@ -92,16 +92,20 @@ fn assert_kinds_occur(model: Model, count: usize, expected: &[AnomalyKind]) -> S
 #[test]
 fn random_registers() {
     use AnomalyKind::{Cycle, DoubleWinner, FalseRefusal, FlipFlop, FromTheFuture, Phantom, StaleRead};
-    assert_kinds_occur(Model::Register, 20_000, &[Phantom, FromTheFuture, StaleRead, FlipFlop]);
+    assert_kinds_occur(
+        Model::Register,
+        test_support::cases(8_000, 20_000),
+        &[Phantom, FromTheFuture, StaleRead, FlipFlop],
+    );
     let kinds = [Phantom, FromTheFuture, StaleRead, FlipFlop, DoubleWinner, FalseRefusal, Cycle];
-    assert_kinds_occur(Model::CasRegister, 20_000, &kinds);
+    assert_kinds_occur(Model::CasRegister, test_support::cases(8_000, 20_000), &kinds);
 }
 
 #[test]
 fn random_strings() {
     use AnomalyKind::{AppendFork, DuplicateAppend, FromTheFuture, LostAppend, Phantom, StaleRead};
     let kinds = [Phantom, FromTheFuture, StaleRead, LostAppend, AppendFork, DuplicateAppend];
-    assert_kinds_occur(Model::KeyValue, 20_000, &kinds);
+    assert_kinds_occur(Model::KeyValue, test_support::cases(8_000, 20_000), &kinds);
 }
 
 #[test]
@@ -115,8 +119,12 @@ fn random_collections() {
         (Model::Multiset, &[Phantom, FromTheFuture, Vanished]),
     ];
     for (model, kinds) in kinds {
-        let stats = assert_kinds_occur(model, 4_000, kinds);
-        assert!(stats.counting >= 10, "{model}: {} counting arguments", stats.counting);
+        let stats = assert_kinds_occur(model, test_support::cases(2_000, 4_000), kinds);
+        assert!(
+            stats.counting >= test_support::cases(5, 10),
+            "{model}: {} counting arguments",
+            stats.counting
+        );
     }
 }
 
@@ -131,12 +139,13 @@ fn random_lists() {
 #[test]
 fn random_counters_and_locks() {
     use AnomalyKind::{ImpossibleValue, ReleaseWithoutHold, TokenRegression, TooManyHolders, TwoHolders};
-    assert_kinds_occur(Model::Counter, 4_000, &[ImpossibleValue]);
-    assert_kinds_occur(Model::Mutex, 4_000, &[TwoHolders, ReleaseWithoutHold]);
-    assert_kinds_occur(Model::FencingLock, 4_000, &[TokenRegression, TwoHolders]);
-    assert_kinds_occur(Model::OwnedLock, 4_000, &[TwoHolders, ReleaseWithoutHold]);
-    assert_kinds_occur(Model::ReentrantLock, 4_000, &[TwoHolders, ReleaseWithoutHold]);
-    assert_kinds_occur(Model::Semaphore, 4_000, &[TooManyHolders, ReleaseWithoutHold]);
+    let count = test_support::cases(2_000, 4_000);
+    assert_kinds_occur(Model::Counter, count, &[ImpossibleValue]);
+    assert_kinds_occur(Model::Mutex, count, &[TwoHolders, ReleaseWithoutHold]);
+    assert_kinds_occur(Model::FencingLock, count, &[TokenRegression, TwoHolders]);
+    assert_kinds_occur(Model::OwnedLock, count, &[TwoHolders, ReleaseWithoutHold]);
+    assert_kinds_occur(Model::ReentrantLock, count, &[TwoHolders, ReleaseWithoutHold]);
+    assert_kinds_occur(Model::Semaphore, count, &[TooManyHolders, ReleaseWithoutHold]);
 }
 
 #[test]

@@ -143,10 +143,11 @@ fn counterexample_sizes(shape: &Shape, (name, inject): (&str, Injector), runs: u
 #[test]
 fn accepted_counterexample_implies_violation() {
     let mut rng = TestRng::new(42);
+    let divisor = test_support::cases(4, 1);
     for model in Model::ALL {
         let (mut accepted, mut much_smaller) = (0, 0);
         let options = CheckOptions::new(model).initial(testing::initial(model));
-        for _ in 0..4_000 {
+        for _ in 0..4_000 / divisor {
             let history = testing::random_history(model, &mut rng);
             let mut verdict = None;
             for _ in 0..12 {
@@ -183,7 +184,10 @@ fn accepted_counterexample_implies_violation() {
         }
         println!("{model}: {accepted} accepted, {much_smaller} of them much smaller");
         let threshold = if testing::has_small_counterexamples(model) { 100 } else { 10 };
-        assert!(accepted > 300 && much_smaller > threshold, "{model}: {accepted} {much_smaller}");
+        assert!(
+            accepted > 300 / divisor && much_smaller > threshold / divisor,
+            "{model}: {accepted} {much_smaller}"
+        );
     }
 }
 

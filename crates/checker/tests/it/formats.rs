@@ -221,7 +221,8 @@ fn every_format_gives_the_verdict_of_the_original() {
     let mut rng = TestRng::new(41);
     // For each format, the numbers of violations, passes and refusals.
     let mut counts = [[0; 3]; 15];
-    for _ in 0..1_000 {
+    let rounds = test_support::cases(300, 1_000);
+    for _ in 0..rounds {
         let accesses = generate(&mut rng);
         let expected = is_linearizable(&accesses);
         for ((text, mapping), counts) in files(&accesses).into_iter().zip(&mut counts) {
@@ -248,8 +249,16 @@ fn every_format_gives_the_verdict_of_the_original() {
             counts[2] += 1;
         }
     }
-    assert!(counts.iter().all(|&[violations, passes, _]| violations > 150 && passes > 300), "{counts:?}");
+    assert!(
+        counts
+            .iter()
+            .all(|&[violations, passes, _]| violations > rounds * 15 / 100 && passes > rounds * 3 / 10),
+        "{counts:?}"
+    );
     // Only the six tables can be ambiguous.
     let refusing = counts.iter().filter(|[.., refusals]| *refusals > 0).count();
-    assert!((1..=6).contains(&refusing) && counts.iter().all(|[.., refusals]| *refusals < 250), "{counts:?}");
+    assert!(
+        (1..=6).contains(&refusing) && counts.iter().all(|[.., refusals]| *refusals < rounds / 4),
+        "{counts:?}"
+    );
 }

@@ -94,7 +94,8 @@ fn likely_violation(model: Model, seed: u64) -> Option<History> {
 #[test]
 fn counterexamples_are_nearly_smallest() {
     let count_override = std::env::var("ANACHRON_COUNTEREXAMPLE_HISTORIES").ok();
-    let count: usize = count_override.map_or(60, |number| number.parse().expect("a number"));
+    let count: usize =
+        count_override.map_or(test_support::cases(15, 60), |number| number.parse().expect("a number"));
     for model in Model::ALL {
         let options = CheckOptions::new(model).initial(testing::initial(model));
         let (mut violations, mut larger, mut max_excess) = (0, 0, 0);

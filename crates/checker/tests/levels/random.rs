@@ -135,7 +135,8 @@ fn register_levels_match_oracle() {
     let mut separations = [0_u64; SEPARATIONS.len()];
     let (mut links, mut high_k) = (0, 0);
     let options = CheckOptions::new(Model::Register).initial(0.into());
-    for _ in 0..ROUNDS {
+    let rounds = test_support::cases(ROUNDS / 4, ROUNDS);
+    for _ in 0..rounds {
         let history = register_history(&mut rng);
         assert_eq!(history.validate(), Ok(()));
         let oracle = Oracle::new(&history, &0.into());
@@ -154,13 +155,19 @@ fn register_levels_match_oracle() {
         check_hierarchy(&results, has_back_to_back_operations(&history), &context);
         links += evidence::validate(&history, &options, &results);
     }
-    println!("{ROUNDS} histories; {links} links checked; {high_k} with k > 2; levels hold in {held:?}");
+    println!("{rounds} histories; {links} links checked; {high_k} with k > 2; levels hold in {held:?}");
     for ((holds, violated), count) in SEPARATIONS.iter().zip(separations) {
         println!("  {holds} without {violated}: {count}");
     }
-    assert!(separations.iter().all(|&count| count >= 20), "every pair of levels must be separated often");
-    let is_balanced = held.iter().all(|&held| held > ROUNDS / 50 && held < ROUNDS - ROUNDS / 50);
-    assert!(is_balanced && links > ROUNDS && high_k > 100, "every level both holds and is violated often");
+    assert!(
+        separations.iter().all(|&count| count >= rounds / 1_500),
+        "every pair of levels must be separated often"
+    );
+    let is_balanced = held.iter().all(|&held| held > rounds / 50 && held < rounds - rounds / 50);
+    assert!(
+        is_balanced && links > rounds && high_k > rounds / 300,
+        "every level both holds and is violated often"
+    );
 }
 
 /// Generates a register whose reads return any value that was being written or had been by then.

@@ -16,7 +16,9 @@ use crate::oracle::{LEVELS, holds};
 
 /// Returns the seeds to try. `ANACHRON_TRANSACTIONS` sets a count or a range: `1000000`, `200000..400000`.
 fn seeds() -> Range<u64> {
-    let Ok(setting) = std::env::var("ANACHRON_TRANSACTIONS") else { return 0..5_000 };
+    let Ok(setting) = std::env::var("ANACHRON_TRANSACTIONS") else {
+        return 0..test_support::cases(1_500, 5_000);
+    };
     let (first, end) = setting.split_once("..").unwrap_or(("0", &setting));
     let number = |text: &str| text.parse().expect("ANACHRON_TRANSACTIONS is a number or a range");
     number(first)..number(end)
@@ -61,8 +63,9 @@ fn every_level_agrees_with_the_oracle() {
         assert_eq!(verdict.verdict.kind(), expected, "{}", context());
         assert_eq!(verify(&history, &options, &verdict), Ok(()), "{verdict:?}, {}", context());
     }
+    let minimum = test_support::cases(5, 20);
     assert!(
-        counts.iter().flatten().all(|&count| count > 20),
-        "each level must both hold and be violated more than 20 times: {counts:?}"
+        counts.iter().flatten().all(|&count| count > minimum),
+        "each level must both hold and be violated more than {minimum} times: {counts:?}"
     );
 }

@@ -134,7 +134,9 @@ fn small_runs_agree_with_the_oracles() {
     ];
 
     let (mut comparison, stop) = (Comparison::default(), AtomicBool::new(false));
-    for (seed, (experiment, is_durable)) in (0..5_000).zip(experiments.iter().cycle()) {
+    for (seed, (experiment, is_durable)) in
+        (0..test_support::cases(1_500, 5_000)).zip(experiments.iter().cycle())
+    {
         let result = experiment.run(seed, single_threaded(), &stop);
         let (history, options) = (&result.run.history, &experiment.options);
         if options.model == Model::List {

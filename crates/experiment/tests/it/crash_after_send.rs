@@ -12,7 +12,7 @@
 //! The scenarios differ in one link that is down most of the time. Two candidates, leaders or coordinators
 //! then cannot reach each other, and both depend on the third node.
 //!
-//! By default, only a few messages of each kind are tried. `ALL_SENDS=1 cargo test --release -p
+//! The release tier tries the first and last message of each kind on each link, and other runs a seventh of those. `ALL_SENDS=1 cargo test --release -p
 //! anachron-experiment --test it crash_after_send` tries all of them.
 
 use std::collections::BTreeMap;
@@ -286,15 +286,20 @@ fn find_violation(case: &Case, environment: &Environment) -> Option<String> {
     (!agrees).then(|| format!("replicas diverge after healing: {:?}", final_state.contents))
 }
 
-/// Returns the first violation that a crash after a send causes, and the number of crashes tried.
-fn try_crashes(cases: &[Case], all_sends: bool) -> (Option<String>, usize) {
+/// Returns the first violation that a crash after a send causes, and the number of crashes tried. Tries every `step`th
+/// message, from another offset in each case.
+fn try_crashes(cases: &[Case], all_sends: bool, step: usize) -> (Option<String>, usize) {
     let mut crashes = 0;
     for (number, case) in cases.iter().enumerate() {
         let environment = case.experiment.environment(1);
         if let Some(violation) = find_violation(case, &environment) {
             return (Some(format!("case {number}, without another crash: {violation}")), crashes);
         }
-        let sends = sent_messages(case, &environment, all_sends);
+        let sends: Vec<SentMessage> = sent_messages(case, &environment, all_sends)
+            .into_iter()
+            .skip(number % step)
+            .step_by(step)
+            .collect();
         crashes += sends.len();
         let mut first_violation = None;
         let work = |index: u64| {
@@ -328,12 +333,13 @@ fn correct_strategies_tolerate_crash_after_send() {
         (entry, mode, *extra)
     });
     let all_sends = std::env::var_os("ALL_SENDS").is_some();
+    let step = if all_sends { 1 } else { test_support::cases(7, 1) };
     let mut total_crashes = 0;
     let mut failures = Vec::new();
     for (entry, mode, extra) in standard.chain(extra) {
-        let (violation, crashes) = try_crashes(&cases(entry, mode, extra, None), all_sends);
+        let (violation, crashes) = try_crashes(&cases(entry, mode, extra, None), all_sends, step);
         println!("{} {extra}: {crashes} crashes {violation:?}", mode.name);
-        assert!(crashes > 20, "{}: {crashes} sends tested, expected more than 20", mode.name);
+        assert!(crashes > 20 / step, "{}: only {crashes} sends were tested", mode.name);
         total_crashes += crashes;
         failures.extend(violation.map(|violation| format!("{} {extra}: {violation}", mode.name)));
     }
@@ -365,7 +371,7 @@ fn detects_injected_persistence_bugs() {
         ("lease-lock-raft", "{}", "resource-fence-in-memory"),
     ] {
         let (entry, mode) = campaign::find(mode).expect("the mode is built in");
-        let (violation, crashes) = try_crashes(&cases(entry, mode, extra, Some(injected_bug)), true);
+        let (violation, crashes) = try_crashes(&cases(entry, mode, extra, Some(injected_bug)), true, 1);
         println!("{injected_bug}: {crashes} crashes, {violation:?}");
         if violation.is_none() {
             missed.push(injected_bug);

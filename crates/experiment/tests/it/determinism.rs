@@ -28,7 +28,7 @@ Each row is one run with engine version {engine}. To replay it, use `anachron ru
 |-|-|-|-|-|-|-|-|-|-|
 ";
 
-/// The minimum number of repeated runs per strategy.
+/// The minimum number of repeated runs per strategy in the release tier.
 const REPETITIONS: usize = 1_000;
 
 #[test]
@@ -76,20 +76,20 @@ fn repeated_runs_have_the_same_fingerprint() {
             let name = format!("{} {}", scenario.id, variant.name);
             let experiment = Experiment::new(scenario, variant).expect("the strategy is built in");
             let environment = experiment.environment(7);
-            let repetitions = REPETITIONS
-                .div_ceil(variants_per_strategy[variant.strategy.name.as_str()])
-                .next_multiple_of(8);
+            let repetitions = REPETITIONS.div_ceil(variants_per_strategy[variant.strategy.name.as_str()]);
+            let (sequential, threads, per_thread) =
+                test_support::cases((1, 2, 1), (repetitions.div_ceil(2), 4, repetitions.div_ceil(8)));
             let (observed, events) = experiment.strategy.run_observed(&environment);
             let runs = |repetitions: usize| -> Vec<Fingerprint> {
                 (0..repetitions).map(|_| experiment.strategy.run(&environment).fingerprint).collect()
             };
-            let mut fingerprints = runs(repetitions / 2);
+            let mut fingerprints = runs(sequential);
             let concurrent: Vec<Vec<Fingerprint>> = thread::scope(|scope| {
-                let threads: Vec<_> = (0..4).map(|_| scope.spawn(|| runs(repetitions / 8))).collect();
+                let threads: Vec<_> = (0..threads).map(|_| scope.spawn(|| runs(per_thread))).collect();
                 threads.into_iter().map(|thread| thread.join().expect("no run panics")).collect()
             });
             fingerprints.extend(concurrent.into_iter().flatten());
-            assert_eq!(fingerprints.len(), repetitions);
+            assert_eq!(fingerprints.len(), sequential + threads * per_thread);
             assert!(fingerprints.iter().all(|&fingerprint| fingerprint == observed.fingerprint), "{name}");
             assert_eq!(experiment.strategy.run_observed(&environment).1, events, "{name}");
         }

@@ -82,11 +82,13 @@ fn injected_bugs_shrink_to_few_operations() {
             let result = experiment.run(variant.seed, single_threaded(), &AtomicBool::new(false));
             assert_eq!(occurs_in(shrunk.failure, &experiment, &result), fails, "{id} {}", variant.name);
         }
-        assert_eq!(
-            shrink_run(&scenario, seed, 1),
-            Ok(shrunk),
-            "{id}: the result depends on the number of threads"
-        );
+        if id.contains("abd") || test_support::runs_all_cases() {
+            assert_eq!(
+                shrink_run(&scenario, seed, 1),
+                Ok(shrunk),
+                "{id}: the result depends on the number of threads"
+            );
+        }
     }
 }
 

@@ -373,8 +373,9 @@ fn any_line() -> impl Strategy<Value = String> {
 
 /// The number of cases per property: `ANACHRON_INPUTS`, or 5,000 by default.
 fn cases() -> u32 {
-    std::env::var("ANACHRON_INPUTS")
-        .map_or(5_000, |number| number.parse().expect("ANACHRON_INPUTS is a number"))
+    std::env::var("ANACHRON_INPUTS").map_or(test_support::cases(2_000, 5_000), |number| {
+        number.parse().expect("ANACHRON_INPUTS is a number")
+    })
 }
 
 proptest! {

@@ -5,6 +5,7 @@ use std::time::{Duration, Instant};
 
 use anachron_formats::{ParseError, Parsed, parse};
 use anachron_vocabulary::{Operation, Value};
+use test_support::cases;
 
 /// Far above the expected time (under a second without optimization), and far below that of a quadratic
 /// parser.
@@ -29,11 +30,14 @@ fn first_written_value(parsed: &Parsed) -> &Value {
     }
 }
 
-const HUGE: usize = 100_000_000;
+/// Returns the length of a huge line. A quadratic parser would exceed [`LIMIT`] even with the shorter one.
+fn huge() -> usize {
+    cases(4_000_000, 100_000_000)
+}
 
 #[test]
-fn handles_100_mb_line() {
-    let long = "a".repeat(HUGE);
+fn handles_huge_line() {
+    let long = "a".repeat(huge());
     let json = format!(r#"{{"client":0,"f":"write","arg":"{long}","call":1,"return":2}}"#);
     let parsed = parse_timed("a JSON string", &json).expect("a history");
     assert_eq!(*first_written_value(&parsed), Value::from(long.as_str()));
@@ -52,10 +56,10 @@ fn handles_100_mb_line() {
     assert!(error.to_string().len() < 300 && error.excerpt.len() < 300, "{error}");
     let error = parse_timed("an unterminated JSON string", &format!("{{\"{long}"))
         .expect_err("the string is unterminated");
-    assert_eq!((error.line, error.column), (1, HUGE + 3));
+    assert_eq!((error.line, error.column), (1, huge() + 3));
     let error = parse_timed("an unterminated EDN comment", &format!("[;{long}"))
         .expect_err("the input is incomplete");
-    assert_eq!((error.line, error.column), (1, HUGE + 3));
+    assert_eq!((error.line, error.column), (1, huge() + 3));
 }
 
 #[test]
@@ -66,7 +70,7 @@ fn handles_deep_nesting_and_repeated_tokens() {
         let error = parse_timed(name, &opener.repeat(1_000_000)).expect_err("the brackets are never closed");
         assert_eq!(error.line, 1, "{error}");
     }
-    assert!(parse_timed("blank lines", &"\n".repeat(HUGE)).is_err());
+    assert!(parse_timed("blank lines", &"\n".repeat(huge())).is_err());
     assert!(parse_timed("discards", &format!("[{}", "#_ ".repeat(1_000_000))).is_err());
     assert!(parse_timed("tags", &format!("[{}", "#x ".repeat(1_000_000))).is_err());
     assert!(parse_timed("discarded discards", &"[#_".repeat(1_000_000)).is_err());
@@ -84,8 +88,8 @@ fn handles_deep_nesting_and_repeated_tokens() {
 
 #[test]
 fn handles_many_keys_fields_elements_and_processes() {
-    const COUNT: usize = 200_000;
-    let reversed = (0..COUNT).rev();
+    let count = cases(100_000, 200_000);
+    let reversed = (0..count).rev();
     let entries: Vec<String> =
         reversed.clone().map(|n| format!("\"{n:06}\":{{\"b\":1,\"a\":[{n}]}}")).collect();
     let json = format!(r#"{{"client":0,"f":"write","arg":{{{}}},"call":1,"return":2}}"#, entries.join(","));
@@ -104,7 +108,7 @@ fn handles_many_keys_fields_elements_and_processes() {
         format!(r#"{{"client":0,"f":"multi-write","arg":{{{}}},"call":1,"return":2}}"#, entries.join(","));
     assert!(parse_timed("registers in one multi-write", &json).is_ok());
 
-    let unknown: Vec<String> = (0..COUNT).map(|n| format!("\"u{n}\":{n}")).collect();
+    let unknown: Vec<String> = (0..count).map(|n| format!("\"u{n}\":{n}")).collect();
     let json = format!(r#"{{{},"client":0,"f":"write","arg":1,"call":1,"return":2}}"#, unknown.join(","));
     assert!(parse_timed("unknown fields", &json).is_ok());
 
@@ -123,15 +127,15 @@ fn handles_many_keys_fields_elements_and_processes() {
 
     let mut edn = String::new();
     for kind in [":type :invoke", ":type :ok"] {
-        for process in 0..COUNT {
+        for process in 0..count {
             writeln!(edn, "{{:process {process} {kind} :f :write :value 1 :key {process}}}")
                 .expect("writing to a String");
         }
     }
     let parsed = parse_timed("processes and keys", &edn).expect("a history");
-    assert_eq!((parsed.history.clients.len(), parsed.history.keys.len()), (COUNT, COUNT));
+    assert_eq!((parsed.history.clients.len(), parsed.history.keys.len()), (count, count));
 
-    let json: String = (0..COUNT)
+    let json: String = (0..count)
         .rev()
         .map(|n| format!("{{\"client\":0,\"f\":\"write\",\"arg\":1,\"call\":{n},\"return\":{}}}\n", n + 1))
         .collect();
@@ -141,5 +145,5 @@ fn handles_many_keys_fields_elements_and_processes() {
         &format!("{json}{}", json.lines().nth(7).expect("a line")),
     );
     let error = result.expect_err("overlapping operations of one client");
-    assert!(error.line == COUNT + 1 || error.line <= 9, "{error}");
+    assert!(error.line == count + 1 || error.line <= 9, "{error}");
 }

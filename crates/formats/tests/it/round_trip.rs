@@ -170,7 +170,7 @@ fn serialize(history: &History) -> String {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig { cases: 2_000, failure_persistence: None, ..ProptestConfig::default() })]
+    #![proptest_config(ProptestConfig { cases: test_support::cases(500, 2_000), failure_persistence: None, ..ProptestConfig::default() })]
 
     #[test]
     fn history_round_trips(history in any_history(), rotation in any::<prop::sample::Index>()) {

@@ -2,8 +2,8 @@
 //! with an error that has a location.
 //!
 //! Random byte mutations rarely produce another well-formed number, so these tests keep the scenario's
-//! structure and replace one value at a time. Each field gets every sixth value, starting at a different
-//! offset. `ANACHRON_FUZZ=6` tries them all.
+//! structure and replace one value at a time. Each field gets every 18th value, or every sixth in the release tier,
+//! starting at a different offset. `ANACHRON_FUZZ=18` tries them all.
 
 use std::collections::BTreeMap;
 use std::panic::{AssertUnwindSafe, catch_unwind};
@@ -82,18 +82,18 @@ fn collect_pointers(value: &Value, pointer: &str, pointers: &mut Vec<String>) {
     }
 }
 
-/// Tries boundary values in every field under the JSON pointer `subtree`. Returns each panic message with the
-/// first substitution that caused it.
-fn failures(document: &Value, subtree: &str) -> BTreeMap<String, String> {
+/// Tries boundary values in every field under the JSON pointer `subtree`. `offset` varies the choice of values.
+/// Returns each panic message with the first substitution that caused it.
+fn failures(document: &Value, subtree: &str, offset: usize) -> BTreeMap<String, String> {
     let fuzz_target = target("scenario").expect("the fuzz target exists");
     let mut pointers = Vec::new();
     collect_pointers(document.pointer(subtree).expect("the subtree exists"), subtree, &mut pointers);
     let (mut failures, values) = (BTreeMap::new(), boundary_values());
     let multiplier = env::var("ANACHRON_FUZZ")
         .map_or(1, |multiplier| multiplier.parse().expect("ANACHRON_FUZZ is a number"));
-    let step = (6 / multiplier).max(1);
+    let step = (test_support::cases(18, 6) / multiplier).max(1);
     for (number, pointer) in pointers.into_iter().enumerate() {
-        for value in values.iter().skip(number % step).step_by(step) {
+        for value in values.iter().skip((offset + number) % step).step_by(step) {
             let mut changed = document.clone();
             *changed.pointer_mut(&pointer).expect("the pointer is valid") = value.clone();
             let text = changed.to_string();
@@ -120,17 +120,17 @@ fn boundary_values_in_every_field() {
         "name": "v", "title": "t", "strategy": {"name": "raft"}, "seed": 1,
         "client_nodes": {"one": "nearest"}, "expect": {"verdict": "linearizable"},
     }]);
-    let failures = failures(&document, "");
+    let failures = failures(&document, "", 0);
     assert!(failures.is_empty(), "{failures:#?}");
 }
 
 #[test]
 fn boundary_values_in_every_strategy_option() {
     let mut all_failures = BTreeMap::new();
-    for (_, mode) in modes() {
+    for (index, (_, mode)) in modes().enumerate() {
         let text = builtin_scenario_text(&builtin_scenario_id(mode, 1)).expect("each mode has a scenario");
         let document: Value = serde_json::from_str(&text).expect("the scenario is valid JSON");
-        for (message, change) in failures(&document, "/variants/0/strategy") {
+        for (message, change) in failures(&document, "/variants/0/strategy", index) {
             all_failures.entry(message).or_insert_with(|| format!("{}: {change}", mode.name));
         }
     }

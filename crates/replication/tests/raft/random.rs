@@ -12,6 +12,19 @@ const STEPS: usize = 2_000;
 /// runs.
 const SEEDS_MAX: u64 = 60_000;
 
+/// The first seed that exposes each rare bug. The search starts there, except in the release tier. If a change moves such a seed,
+/// the search only takes longer, and `--nocapture` shows the new one.
+const FIRST_SEEDS: [(&str, u64); 8] = [
+    ("raft-commit-old-term", 1_156),
+    ("raft-match-index-kept", 1_300),
+    ("raft-commit-beyond-verified-prefix", 1_547),
+    ("raft-ack-own-last-index", 1_151),
+    ("raft-readindex-reused-context", 7_670),
+    ("raft-conf-change-before-noop", 2_600),
+    ("raft-joint-new-majority-only", 1_366),
+    ("raft-truncated-configuration-stays", 15_012),
+];
+
 /// Bugs that violate liveness but not safety. `feature_scripts.rs` tests them.
 const LIVENESS_BUGS: [InjectedBug; 3] =
     [InjectedBug::NoNoOp, InjectedBug::NoPreVoteNoCheckQuorum, InjectedBug::FollowerLeaseDeadlock];
@@ -31,8 +44,11 @@ fn preserves_invariants() {
     let runs = runs();
     let mut total = Summary::default();
     for seed in 0..runs as u64 {
-        let summary = run(seed, InjectedBugs::NONE)
-            .unwrap_or_else(|error| panic!("seed {seed}: {error} (cluster.rs, {STEPS} steps)"));
+        let summary = run(seed, InjectedBugs::NONE).unwrap_or_else(|error| {
+            // Repeat the run to print its steps.
+            let _ = TestCluster::new(seed, InjectedBugs::NONE).verbose().run(STEPS);
+            panic!("seed {seed}: {error} (cluster.rs, {STEPS} steps)")
+        });
         total.committed += summary.committed;
         total.leaders += summary.leaders;
         total.operations += summary.operations;
@@ -60,26 +76,14 @@ fn injected_bugs_are_detected() {
     let safety_bugs = InjectedBug::ALL.iter().filter(|bug| !LIVENESS_BUGS.contains(bug));
     for &bug in safety_bugs.filter(|bug| is_selected(bug)) {
         let bugs = InjectedBugs::NONE.with(bug);
-        match (0..SEEDS_MAX).find_map(|seed| Some((seed, run(seed, bugs).err()?))) {
+        let known = FIRST_SEEDS.iter().find(|(name, _)| *name == bug.name()).map_or(0, |&(_, seed)| seed);
+        let first = test_support::cases(known, 0);
+        match (first..SEEDS_MAX).chain(0..first).find_map(|seed| Some((seed, run(seed, bugs).err()?))) {
             Some((seed, error)) => println!("{:36} seed {seed:5}, {error}", bug.name()),
             None => missed.push(bug.name()),
         }
     }
     assert!(missed.is_empty(), "not detected in {SEEDS_MAX} runs: {}", missed.join(", "));
-}
-
-/// Prints a single run: `RAFT_SEED=17 RAFT_BUG=smr-no-dedup cargo test … print_one_run -- --nocapture`.
-/// The injected bug is optional.
-#[test]
-#[allow(clippy::disallowed_methods)] // The environment only selects which run to print.
-fn print_one_run() {
-    let seed = std::env::var("RAFT_SEED").map_or(1, |text| text.parse().expect("RAFT_SEED is a number"));
-    let bug = std::env::var("RAFT_BUG")
-        .ok()
-        .map(|name| InjectedBug::from_name(&name).expect("the name of an injected bug"));
-    let result = TestCluster::new(seed, bug.into_iter().collect()).verbose().run(STEPS);
-    println!("{}", result.as_ref().map_or_else(String::as_str, |_| "no violation"));
-    assert!(result.is_ok() || bug.is_some(), "violation without an injected bug: seed {seed}");
 }
 
 /// The seed printed by a failing test must reproduce the failure.

@@ -183,7 +183,12 @@ fn split_sample(mut sample: Value) -> Vec<(Value, String)> {
     parts
 }
 
-/// Calls `check` with each single mutation of `value` within `subtree`, and a description of the mutation.
+/// Returns the distance between the replacements that one value gets. Each value starts at another offset.
+fn replacement_step() -> usize {
+    test_support::cases(4, 1)
+}
+
+/// Calls `check` with single mutations of `value` within `subtree`, and a description of each.
 fn for_each_mutation(value: &Value, subtree: &str, mut check: impl FnMut(&Value, &str)) {
     let replacements = [
         json!(null),
@@ -210,11 +215,12 @@ fn for_each_mutation(value: &Value, subtree: &str, mut check: impl FnMut(&Value,
     ];
     let mut pointers = Vec::new();
     collect_pointers(value.pointer(subtree).expect("a valid pointer"), subtree, &mut pointers);
-    for pointer in pointers {
+    let step = replacement_step();
+    for (number, pointer) in pointers.into_iter().enumerate() {
         let mut mutated = value.clone();
         let target = mutated.pointer_mut(&pointer).expect("a valid pointer");
         let original = target.clone();
-        for replacement in &replacements {
+        for replacement in replacements.iter().skip(number % step).step_by(step) {
             *mutated.pointer_mut(&pointer).expect("a valid pointer") = replacement.clone();
             check(&mutated, &format!("{pointer} = {replacement}"));
         }
@@ -301,7 +307,7 @@ fn schema_and_parser_agree_on_mutated_samples() {
         });
     }
     println!("the schema accepted {accepted} mutations and rejected {rejected}");
-    assert!(accepted > 200 && rejected > 5_000);
+    assert!(accepted > 200 / replacement_step() && rejected > 5_000 / replacement_step());
     for fields in &reported_field_sets {
         assert!(
             known_field_sets.contains(fields),

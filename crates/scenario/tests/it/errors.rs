@@ -286,7 +286,7 @@ fn error_messages_match_snapshot() {
 fn deleting_text_never_panics() {
     let text = include_str!("../data/everything.json");
     let offsets: Vec<usize> = text.char_indices().map(|(index, _)| index).collect();
-    for start in offsets.iter().step_by(7) {
+    for start in offsets.iter().step_by(test_support::cases(23, 7)) {
         for length in [1, 5, 40] {
             let end = (start + length).min(text.len());
             if text.is_char_boundary(end) {

@@ -80,6 +80,9 @@ fn every_kind_is_valid_for_every_cluster_size() {
                 env.faults =
                     draw_faults(&FaultPlan { entries: vec![entry.clone()], ..full_plan() }, seed, nodes);
                 fault_count += env.faults.len();
+                if seed >= test_support::cases(3, 15) {
+                    continue;
+                }
                 let mut recorder = Recorder::default();
                 let run =
                     simulate::<Broadcaster>(&env, &Traffic::default(), &mut recorder, Control::default());

@@ -372,7 +372,7 @@ fn check_no_garbage_reads(run: &Run) {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig { cases: 1_500, failure_persistence: None, ..ProptestConfig::default() })]
+    #![proptest_config(ProptestConfig { cases: test_support::cases(500, 1_500), failure_persistence: None, ..ProptestConfig::default() })]
 
     #[test]
     fn runs_are_consistent_and_deterministic(env in any_environment()) {

@@ -351,7 +351,7 @@ fn no_guess_decides_the_verdict_on_a_serialized_history() {
     let mut violations = 0;
     let mut changed_by_mapping = Vec::new();
     let first = first_seed();
-    let seeds = if test_support::runs_all_cases() || first > 0 { SEEDS } else { SEEDS / 3 };
+    let seeds = if test_support::runs_all_cases() || first > 0 { SEEDS } else { SEEDS / 8 };
     for seed in RARE_SEEDS.into_iter().filter(|_| first == 0).chain(first..first + seeds) {
         let rng = &mut Rng(seed);
         let (model, kinds) = choose(rng, &WORKLOADS);
@@ -416,7 +416,8 @@ fn with_field(text: &str, name: &str, values: &[&str]) -> String {
 fn tables_with_the_same_keys_are_separate_objects() {
     let mut failures = String::new();
     let mut verdicts = Vec::new();
-    for seed in first_seed()..first_seed() + SEEDS / 10 {
+    let seeds = test_support::cases(SEEDS / 30, SEEDS / 10);
+    for seed in first_seed()..first_seed() + seeds {
         let rng = &mut Rng(seed);
         let (model, kinds) = choose(rng, &WORKLOADS[..3]);
         let zero = choose(rng, &[json!(0), json!("")]);
@@ -460,6 +461,9 @@ fn tables_with_the_same_keys_are_separate_objects() {
     }
     assert!(failures.is_empty(), "{failures}");
     for verdict in [Verdict::Pass, Verdict::Violation] {
-        assert!(verdicts.iter().filter(|&&other| other == verdict).count() > 30, "{verdicts:?}");
+        assert!(
+            verdicts.iter().filter(|&&other| other == verdict).count() as u64 > seeds / 10,
+            "{verdicts:?}"
+        );
     }
 }

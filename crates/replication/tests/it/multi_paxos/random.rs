@@ -41,8 +41,11 @@ fn is_safe_and_live_after_healing() {
     let runs: u64 = parse_env("PAXOS_RUNS").unwrap_or(3_000);
     let (mut operations, mut boots, mut chosen, mut leaders, mut gaps) = (0, 0, 0, 0, 0);
     for seed in 0..runs {
-        let (summary, monitor) = run(seed, InjectedBugs::NONE)
-            .unwrap_or_else(|error| panic!("seed {seed}: {error} (common/cluster.rs, {STEPS} steps)"));
+        let (summary, monitor) = run(seed, InjectedBugs::NONE).unwrap_or_else(|error| {
+            // Repeat the run to print its steps.
+            let _ = new_cluster(seed, InjectedBugs::NONE).verbose().run(STEPS);
+            panic!("seed {seed}: {error} (common/cluster.rs, {STEPS} steps)")
+        });
         operations += summary.operations;
         boots += summary.boots;
         chosen += monitor.chosen();
@@ -70,17 +73,6 @@ fn injected_bugs_are_detected() {
         }
     }
     assert!(missed.is_empty(), "not detected in {SEEDS_MAX} runs: {}", missed.join(", "));
-}
-
-/// Prints a single run: `PAXOS_SEED=17 PAXOS_BUG=smr-no-dedup cargo test … print_one_run --
-/// --nocapture`. The injected bug is optional.
-#[test]
-fn print_one_run() {
-    let seed = parse_env("PAXOS_SEED").unwrap_or(1);
-    let bug = bug_from_env();
-    let result = new_cluster(seed, bug.into_iter().collect()).verbose().run(STEPS);
-    println!("{}", result.as_ref().err().map_or("no violation", String::as_str));
-    assert!(result.is_ok() || bug.is_some(), "violation without an injected bug: seed {seed}");
 }
 
 /// The seed printed by a failing test must reproduce the failure.

@@ -100,13 +100,15 @@ fn run_seeds<B: Broadcast<Payload = Request>>(reads: Reads, seeds: u64) -> Vec<R
 }
 
 fn assert_linearizable<B: Broadcast<Payload = Request>>() {
-    for (seed, result) in run_seeds::<B>(Reads::Broadcast, 300).into_iter().enumerate() {
+    for (seed, result) in
+        run_seeds::<B>(Reads::Broadcast, test_support::cases(120, 300)).into_iter().enumerate()
+    {
         assert_eq!(result.linearizability_violation, None, "seed {seed}");
     }
 }
 
 fn assert_only_sequential<B: Broadcast<Payload = Request>>() {
-    let results = run_seeds::<B>(Reads::Local, 300);
+    let results = run_seeds::<B>(Reads::Local, test_support::cases(120, 300));
     for (seed, result) in results.iter().enumerate() {
         assert_eq!(result.sequential_violation, None, "seed {seed}");
     }
