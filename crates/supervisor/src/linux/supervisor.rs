@@ -213,9 +213,11 @@ impl Supervisor {
         self.scheduler.start_instant(now.monotonic);
         if !self.scheduler.is_spinning() {
             self.watchdog.reset(now);
+            self.stderr.bytes_read = 0;
         }
         let max_count = self.syscall_count + self.policy.max_syscalls;
-        (self.stdout.bytes_read, self.stderr.bytes_read) = (0, 0);
+        // A correct node that busy-waits may send any number of messages, so only its log adds up.
+        self.stdout.bytes_read = 0;
         self.stall_baseline = None;
         while self.final_status.is_none() {
             if self.threads.any_running() {

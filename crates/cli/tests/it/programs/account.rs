@@ -42,8 +42,8 @@ fn a_wrapper_that_hides_sanitizer_reports_causes_a_warning() {
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 fn nodes_fit_in_limited_memory() {
     let dir = template();
-    // The writes are large, so that the node reaches the limit on its output before it is preempted.
-    let endless = "def handle(body):\n    while True: sys.stderr.write('x\\n' * 100_000)";
+    // The writes are small, so the node is preempted many times before it reaches the limit on its output.
+    let endless = "def handle(body):\n    while True: sys.stderr.write('x\\n' * 1000)";
     dir.write("loop.py", dir.read("node.py").replace("def handle(body):", endless));
     for (limit, flags, code) in [
         ("-d 750000", "--nodes 1 -- -S loop.py", 6),
