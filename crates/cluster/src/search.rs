@@ -115,14 +115,19 @@ impl Cluster {
     }
 
     fn write_case(&self, case: &SavedCase, directory: &Path) -> Result<PathBuf, Box<dyn std::error::Error>> {
-        let (file, path) = (&self.file, self.case_path(case, directory));
-        let text = match (&case.schedule, file.plan(case.seed)) {
-            (Some(schedule), _) => file.with_plan(&file.plan_with_schedule(case.seed, schedule)?, &path)?,
+        // The text has a path relative to `directory`, so it is built only once that exists.
+        let text = |path: &Path| self.case_text(case, path).map_err(std::io::Error::other);
+        Ok(write_numbered(&self.case_path(case, directory), text)?)
+    }
+
+    fn case_text(&self, case: &SavedCase, path: &Path) -> Result<String, String> {
+        let file = &self.file;
+        match (&case.schedule, file.plan(case.seed)) {
+            (Some(schedule), _) => file.with_plan(&file.plan_with_schedule(case.seed, schedule)?, path),
             // A schedule cannot express every random fault that targets the leader.
-            (None, plan) if plan.targets_leader() => file.with_seed(&plan, &path)?,
-            (None, plan) => file.with_plan(&plan, &path)?,
-        };
-        Ok(write_numbered(&path, |_| Ok(text.clone()))?)
+            (None, plan) if plan.targets_leader() => file.with_seed(&plan, path),
+            (None, plan) => file.with_plan(&plan, path),
+        }
     }
 }
 

@@ -56,6 +56,22 @@ fn a_merged_random_search_replays_without_its_saved_files() {
 }
 
 #[test]
+fn a_failure_is_saved_alike_in_a_new_and_in_an_existing_directory() {
+    let dir = fails_at_boot(2);
+    let mut texts = Vec::new();
+    for out in ["a.jsonl", "b.jsonl"] {
+        let Some(search) = run(&dir, &format!("--seeds 0..3 --threads 1 --out {out}")) else { return };
+        search.assert_code(6);
+        let path = saved_file(&dir).unwrap();
+        texts.push(fs::read_to_string(&path).unwrap());
+        fs::remove_file(path).unwrap();
+        assert_eq!(saved_file(&dir), None, "the failure was saved twice");
+    }
+    assert!(texts[0].contains("directory = "), "{}", texts[0]);
+    assert_eq!(texts[0], texts[1]);
+}
+
+#[test]
 fn a_search_that_a_signal_ends_leaves_its_failure() {
     for (signal, flags) in
         [("INT", "--guided"), ("KILL", "--guided"), ("INT", "--seeds=0..99999"), ("KILL", "--seeds=0..99999")]
