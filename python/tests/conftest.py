@@ -9,7 +9,7 @@ from anachron import _pytest as plugin
 
 ROOT = Path(__file__).parents[2]
 
-os.environ.setdefault("ANACHRON_PROGRAM", str(ROOT / "target/debug/anachron"))
+os.environ.setdefault("ANACHRON_PROGRAM", str(ROOT / "target/ci/anachron"))
 # Dask workers and the notebook kernel also import the package.
 os.environ["PYTHONPATH"] = str(ROOT / "python")
 

@@ -4,10 +4,12 @@
 //! second Rust target and compile the workspace twice. The module has no imports, so it cannot access the network, the
 //! surrounding web page or any file. With `--quick`, the build takes half as long and the compressed module is larger.
 //!
-//! Two tests detect a stale module. `cargo test -p anachron-browser manifest` recomputes the hashes of runs, verdicts and
-//! explanations that `engine.txt` recorded when the module was built. `cargo xtask test pages` replays the catalogue in the
-//! module itself, and compares the fingerprints with the native ones. To verify a module that someone else built, rebuild it
-//! and compare the two files. Only the same build of the compiler produces the same bytes.
+//! Two tests detect a stale module. `cargo test -p anachron-browser manifest` recomputes the hashes of runs and verdicts that
+//! `engine.txt` recorded when the module was built. `cargo xtask test pages` replays the catalogue and checks histories of every
+//! format in the module itself, and compares the results with the native ones. Only the release tier compares the wording.
+//!
+//! To verify a module that someone else built, rebuild it and compare the two files. Only the same build of the compiler
+//! produces the same bytes.
 
 use std::path::Path;
 use std::process::Command;

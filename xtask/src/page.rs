@@ -47,6 +47,8 @@ fn run_with(root: &Path, variables: &[(&str, &str)]) -> Result<(), String> {
         record_skip(&format!("browser tests: required tools not found; run `apt-get install {missing}`"));
         return Ok(());
     }
+    // The tests prefer the headless shell, which opens a page in a third of the CPU time.
+    tools::ensure_installed(&[(&["chromium-headless-shell"], "chromium-headless-shell")]);
     let web = root.join("crates/page/web");
     let npm = |arguments: &[&str]| run_command(Command::new("npm").current_dir(&web).args(arguments));
     npm(&["ci", "--ignore-scripts", "--no-audit", "--no-fund", "--loglevel=error"])?;
@@ -121,12 +123,6 @@ fn write_reports(root: &Path, pages: &Path) -> Result<(), String> {
         anachron(&["run", scenario], scenario)?;
     }
     anachron(&["run", SCENARIOS[0], "--small"], "small")?;
-    let catalogue = pages.join("catalogue");
-    fs::create_dir_all(&catalogue)
-        .map_err(|error| format!("cannot create `{}`: {error}", catalogue.display()))?;
-    for scenario in scenario_names(root)? {
-        anachron(&["run", &scenario, "--small"], &format!("catalogue/{scenario}"))?;
-    }
     let write = |name: &str, text: String| {
         fs::write(pages.join(name), text).map_err(|error| format!("cannot write `{name}`: {error}"))
     };
@@ -138,15 +134,6 @@ fn write_reports(root: &Path, pages: &Path) -> Result<(), String> {
     anachron(&["run", "long.json", "--variant", "read-index"], "long")?;
     write("huge.jsonl", large_history())?;
     anachron(&["check", "huge.jsonl", "--initial", "0"], "huge")
-}
-
-/// Returns the names of all scenarios in the catalogue.
-fn scenario_names(root: &Path) -> Result<Vec<String>, String> {
-    let dir = root.join("scenarios");
-    let files = fs::read_dir(&dir).map_err(|error| format!("cannot read `{}`: {error}", dir.display()))?;
-    let files = files.filter_map(|file| file.ok()?.file_name().into_string().ok());
-    let names = files.filter_map(|file| Some(file.strip_suffix(".json")?.to_owned()));
-    Ok(names.filter(|name| name != "schema").collect())
 }
 
 const SCRIPT_INJECTION: &str = r#"{"client":"</script><img onerror=alert(1) src=x>","key":"<img onerror=alert(2) src=x>","f":"write","arg":"</script><script>alert(3)</script>","call":1,"return":2}

@@ -239,9 +239,13 @@ fn all_steps() -> Vec<&'static Step> {
 /// Tools that the tests require on Linux.
 const REQUIRED_TOOLS: [Tool; 1] = [(&["python3"], "python3")];
 
-/// Tools that only some tests use: to run Go and JavaScript node programs, convert plots to PDF, trace
-/// disk writes, build container images, and inspect a cluster's processes and packets.
-const OPTIONAL_TOOLS: [Tool; 9] = [
+/// Tools that only some tests use: to run node programs in other languages, convert plots to PDF, trace disk writes, build
+/// container images, and inspect a cluster's processes and packets.
+const OPTIONAL_TOOLS: [Tool; 13] = [
+    (&["g++"], "g++"),
+    (&["javac"], "default-jdk-headless"),
+    (&["openssl"], "openssl"),
+    (&["ps"], "procps"),
     (&["busybox"], "busybox-static"),
     (&["umoci"], "umoci"),
     (&["gdb"], "gdb"),

@@ -37,7 +37,7 @@ fn a_sweep_finds_violations_under_lamport_clocks_and_none_under_raft() {
     let dir = tempfile::tempdir().unwrap();
     let rows = records(dir.path(), "sweep --strategy lamport,raft --faults partition --seeds 10", 1, "sweep");
     let violations: Vec<u64> = rows.iter().map(|row| row["violations"].as_u64().expect("a count")).collect();
-    assert!(matches!(violations[..], [1.., 0]), "{violations:?}");
+    assert!(matches!(violations[..], [(1..), 0]), "{violations:?}");
 }
 
 #[test]
@@ -48,9 +48,17 @@ fn the_catalogue_verifies_every_example_of_the_lecture() {
 }
 
 #[test]
+fn every_built_in_scenario_meets_its_expectations() {
+    let dir = tempfile::tempdir().unwrap();
+    let totals = records(dir.path(), "catalogue --max-seeds 1", 0, "catalogue");
+    assert!(totals[0]["variants"].as_u64() > Some(300), "{totals:?}");
+    assert_eq!(totals[0]["met"], totals[0]["variants"]);
+}
+
+#[test]
 fn the_catalogue_fails_a_script_whose_expectation_is_false() {
     let dir = tempfile::tempdir().unwrap();
-    let steps = "strategy single-leader\nA writes X=5\nA writes X=10 reaching n1\nB reads X at n2\n";
+    let steps = "strategy single-leader\nA writes X=5\nA writes X=10 reaching n1\ncrash n1\npromote n2\nB reads X at n2\n";
     for (expectation, exit_code) in [("stale-read", 0), ("linearizable", 1)] {
         fs::write(dir.path().join("read.steps"), format!("{steps}expect {expectation}\n")).unwrap();
         assert_eq!(records(dir.path(), "catalogue read.steps", exit_code, "expectation").len(), 1);
