@@ -30,7 +30,8 @@ pub(crate) fn check(root: &Path) -> Result<(), String> {
 
     let mut test = cargo_tests::test_workspace(root);
     test.args(["--tests", "--", "--nocapture", "results_of_the_last_release"]);
-    test.env(cargo_tests::ALL_CASES_VAR, "1").env(binary::PROGRAM_VAR, binary::find_or_build_optimized(root)?);
+    test.env(cargo_tests::ALL_CASES_VAR, "1")
+        .env(binary::PROGRAM_VAR, binary::find_or_build_optimized(root)?);
     test.env(PROGRAM_VAR, program).env("ANACHRON_RELEASED_SCENARIOS", files.join("scenarios"));
     cargo_tests::run_tests(&mut test)
 }

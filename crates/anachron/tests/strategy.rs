@@ -227,38 +227,6 @@ fn a_violation_is_shrunk_to_a_regression_test() {
 }
 
 #[test]
-fn a_seed_a_range_the_replay_and_the_shrunk_file_have_one_finding() {
-    let bugs = [Bug::ReplyBeforeSync, Bug::ReportInvariant, Bug::StopAfterRestart, Bug::ExposeNodeId];
-    if let Ok(index) = std::env::var("REPLAYED_BUG") {
-        return campaign::<Central>(bugs[index.parse::<usize>().unwrap()]).assert();
-    }
-    for (index, bug) in bugs.into_iter().enumerate() {
-        let failure = campaign::<Central>(bug).seeds(0..20).run().unwrap().failures.remove(0);
-        let message = assertion_message(&campaign::<Central>(bug).seeds(failure.seed..failure.seed + 1));
-        assert!(message.contains(&failure.to_string()), "{message}");
-
-        let mut shrunk = Scenario::parse(&read_saved_file(&message, "Scenario: ")).unwrap();
-        assert!(shrunk.checks.clone().is_some() && !shrunk.known_failures.is_empty(), "{message}");
-        "my-regression".clone_into(&mut shrunk.id);
-        assert!(shrink::Size::of(&shrunk).operations <= 4 && shrunk.operator.is_empty(), "{message}");
-        let seed = shrunk.variants[0].seed;
-        let rerun =
-            |bug| campaign::<Central>(bug).scenario(shrunk.clone()).seeds(seed..seed + 20).run().unwrap();
-        let again = rerun(bug).failures.remove(0);
-        assert_eq!((again.seed, &again.cause), (seed, &failure.cause));
-        assert!(rerun(Bug::None).passed(), "{message}");
-
-        let (variables, test) =
-            message.rsplit_once("Replay: ").unwrap().1.split_once(" cargo test ").unwrap();
-        let mut replay = Command::new(std::env::current_exe().unwrap());
-        replay.args([test, "--nocapture"]).env("REPLAYED_BUG", index.to_string());
-        let output =
-            replay.envs(variables.split(' ').filter_map(|word| word.split_once('='))).output().unwrap();
-        assert!(String::from_utf8_lossy(&output.stderr).contains(&failure.to_string()), "{output:?}");
-    }
-}
-
-#[test]
 fn a_panic_is_shrunk_and_keeps_its_location() {
     let message = assertion_message(
         &campaign::<Central>(Bug::PanicOnSecondWrite).generator(Generator::Classic).seeds(116..117),
@@ -572,4 +540,40 @@ fn the_starter_keeps_the_promises_of_its_description() {
         assert_eq!(Cause::of(&run.result.assessment), None, "seed {seed}");
     }
     assert!(seeds_with_option > 0);
+}
+
+mod slow {
+    use super::*;
+
+    #[test]
+    fn a_seed_a_range_the_replay_and_the_shrunk_file_have_one_finding() {
+        let bugs = [Bug::ReplyBeforeSync, Bug::ReportInvariant, Bug::StopAfterRestart, Bug::ExposeNodeId];
+        if let Ok(index) = std::env::var("REPLAYED_BUG") {
+            return campaign::<Central>(bugs[index.parse::<usize>().unwrap()]).assert();
+        }
+        for (index, bug) in bugs.into_iter().enumerate() {
+            let failure = campaign::<Central>(bug).seeds(0..20).run().unwrap().failures.remove(0);
+            let message = assertion_message(&campaign::<Central>(bug).seeds(failure.seed..failure.seed + 1));
+            assert!(message.contains(&failure.to_string()), "{message}");
+
+            let mut shrunk = Scenario::parse(&read_saved_file(&message, "Scenario: ")).unwrap();
+            assert!(shrunk.checks.clone().is_some() && !shrunk.known_failures.is_empty(), "{message}");
+            "my-regression".clone_into(&mut shrunk.id);
+            assert!(shrink::Size::of(&shrunk).operations <= 4 && shrunk.operator.is_empty(), "{message}");
+            let seed = shrunk.variants[0].seed;
+            let rerun =
+                |bug| campaign::<Central>(bug).scenario(shrunk.clone()).seeds(seed..seed + 20).run().unwrap();
+            let again = rerun(bug).failures.remove(0);
+            assert_eq!((again.seed, &again.cause), (seed, &failure.cause));
+            assert!(rerun(Bug::None).passed(), "{message}");
+
+            let (variables, test) =
+                message.rsplit_once("Replay: ").unwrap().1.split_once(" cargo test ").unwrap();
+            let mut replay = Command::new(std::env::current_exe().unwrap());
+            replay.args([test, "--nocapture"]).env("REPLAYED_BUG", index.to_string());
+            let output =
+                replay.envs(variables.split(' ').filter_map(|word| word.split_once('='))).output().unwrap();
+            assert!(String::from_utf8_lossy(&output.stderr).contains(&failure.to_string()), "{output:?}");
+        }
+    }
 }

@@ -173,13 +173,17 @@ mod tests {
         assert_ne!(original, structure(json!({ "say": { "text": "n1 crashes" } })));
     }
 
-    #[test]
-    fn committed_wasm_module_is_up_to_date() {
-        let committed = include_str!("../../page/engine/engine.txt");
-        assert_eq!(
-            compared_lines(committed),
-            compared_lines(&engine_manifest()),
-            "the WebAssembly module is out of date: run `cargo xtask engine` to rebuild it"
-        );
+    mod slow {
+        use super::*;
+
+        #[test]
+        fn committed_wasm_module_is_up_to_date() {
+            let committed = include_str!("../../page/engine/engine.txt");
+            assert_eq!(
+                compared_lines(committed),
+                compared_lines(&engine_manifest()),
+                "the WebAssembly module is out of date: run `cargo xtask engine` to rebuild it"
+            );
+        }
     }
 }

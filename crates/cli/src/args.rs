@@ -505,16 +505,21 @@ mod tests {
         assert!(parse_line(line).expect("valid").contains("node_count: Some(3)"));
     }
 
-    #[test]
-    fn every_command_has_examples_that_parse() {
-        let cli = Cli::command();
-        for command in cli.get_subcommands().chain([&cli]) {
-            let help = command.get_after_help().expect("examples").to_string();
-            let examples: Vec<&str> = help.lines().filter(|line| line.starts_with("  anachron ")).collect();
-            assert!(!examples.is_empty(), "{}", command.get_name());
-            for example in examples {
-                let line = example.split(['|', '>', '&', '#']).next().expect("a command");
-                parse_line(line).expect(example);
+    mod slow {
+        use super::*;
+
+        #[test]
+        fn every_command_has_examples_that_parse() {
+            let cli = Cli::command();
+            for command in cli.get_subcommands().chain([&cli]) {
+                let help = command.get_after_help().expect("examples").to_string();
+                let examples: Vec<&str> =
+                    help.lines().filter(|line| line.starts_with("  anachron ")).collect();
+                assert!(!examples.is_empty(), "{}", command.get_name());
+                for example in examples {
+                    let line = example.split(['|', '>', '&', '#']).next().expect("a command");
+                    parse_line(line).expect(example);
+                }
             }
         }
     }

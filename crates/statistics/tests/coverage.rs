@@ -341,19 +341,6 @@ fn sample(rng: &mut Rng, population: &[Vec<u64>], runs: u32) -> Sample {
     sample
 }
 
-#[test]
-fn percentiles() {
-    let mut coverage = Coverage::default();
-    for (setting, population) in populations_of_values() {
-        for (runs, percent) in [(10, 50), (50, 10), (50, 50), (50, 90), (100, 95)] {
-            let setting = format!("p{percent} of {setting}, {runs} runs");
-            let truth = true_percentile(&population, percent);
-            coverage.measure(&setting, truth, |rng| percentile(rng, &population, runs, percent));
-        }
-    }
-    coverage.assert_sufficient();
-}
-
 /// With dependent values, the interval of p99 from 50 runs covers the truth only 86% of the time, so the output marks it.
 #[test]
 fn a_far_percentile_covers_the_truth_or_is_marked() {
@@ -382,4 +369,21 @@ fn differences_of_percentiles() {
         });
     }
     coverage.assert_sufficient();
+}
+
+mod slow {
+    use super::*;
+
+    #[test]
+    fn percentiles() {
+        let mut coverage = Coverage::default();
+        for (setting, population) in populations_of_values() {
+            for (runs, percent) in [(10, 50), (50, 10), (50, 50), (50, 90), (100, 95)] {
+                let setting = format!("p{percent} of {setting}, {runs} runs");
+                let truth = true_percentile(&population, percent);
+                coverage.measure(&setting, truth, |rng| percentile(rng, &population, runs, percent));
+            }
+        }
+        coverage.assert_sufficient();
+    }
 }

@@ -271,30 +271,6 @@ fn endless_input_that_cannot_be_discarded_is_refused() {
 }
 
 #[test]
-fn a_stream_without_its_buffer_does_not_pass_if_it_loses_the_order_of_a_client() {
-    let other = |line: String| line.replace(r#""client":0"#, r#""client":2"#);
-    let own = |line: String| line.replace(r#""client":1"#, r#""client":0"#);
-    let events = |line: String| {
-        let (call, end) = line.split_once(r#","return""#).unwrap();
-        let (start, rest) =
-            (call.replacen('{', r#"{"event":"call","#, 1), &call[..call.find(r#","call""#).unwrap()]);
-        format!("{start}}}\n{rest},\"event\":\"return\",\"return\"{end}")
-    };
-    let stale = own(read(19_999, 200_001));
-    for (tail, expected) in [
-        (vec![write(-1, 200_000), stale.clone()], Verdict::Violation),
-        (vec![write(-1, 200_000), other(write(-2, 200_000)), stale.clone()], Verdict::Undecided),
-        (vec![stale.clone(), write(-1, 200_000)], Verdict::Undecided),
-        (vec![events(write(-1, 200_000)), events(stale)], Verdict::Undecided),
-    ] {
-        let text = sequential(0..20_000) + &tail.join("\n") + "\n";
-        assert_eq!(Checker::new().check_str(&text).unwrap().verdict(), Verdict::Violation, "{tail:?}");
-        let summary = small_buffer().check_stream(Cursor::new(text)).lag(10).finish().unwrap();
-        assert_eq!(summary.verdict, expected, "{tail:?}");
-    }
-}
-
-#[test]
 fn a_long_stream_with_inferred_names_is_checked_like_a_file() {
     let line = |time: i64, fields: &str| {
         format!("{{{fields},\"start\":{time},\"end\":{time},\"note\":\"{}\"}}\n", "x".repeat(1_000))
@@ -306,4 +282,32 @@ fn a_long_stream_with_inferred_names_is_checked_like_a_file() {
         + &writes
         + &line(9_000, r#""op":"get","value":8999,"ok":true"#);
     assert_eq!(Checker::new().check_stream(Cursor::new(text)).finish().unwrap().verdict, Verdict::Pass);
+}
+
+mod slow {
+    use super::*;
+
+    #[test]
+    fn a_stream_without_its_buffer_does_not_pass_if_it_loses_the_order_of_a_client() {
+        let other = |line: String| line.replace(r#""client":0"#, r#""client":2"#);
+        let own = |line: String| line.replace(r#""client":1"#, r#""client":0"#);
+        let events = |line: String| {
+            let (call, end) = line.split_once(r#","return""#).unwrap();
+            let (start, rest) =
+                (call.replacen('{', r#"{"event":"call","#, 1), &call[..call.find(r#","call""#).unwrap()]);
+            format!("{start}}}\n{rest},\"event\":\"return\",\"return\"{end}")
+        };
+        let stale = own(read(19_999, 200_001));
+        for (tail, expected) in [
+            (vec![write(-1, 200_000), stale.clone()], Verdict::Violation),
+            (vec![write(-1, 200_000), other(write(-2, 200_000)), stale.clone()], Verdict::Undecided),
+            (vec![stale.clone(), write(-1, 200_000)], Verdict::Undecided),
+            (vec![events(write(-1, 200_000)), events(stale)], Verdict::Undecided),
+        ] {
+            let text = sequential(0..20_000) + &tail.join("\n") + "\n";
+            assert_eq!(Checker::new().check_str(&text).unwrap().verdict(), Verdict::Violation, "{tail:?}");
+            let summary = small_buffer().check_stream(Cursor::new(text)).lag(10).finish().unwrap();
+            assert_eq!(summary.verdict, expected, "{tail:?}");
+        }
+    }
 }

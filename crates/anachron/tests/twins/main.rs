@@ -158,28 +158,8 @@ fn failing_cases(bug: Bug) -> String {
 }
 
 #[test]
-fn the_correct_protocol_fails_only_if_synced_data_is_destroyed() {
-    assert_eq!(failing_cases(Bug::None), "crash wiping, lying-sync, rot unnoticed");
-}
-
-#[test]
-fn an_early_acknowledgement_fails_if_the_update_is_lost_or_late() {
-    let expected = "bridge, crash, crash keeping, crash wiping, crash-syncing, crash-writing, cut, deaf, disk-full, failing-write, \
-                    flapping, isolate, kill, lossy, lying-sync, narrow-link, partition, rot unnoticed, slow-link, slow-messages";
-    assert_eq!(failing_cases(Bug::Network), expected);
-}
-
-#[test]
 fn timestamps_fail_if_the_clock_goes_back() {
     assert_eq!(failing_cases(Bug::Clock), "clock-step, crash wiping, lying-sync, rot unnoticed");
-}
-
-#[test]
-fn unsynced_writes_survive_a_kill_but_not_a_power_loss() {
-    assert_eq!(
-        failing_cases(Bug::Disk),
-        "crash, crash wiping, crash-all, crash-writing, lying-sync, rot, rot unnoticed"
-    );
 }
 
 #[test]
@@ -216,4 +196,28 @@ fn convergence_is_unknown_without_reports() {
     let (result, coverage) = run_python(Bug::None, file);
     assert_eq!(result.run.rest.unwrap().convergence(), None);
     assert!(coverage.warnings().iter().any(|warning| warning.name == "final-values"));
+}
+
+mod slow {
+    use super::*;
+
+    #[test]
+    fn the_correct_protocol_fails_only_if_synced_data_is_destroyed() {
+        assert_eq!(failing_cases(Bug::None), "crash wiping, lying-sync, rot unnoticed");
+    }
+
+    #[test]
+    fn an_early_acknowledgement_fails_if_the_update_is_lost_or_late() {
+        let expected = "bridge, crash, crash keeping, crash wiping, crash-syncing, crash-writing, cut, deaf, disk-full, failing-write, \
+                    flapping, isolate, kill, lossy, lying-sync, narrow-link, partition, rot unnoticed, slow-link, slow-messages";
+        assert_eq!(failing_cases(Bug::Network), expected);
+    }
+
+    #[test]
+    fn unsynced_writes_survive_a_kill_but_not_a_power_loss() {
+        assert_eq!(
+            failing_cases(Bug::Disk),
+            "crash, crash wiping, crash-all, crash-writing, lying-sync, rot, rot unnoticed"
+        );
+    }
 }

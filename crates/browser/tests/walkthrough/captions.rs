@@ -51,35 +51,6 @@ fn captions(view: &Json) -> Vec<&str> {
 }
 
 #[test]
-fn every_named_event_of_the_catalogue_occurs() {
-    for file in scenario_files() {
-        let text = std::fs::read_to_string(&file).expect("a scenario is UTF-8");
-        let scenario = Scenario::parse(&text).expect("catalogue scenarios are valid");
-        let json: Json = serde_json::from_str(&text).expect("catalogue scenarios are strict JSON");
-        for (index, variant) in scenario.variants.iter().enumerate() {
-            let walkthrough = &json["variants"][index]["walkthrough"];
-            let Some(steps) = walkthrough["steps"].as_array() else { continue };
-            let name = format!("{} --variant {}", scenario.id, variant.name);
-            with_run(&scenario, variant, variant.seed, |run| {
-                let fingerprint = run.trial.run.fingerprint.to_string();
-                assert_eq!(
-                    walkthrough["fingerprint"], fingerprint,
-                    "{name}: the captions describe another run"
-                );
-                let view = view_data(run, &text);
-                assert!(!view["omitted"].to_string().contains("captions"), "{name}: {}", view["omitted"]);
-                let shown = captions(&view);
-                assert!(shown.len() >= steps.len(), "{name}");
-                for (step, caption) in steps.iter().zip(shown) {
-                    assert_eq!(step["caption"], caption, "{name}");
-                    assert!(caption.chars().count() <= MAX_CAPTION_CHARS, "{name}: {caption}");
-                }
-            });
-        }
-    }
-}
-
-#[test]
 fn captions_apply_only_to_their_own_run() {
     let (_, scenario) = load("lost-acked-write-on-failover");
     let variant = &scenario.variants[0];
@@ -158,4 +129,37 @@ fn snapshots_show_the_entries_that_a_crash_loses() {
         assert_eq!(at_crash(0), (vec![1, 1], vec![]));
         assert_eq!(at_crash(1), (vec![1, 1], vec![2]));
     });
+}
+
+mod slow {
+    use super::*;
+
+    #[test]
+    fn every_named_event_of_the_catalogue_occurs() {
+        for file in scenario_files() {
+            let text = std::fs::read_to_string(&file).expect("a scenario is UTF-8");
+            let scenario = Scenario::parse(&text).expect("catalogue scenarios are valid");
+            let json: Json = serde_json::from_str(&text).expect("catalogue scenarios are strict JSON");
+            for (index, variant) in scenario.variants.iter().enumerate() {
+                let walkthrough = &json["variants"][index]["walkthrough"];
+                let Some(steps) = walkthrough["steps"].as_array() else { continue };
+                let name = format!("{} --variant {}", scenario.id, variant.name);
+                with_run(&scenario, variant, variant.seed, |run| {
+                    let fingerprint = run.trial.run.fingerprint.to_string();
+                    assert_eq!(
+                        walkthrough["fingerprint"], fingerprint,
+                        "{name}: the captions describe another run"
+                    );
+                    let view = view_data(run, &text);
+                    assert!(!view["omitted"].to_string().contains("captions"), "{name}: {}", view["omitted"]);
+                    let shown = captions(&view);
+                    assert!(shown.len() >= steps.len(), "{name}");
+                    for (step, caption) in steps.iter().zip(shown) {
+                        assert_eq!(step["caption"], caption, "{name}");
+                        assert!(caption.chars().count() <= MAX_CAPTION_CHARS, "{name}: {caption}");
+                    }
+                });
+            }
+        }
+    }
 }

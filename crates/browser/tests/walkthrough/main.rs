@@ -104,21 +104,25 @@ fn walkthroughs_have_few_steps_and_short_sentences() {
     assert!(short.len() * 20 <= runs, "{short:#?}");
 }
 
-#[test]
-fn every_sentence_is_true() {
-    let (mut sentences, mut failures) = (0, Vec::new());
-    // Sentences must also be true of runs that were not hand-picked.
-    for_each_run(test_support::cases(2, 3), |name, input, walkthrough| {
-        let observer = Observer::new(input);
-        let checker = SentenceChecker { observer: &observer, walkthrough };
-        for step in &walkthrough.all {
-            sentences += 1;
-            if let Err(claim) = checker.check(step) {
-                let sentence = plain_text(&step.sentence);
-                failures.push(format!("{name}\n    {} {sentence}\n    false claim: {claim}", step.at));
+mod slow {
+    use super::*;
+
+    #[test]
+    fn every_sentence_is_true() {
+        let (mut sentences, mut failures) = (0, Vec::new());
+        // Sentences must also be true of runs that were not hand-picked.
+        for_each_run(test_support::cases(2, 3), |name, input, walkthrough| {
+            let observer = Observer::new(input);
+            let checker = SentenceChecker { observer: &observer, walkthrough };
+            for step in &walkthrough.all {
+                sentences += 1;
+                if let Err(claim) = checker.check(step) {
+                    let sentence = plain_text(&step.sentence);
+                    failures.push(format!("{name}\n    {} {sentence}\n    false claim: {claim}", step.at));
+                }
             }
-        }
-    });
-    assert!(sentences > 0, "no sentence was checked");
-    assert!(failures.is_empty(), "{} of {sentences} sentences:\n{}", failures.len(), failures.join("\n"));
+        });
+        assert!(sentences > 0, "no sentence was checked");
+        assert!(failures.is_empty(), "{} of {sentences} sentences:\n{}", failures.len(), failures.join("\n"));
+    }
 }

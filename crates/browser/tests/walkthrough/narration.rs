@@ -216,70 +216,6 @@ fn fault(text: &str, required: &[String], is_fault: bool) -> Option<String> {
 }
 
 #[test]
-fn every_event_has_a_true_caption() {
-    let (mut kinds, mut failures) = (BTreeSet::new(), BTreeSet::new());
-    for_each_input(1, |name, input| {
-        let narration = Narration::new(input, Style::default());
-        let has_log = input.events.iter().any(|event| {
-            matches!(&event.what, EventKind::Facts { changed, .. } if changed.iter().any(|(property, _)| matches!(property, Property::Entry(_))))
-        });
-        let mut reader = Reader {
-            input,
-            has_log,
-            routes: BTreeMap::new(),
-            roles: BTreeMap::new(),
-            leaders: BTreeSet::new(),
-            entry_phrase: "",
-            facts: BTreeMap::new(),
-        };
-        // Most captions are repeated heartbeats, which need only one check.
-        let mut checked = BTreeSet::new();
-        let mut next = 0;
-        for caption in narration.captions(VirtualTime::ZERO) {
-            assert_eq!(caption.events.start, next, "{name}: captions must cover the trace");
-            next = caption.events.end;
-            kinds.insert(caption.kind);
-            let events = &input.events[caption.events.clone()];
-            let (phrases, is_fault) = (reader.read(events), caption.kind.starts_with("fault"));
-            let mut check = |text: &str, required: &[String], is_free: bool| {
-                if !checked.insert((text.to_owned(), required.to_vec(), is_free)) {
-                    return;
-                }
-                failures
-                    .extend(fault(text, required, is_free).map(|fault| format!("{name}: `{text}` {fault}")));
-            };
-            let has_violation = events.iter().any(|event| matches!(event.what, EventKind::Broken { .. }));
-            check(&caption.text, &phrases.concat(), is_fault || has_violation);
-            for (position, required) in caption.events.clone().zip(&phrases) {
-                let is_free =
-                    matches!(input.events[position].what, EventKind::Note { .. } | EventKind::Broken { .. });
-                check(&narration.event(position), required, is_fault || is_free);
-            }
-            // The playground counts votes by their label.
-            if let (Some(message), true) = (caption.message, caption.text.contains(" receives a vote from "))
-            {
-                assert_eq!(narration.label(message), "yes", "{name}");
-            }
-            let is_notable = [" becomes", " votes for", " stores", " reads", " asks", " crashes"];
-            assert!(
-                is_fault || !caption.is_routine || !is_notable.iter().any(|word| caption.text.contains(word)),
-                "{name}: `{}` is not routine",
-                caption.text
-            );
-        }
-        assert_eq!(next, input.events.len(), "{name}: captions must cover the trace");
-    });
-    let shown: Vec<_> = failures.iter().step_by(1 + failures.len() / 40).collect();
-    assert!(failures.is_empty(), "{} wrong captions, including {shown:#?}", failures.len());
-    for kind in
-        "request response delivery loss timer sync crash start restart pause resume operator fault fault-ends"
-            .split(' ')
-    {
-        assert!(kinds.contains(kind), "the catalogue has no caption of the kind `{kind}`");
-    }
-}
-
-#[test]
 fn wrong_captions_are_detected() {
     let required = ["n2 receives ".to_owned(), " votes for n1".to_owned()];
     assert_eq!(fault("n2 receives a vote request from n1. n2 votes for n1.", &required, false), None);
@@ -287,4 +223,78 @@ fn wrong_captions_are_detected() {
     assert!(
         fault("n2 receives a vote request from n1. n2 votes for n1 and crashes.", &required, false).is_some()
     );
+}
+
+mod slow {
+    use super::*;
+
+    #[test]
+    fn every_event_has_a_true_caption() {
+        let (mut kinds, mut failures) = (BTreeSet::new(), BTreeSet::new());
+        for_each_input(1, |name, input| {
+            let narration = Narration::new(input, Style::default());
+            let has_log = input.events.iter().any(|event| {
+            matches!(&event.what, EventKind::Facts { changed, .. } if changed.iter().any(|(property, _)| matches!(property, Property::Entry(_))))
+        });
+            let mut reader = Reader {
+                input,
+                has_log,
+                routes: BTreeMap::new(),
+                roles: BTreeMap::new(),
+                leaders: BTreeSet::new(),
+                entry_phrase: "",
+                facts: BTreeMap::new(),
+            };
+            // Most captions are repeated heartbeats, which need only one check.
+            let mut checked = BTreeSet::new();
+            let mut next = 0;
+            for caption in narration.captions(VirtualTime::ZERO) {
+                assert_eq!(caption.events.start, next, "{name}: captions must cover the trace");
+                next = caption.events.end;
+                kinds.insert(caption.kind);
+                let events = &input.events[caption.events.clone()];
+                let (phrases, is_fault) = (reader.read(events), caption.kind.starts_with("fault"));
+                let mut check = |text: &str, required: &[String], is_free: bool| {
+                    if !checked.insert((text.to_owned(), required.to_vec(), is_free)) {
+                        return;
+                    }
+                    failures.extend(
+                        fault(text, required, is_free).map(|fault| format!("{name}: `{text}` {fault}")),
+                    );
+                };
+                let has_violation = events.iter().any(|event| matches!(event.what, EventKind::Broken { .. }));
+                check(&caption.text, &phrases.concat(), is_fault || has_violation);
+                for (position, required) in caption.events.clone().zip(&phrases) {
+                    let is_free = matches!(
+                        input.events[position].what,
+                        EventKind::Note { .. } | EventKind::Broken { .. }
+                    );
+                    check(&narration.event(position), required, is_fault || is_free);
+                }
+                // The playground counts votes by their label.
+                if let (Some(message), true) =
+                    (caption.message, caption.text.contains(" receives a vote from "))
+                {
+                    assert_eq!(narration.label(message), "yes", "{name}");
+                }
+                let is_notable = [" becomes", " votes for", " stores", " reads", " asks", " crashes"];
+                assert!(
+                    is_fault
+                        || !caption.is_routine
+                        || !is_notable.iter().any(|word| caption.text.contains(word)),
+                    "{name}: `{}` is not routine",
+                    caption.text
+                );
+            }
+            assert_eq!(next, input.events.len(), "{name}: captions must cover the trace");
+        });
+        let shown: Vec<_> = failures.iter().step_by(1 + failures.len() / 40).collect();
+        assert!(failures.is_empty(), "{} wrong captions, including {shown:#?}", failures.len());
+        for kind in
+        "request response delivery loss timer sync crash start restart pause resume operator fault fault-ends"
+            .split(' ')
+    {
+        assert!(kinds.contains(kind), "the catalogue has no caption of the kind `{kind}`");
+    }
+    }
 }

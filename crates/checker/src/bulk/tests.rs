@@ -221,54 +221,58 @@ fn check_stream(text: &[u8], options: &CheckOptions, lag: usize) -> (u64, Verdic
     (line, verdict, passes)
 }
 
-#[test]
-fn prefiltered_stream_matches_full_check() {
-    let mut rng = TestRng::new(1);
-    let (mut checkpointed, mut violations, mut passes) = ([0; 2], [0; 2], 0);
-    for seed in 0..800 {
-        let model = rng.choose(&[Model::Register, Model::Queue]);
-        let shape = Shape {
-            model,
-            operations: 50 + rng.index(400),
-            concurrency: 2 + rng.index(6),
-            // Searching a queue with duplicate elements can take very long.
-            values: if model == Model::Queue { 0 } else { rng.choose(&[0, 0, 0, 40]) },
-            keys: rng.choose(&[1, 1, 4]),
-            unknown_permille: rng.choose(&[0, 0, 30]),
-            seed,
-        };
-        let mut history = linearizable(&shape);
-        match rng.below(if model == Model::Queue { 6 } else { 2 }) {
-            0 => drop(inject_violation(&mut history, seed)),
-            1 if model == Model::Queue => drop(inject_false_failure(&mut history, seed)),
-            2 => drop(inject_duplicate(&mut history, seed)),
-            _ => {}
+mod slow {
+    use super::*;
+
+    #[test]
+    fn prefiltered_stream_matches_full_check() {
+        let mut rng = TestRng::new(1);
+        let (mut checkpointed, mut violations, mut passes) = ([0; 2], [0; 2], 0);
+        for seed in 0..800 {
+            let model = rng.choose(&[Model::Register, Model::Queue]);
+            let shape = Shape {
+                model,
+                operations: 50 + rng.index(400),
+                concurrency: 2 + rng.index(6),
+                // Searching a queue with duplicate elements can take very long.
+                values: if model == Model::Queue { 0 } else { rng.choose(&[0, 0, 0, 40]) },
+                keys: rng.choose(&[1, 1, 4]),
+                unknown_permille: rng.choose(&[0, 0, 30]),
+                seed,
+            };
+            let mut history = linearizable(&shape);
+            match rng.below(if model == Model::Queue { 6 } else { 2 }) {
+                0 => drop(inject_violation(&mut history, seed)),
+                1 if model == Model::Queue => drop(inject_false_failure(&mut history, seed)),
+                2 => drop(inject_duplicate(&mut history, seed)),
+                _ => {}
+            }
+            // Log the operations in call order or in return order.
+            let lag = rng.choose(&[0, 100]);
+            let mut logged = history.clone();
+            logged.records.sort_by_key(|record| match record.end {
+                _ if lag == 0 => record.call.0,
+                end => end.map_or(i64::MAX, |end| end.0),
+            });
+            let mut text = Vec::new();
+            write_json_lines(&logged, &mut text).expect("writing to a Vec cannot fail");
+            let options = CheckOptions::new(model).initial(initial(model));
+            let expected = check(&history, &options).expect("supported operations").kind();
+            let (handover, actual, has_passed) = check_stream(&text, &options, lag);
+            assert!(
+                actual == expected || model == Model::Queue && actual == VerdictKind::Undecided,
+                "{actual} instead of {expected}: {shape:?}, lag {lag}, handover at line {handover}"
+            );
+            passes += u64::from(has_passed);
+            let index = usize::from(model == Model::Queue);
+            checkpointed[index] += u64::from(handover > 0);
+            violations[index] += u64::from(handover > 0 && actual == VerdictKind::NotLinearizable);
         }
-        // Log the operations in call order or in return order.
-        let lag = rng.choose(&[0, 100]);
-        let mut logged = history.clone();
-        logged.records.sort_by_key(|record| match record.end {
-            _ if lag == 0 => record.call.0,
-            end => end.map_or(i64::MAX, |end| end.0),
-        });
-        let mut text = Vec::new();
-        write_json_lines(&logged, &mut text).expect("writing to a Vec cannot fail");
-        let options = CheckOptions::new(model).initial(initial(model));
-        let expected = check(&history, &options).expect("supported operations").kind();
-        let (handover, actual, has_passed) = check_stream(&text, &options, lag);
         assert!(
-            actual == expected || model == Model::Queue && actual == VerdictKind::Undecided,
-            "{actual} instead of {expected}: {shape:?}, lag {lag}, handover at line {handover}"
+            checkpointed.iter().all(|&count| count > 200)
+                && violations.iter().all(|&count| count > 50)
+                && passes > 200,
+            "{checkpointed:?} with a checkpoint, {violations:?} of them violations, {passes} passes"
         );
-        passes += u64::from(has_passed);
-        let index = usize::from(model == Model::Queue);
-        checkpointed[index] += u64::from(handover > 0);
-        violations[index] += u64::from(handover > 0 && actual == VerdictKind::NotLinearizable);
     }
-    assert!(
-        checkpointed.iter().all(|&count| count > 200)
-            && violations.iter().all(|&count| count > 50)
-            && passes > 200,
-        "{checkpointed:?} with a checkpoint, {violations:?} of them violations, {passes} passes"
-    );
 }

@@ -117,47 +117,52 @@ mod tests {
         }
     }
 
-    /// Compares each verdict with a brute-force search over initial values, and verifies its certificate.
-    #[test]
-    fn any_initial_agrees_with_brute_force() {
-        let mut rng = TestRng::new(50);
-        for model in [
-            Model::Register,
-            Model::CasRegister,
-            Model::KeyValue,
-            Model::List,
-            Model::Counter,
-            Model::Semaphore,
-        ] {
-            let mut counts = [0, 0];
-            for _ in 0..1_000 {
-                let history = random_history(model, &mut rng);
-                let options = CheckOptions::new(model).any_initial();
-                let subhistory = partition(&history, &options).expect("operations match the model").remove(0);
-                let result = subhistory.check(&mut Budget::default());
-                assert_eq!(
-                    verify(&history, &options, &result),
-                    Ok(()),
-                    "{result:?}\n{}",
-                    format_history(&history)
-                );
-                let linearizable_from =
-                    |value: Value| oracle(&history, &CheckOptions::new(model).initial(value));
-                let expected = match &result.initial {
-                    Some(initial) if result.verdict.kind() == VerdictKind::Linearizable => {
-                        linearizable_from(initial.value.clone())
-                    }
-                    _ => all_values(model).into_iter().any(linearizable_from),
-                };
-                assert_eq!(
-                    result.verdict.kind() == VerdictKind::Linearizable,
-                    expected,
-                    "{model}: {result:?}\n{}",
-                    format_history(&history)
-                );
-                counts[usize::from(expected)] += 1;
+    mod slow {
+        use super::*;
+
+        /// Compares each verdict with a brute-force search over initial values, and verifies its certificate.
+        #[test]
+        fn any_initial_agrees_with_brute_force() {
+            let mut rng = TestRng::new(50);
+            for model in [
+                Model::Register,
+                Model::CasRegister,
+                Model::KeyValue,
+                Model::List,
+                Model::Counter,
+                Model::Semaphore,
+            ] {
+                let mut counts = [0, 0];
+                for _ in 0..1_000 {
+                    let history = random_history(model, &mut rng);
+                    let options = CheckOptions::new(model).any_initial();
+                    let subhistory =
+                        partition(&history, &options).expect("operations match the model").remove(0);
+                    let result = subhistory.check(&mut Budget::default());
+                    assert_eq!(
+                        verify(&history, &options, &result),
+                        Ok(()),
+                        "{result:?}\n{}",
+                        format_history(&history)
+                    );
+                    let linearizable_from =
+                        |value: Value| oracle(&history, &CheckOptions::new(model).initial(value));
+                    let expected = match &result.initial {
+                        Some(initial) if result.verdict.kind() == VerdictKind::Linearizable => {
+                            linearizable_from(initial.value.clone())
+                        }
+                        _ => all_values(model).into_iter().any(linearizable_from),
+                    };
+                    assert_eq!(
+                        result.verdict.kind() == VerdictKind::Linearizable,
+                        expected,
+                        "{model}: {result:?}\n{}",
+                        format_history(&history)
+                    );
+                    counts[usize::from(expected)] += 1;
+                }
+                assert!(counts.iter().all(|&count| count > 50), "{model}: {counts:?}");
             }
-            assert!(counts.iter().all(|&count| count > 50), "{model}: {counts:?}");
         }
     }
 }

@@ -65,43 +65,47 @@ fn measure(shape: &Shape) -> Vec<u64> {
     sums
 }
 
-#[test]
-fn every_reduction_saves_configurations() {
-    let shape = |model, operations, concurrency, values, unknown_permille| Shape {
-        model,
-        operations,
-        concurrency,
-        values,
-        keys: 1,
-        unknown_permille,
-        seed: 0,
-    };
-    let mut max_ratios = [0.0_f64; 7];
-    for (name, shape) in [
-        ("register, 5 values", shape(Model::Register, 200, 10, 5, 10)),
-        ("register, 5 values, 10 % unknown", shape(Model::Register, 100, 8, 5, 100)),
-        ("register, 30 values, 5 % unknown", shape(Model::Register, 200, 12, 30, 50)),
-        ("register, 30 values, 20 % unknown", shape(Model::Register, 100, 5, 30, 200)),
-        ("compare-and-set, 5 values", shape(Model::CasRegister, 200, 10, 5, 10)),
-        ("compare-and-set, 5 values, 10 % unknown", shape(Model::CasRegister, 100, 8, 5, 100)),
-        ("compare-and-set, 30 values, 5 % unknown", shape(Model::CasRegister, 200, 12, 30, 50)),
-        ("compare-and-set, 30 values, 20 % unknown", shape(Model::CasRegister, 100, 5, 30, 200)),
-        ("key with appends", shape(Model::KeyValue, 60, 5, 0, 100)),
-        ("counter", shape(Model::Counter, 100, 5, 5, 10)),
-        ("leader register", shape(Model::LeaderRegister, 200, 10, 3, 10)),
-    ] {
-        let sums = measure(&shape);
-        print!("{name:42}");
-        for (index, &without) in sums[1..].iter().enumerate() {
-            #[allow(clippy::cast_precision_loss)] // the ratio only needs to be approximate
-            let ratio = without as f64 / sums[0] as f64;
-            max_ratios[index] = max_ratios[index].max(ratio);
-            print!(" {ratio:8.2}");
+mod slow {
+    use super::*;
+
+    #[test]
+    fn every_reduction_saves_configurations() {
+        let shape = |model, operations, concurrency, values, unknown_permille| Shape {
+            model,
+            operations,
+            concurrency,
+            values,
+            keys: 1,
+            unknown_permille,
+            seed: 0,
+        };
+        let mut max_ratios = [0.0_f64; 7];
+        for (name, shape) in [
+            ("register, 5 values", shape(Model::Register, 200, 10, 5, 10)),
+            ("register, 5 values, 10 % unknown", shape(Model::Register, 100, 8, 5, 100)),
+            ("register, 30 values, 5 % unknown", shape(Model::Register, 200, 12, 30, 50)),
+            ("register, 30 values, 20 % unknown", shape(Model::Register, 100, 5, 30, 200)),
+            ("compare-and-set, 5 values", shape(Model::CasRegister, 200, 10, 5, 10)),
+            ("compare-and-set, 5 values, 10 % unknown", shape(Model::CasRegister, 100, 8, 5, 100)),
+            ("compare-and-set, 30 values, 5 % unknown", shape(Model::CasRegister, 200, 12, 30, 50)),
+            ("compare-and-set, 30 values, 20 % unknown", shape(Model::CasRegister, 100, 5, 30, 200)),
+            ("key with appends", shape(Model::KeyValue, 60, 5, 0, 100)),
+            ("counter", shape(Model::Counter, 100, 5, 5, 10)),
+            ("leader register", shape(Model::LeaderRegister, 200, 10, 3, 10)),
+        ] {
+            let sums = measure(&shape);
+            print!("{name:42}");
+            for (index, &without) in sums[1..].iter().enumerate() {
+                #[allow(clippy::cast_precision_loss)] // the ratio only needs to be approximate
+                let ratio = without as f64 / sums[0] as f64;
+                max_ratios[index] = max_ratios[index].max(ratio);
+                print!(" {ratio:8.2}");
+            }
+            println!("  of {}", sums[0]);
         }
-        println!("  of {}", sums[0]);
-    }
-    for (name, ratio) in REDUCTION_NAMES.iter().zip(max_ratios) {
-        println!("{name:26} up to {ratio:.1} times");
-        assert!(ratio > 1.2, "{name} saves too little to justify its code");
+        for (name, ratio) in REDUCTION_NAMES.iter().zip(max_ratios) {
+            println!("{name:26} up to {ratio:.1} times");
+            assert!(ratio > 1.2, "{name} saves too little to justify its code");
+        }
     }
 }

@@ -102,31 +102,6 @@ fn small_history(kinds: u64, rng: &mut TestRng) -> (History, CheckOptions) {
     (history, options)
 }
 
-#[test]
-fn presence_agrees_with_the_naive_search() {
-    let rng = &mut TestRng::new(71);
-    let histories = 4 * histories_per_model();
-    let mut verdicts = [0; 2];
-    for _ in 0..histories {
-        let (history, options) = small_history(rng.choose(&[BASIC_KINDS, ALL_KINDS]), rng);
-        let object = &partition(&history, &options).expect("supported operations")[0];
-        let Some((verdict, _)) = presence::check(object, &mut Budget::default()) else { continue };
-
-        let case = || format!("{options:?}\n{}", format_history(&history));
-        let expected = naive_search(&history, &options);
-        let verified = match &verdict {
-            Verdict::Linearizable(order) => proof::verify_linearization(&history, &options, Key(0), order),
-            Verdict::NotLinearizable(found) => {
-                proof::verify_counterexample(&history, &options, Key(0), found)
-            }
-            Verdict::Undecided(_) => panic!("no limit was set"),
-        };
-        assert_eq!((verdict.kind() == VerdictKind::Linearizable, verified), (expected, Ok(())), "{}", case());
-        verdicts[usize::from(expected)] += 1;
-    }
-    assert!(verdicts.iter().all(|&count| count > histories / 8), "{verdicts:?}");
-}
-
 /// The search on demand finds most linearizations first, and would hide a rule that prunes them.
 #[test]
 fn no_reduction_loses_a_linearization_with_conditional_deletes() {
@@ -210,4 +185,40 @@ fn a_key_that_is_deleted_twice_is_reported_without_the_later_operations() {
     assert!(counterexample.certain_at(&history) < Some(Timestamp(2_000)), "{counterexample:?}");
     let explanation = explain_first(&history, &options, &verdict).expect("an explanation").to_string();
     assert!(explanation.contains("the key") && !explanation.contains("the string"), "{explanation}");
+}
+
+mod slow {
+    use super::*;
+
+    #[test]
+    fn presence_agrees_with_the_naive_search() {
+        let rng = &mut TestRng::new(71);
+        let histories = 4 * histories_per_model();
+        let mut verdicts = [0; 2];
+        for _ in 0..histories {
+            let (history, options) = small_history(rng.choose(&[BASIC_KINDS, ALL_KINDS]), rng);
+            let object = &partition(&history, &options).expect("supported operations")[0];
+            let Some((verdict, _)) = presence::check(object, &mut Budget::default()) else { continue };
+
+            let case = || format!("{options:?}\n{}", format_history(&history));
+            let expected = naive_search(&history, &options);
+            let verified = match &verdict {
+                Verdict::Linearizable(order) => {
+                    proof::verify_linearization(&history, &options, Key(0), order)
+                }
+                Verdict::NotLinearizable(found) => {
+                    proof::verify_counterexample(&history, &options, Key(0), found)
+                }
+                Verdict::Undecided(_) => panic!("no limit was set"),
+            };
+            assert_eq!(
+                (verdict.kind() == VerdictKind::Linearizable, verified),
+                (expected, Ok(())),
+                "{}",
+                case()
+            );
+            verdicts[usize::from(expected)] += 1;
+        }
+        assert!(verdicts.iter().all(|&count| count > histories / 8), "{verdicts:?}");
+    }
 }

@@ -81,42 +81,6 @@ fn run(history: &History, options: &CheckOptions, slice: u64) -> Option<Findings
 }
 
 #[test]
-fn all_algorithms_agree_with_the_naive_search() {
-    let rng = &mut TestRng::new(82);
-    let mut only_combined = 0;
-    for model in MODELS {
-        let options = CheckOptions::new(model);
-        let mut refuted = 0;
-        let mut found = [0; 2];
-        let mut legal = 0;
-        for _ in 0..testing::cases(8_000) {
-            let history = generate(model, rng);
-            let Some(Findings { counterexamples, orders }) = run(&history, &options, 400) else { continue };
-            let is_legal = naive::linearization(&history, &options).is_some();
-            for counterexample in counterexamples.iter().flatten() {
-                let verified = verify_counterexample(&history, &options, Key(0), counterexample);
-                assert!(!is_legal && verified.is_ok(), "{counterexample:?}\n{}", format_history(&history));
-            }
-            for (order, found) in orders.iter().zip(&mut found) {
-                let Some(order) = order else { continue };
-                let verified = verify_linearization(&history, &options, Key(0), order);
-                assert!(is_legal && verified.is_ok(), "{order:?}\n{}", format_history(&history));
-                *found += 1;
-            }
-            legal += u32::from(is_legal);
-            refuted += u32::from(counterexamples[0].is_some());
-            only_combined += u32::from(matches!(counterexamples, [None, Some(_)]));
-        }
-        assert!(refuted > 5, "{model}: {refuted}");
-        assert!(
-            found.iter().all(|&found| found > 20 + 50 * (legal - found)),
-            "{model}: {found:?} of {legal}"
-        );
-    }
-    assert!(only_combined > 3, "{only_combined}");
-}
-
-#[test]
 fn verifier_accepts_no_selection_from_a_linearizable_history() {
     let rng = &mut TestRng::new(83);
     for model in MODELS {
@@ -188,4 +152,50 @@ fn local_search_explains_a_rejection_by_a_pending_write() {
     let history = History { records, ..History::default() };
     let findings = run(&history, &CheckOptions::new(Model::CasRegister), 400).expect("a register");
     assert_eq!(findings.orders[1], Some(Linearization([0, 1, 2].map(OperationId).to_vec())));
+}
+
+mod slow {
+    use super::*;
+
+    #[test]
+    fn all_algorithms_agree_with_the_naive_search() {
+        let rng = &mut TestRng::new(82);
+        let mut only_combined = 0;
+        for model in MODELS {
+            let options = CheckOptions::new(model);
+            let mut refuted = 0;
+            let mut found = [0; 2];
+            let mut legal = 0;
+            for _ in 0..testing::cases(8_000) {
+                let history = generate(model, rng);
+                let Some(Findings { counterexamples, orders }) = run(&history, &options, 400) else {
+                    continue;
+                };
+                let is_legal = naive::linearization(&history, &options).is_some();
+                for counterexample in counterexamples.iter().flatten() {
+                    let verified = verify_counterexample(&history, &options, Key(0), counterexample);
+                    assert!(
+                        !is_legal && verified.is_ok(),
+                        "{counterexample:?}\n{}",
+                        format_history(&history)
+                    );
+                }
+                for (order, found) in orders.iter().zip(&mut found) {
+                    let Some(order) = order else { continue };
+                    let verified = verify_linearization(&history, &options, Key(0), order);
+                    assert!(is_legal && verified.is_ok(), "{order:?}\n{}", format_history(&history));
+                    *found += 1;
+                }
+                legal += u32::from(is_legal);
+                refuted += u32::from(counterexamples[0].is_some());
+                only_combined += u32::from(matches!(counterexamples, [None, Some(_)]));
+            }
+            assert!(refuted > 5, "{model}: {refuted}");
+            assert!(
+                found.iter().all(|&found| found > 20 + 50 * (legal - found)),
+                "{model}: {found:?} of {legal}"
+            );
+        }
+        assert!(only_combined > 3, "{only_combined}");
+    }
 }

@@ -201,119 +201,6 @@ fn histories_per_model() -> u64 {
     setting.map_or(250, |number| number.parse().expect("ANACHRON_HISTORIES is a number"))
 }
 
-#[test]
-fn verdict_matches_batch_checker() {
-    let mut rng = TestRng::new(2017);
-    for model in Model::ALL {
-        let options = CheckOptions::new(model).initial(testing::initial(model));
-        let (mut violations, mut passes, mut undecided) = (0, 0, 0);
-        for _ in 0..4 * histories_per_model() {
-            let history = small_history(model, &mut rng);
-            let expected = batch_verdict(&history, &options) == VerdictKind::Linearizable;
-            match run_by_operation(&history, &options, &mut rng) {
-                Ok(actual) => assert_eq!(actual, expected, "{model}\n{}", testing::format_history(&history)),
-                Err(Undecided) => undecided += 1,
-            }
-            if expected { passes += 1 } else { violations += 1 }
-        }
-        assert!(undecided * 20 < violations + passes, "{model}: {undecided} undecided");
-        assert!(violations > 50 && passes > 50, "{model}: {violations} violations, {passes} passes");
-    }
-}
-
-#[test]
-fn violation_is_reported_as_soon_as_certain() {
-    let mut rng = TestRng::new(5);
-    for model in Model::ALL {
-        let options = CheckOptions::new(model).initial(testing::initial(model));
-        let mut violations = 0;
-        for _ in 0..histories_per_model() {
-            let history = small_history(model, &mut rng);
-            let Ok(actual) = run_by_event(&history, &options, &mut rng) else { continue };
-            let mut times: Vec<i64> = events(&history)
-                .iter()
-                .map(|&(Event::Call(now, _) | Event::End(now, _))| now)
-                .chain([i64::MAX])
-                .collect();
-            times.dedup();
-            let certain = |now: &i64| {
-                batch_verdict(&known_before(&history, *now), &options) == VerdictKind::NotLinearizable
-            };
-            let expected = times.into_iter().find(certain);
-            assert_eq!(actual, expected, "{model}\n{}", testing::format_history(&history));
-            violations += u64::from(actual.is_some());
-        }
-        assert!(violations > 20, "{model}: {violations} violations");
-    }
-}
-
-/// Uses streams that are long enough for most operations to be discarded. Values are unique, or are reused
-/// before or after they are discarded.
-#[test]
-fn discarding_does_not_hide_violations() {
-    for (model, seed) in
-        [(Model::Register, 97), (Model::Queue, 98), (Model::Stack, 99), (Model::PriorityQueue, 100)]
-    {
-        let mut rng = TestRng::new(seed);
-        let (mut violations, mut undecided, mut on_time) = (0, 0, 0);
-        let is_register = model == Model::Register;
-        let rounds = histories_per_model() * if is_register { 2 } else { 1 };
-        for _ in 0..rounds {
-            let shape = Shape {
-                model,
-                operations: 20 + rng.index(if is_register { 100 } else { 60 }),
-                concurrency: 1 + rng.index(6),
-                values: if is_register { rng.choose(&[0, 0, 20, 50]) } else { 0 },
-                keys: 1 + rng.below(2),
-                unknown_permille: rng.choose(&[0, 0, 50]),
-                seed: rng.next_u64(),
-            };
-            let mut history = testing::linearizable(&shape);
-            if rng.permille(700) {
-                testing::inject_violation(&mut history, rng.next_u64());
-            }
-            let ended = history.records.iter_mut().filter(|record| is_register && record.end.is_some());
-            for record in ended.filter(|_| rng.permille(20)) {
-                // A read of this operation's value may become a violation.
-                record.outcome = Outcome::Failed;
-            }
-            let options = CheckOptions::new(shape.model).initial(testing::initial(shape.model));
-            let Ok(actual) = run_by_event(&history, &options, &mut rng) else {
-                undecided += 1;
-                continue;
-            };
-            let times = events(&history).into_iter().map(|(Event::Call(now, _) | Event::End(now, _))| now);
-            let mut times: Vec<i64> = times.chain([i64::MAX]).collect();
-            times.dedup();
-            let is_certain =
-                |now: i64| batch_verdict(&known_before(&history, now), &options) != VerdictKind::Linearizable;
-            // A violation stays certain, so binary search applies.
-            let first = times.partition_point(|&now| !is_certain(now));
-            let expected = times.get(first).copied();
-            // If the specialized check is inconclusive, the search may have to wait for open operations.
-            let is_delayed = !is_register && actual.is_some() && expected.is_some() && expected <= actual;
-            assert!(
-                actual == expected || is_delayed,
-                "{model}: {expected:?}\n{}",
-                testing::format_history(&history)
-            );
-            on_time += u64::from(actual == expected);
-            let Ok(is_linearizable) = run_by_operation(&history, &options, &mut rng) else {
-                undecided += 1;
-                continue;
-            };
-            assert_eq!(is_linearizable, actual.is_none(), "{model}\n{}", testing::format_history(&history));
-            violations += u64::from(actual.is_some());
-        }
-        assert!(
-            violations * 4 > rounds && violations * 20 < rounds * 19,
-            "{model}: {violations} of {rounds}"
-        );
-        assert!(undecided * 20 < rounds, "{model}: {undecided} of {rounds} undecided");
-        assert!(on_time * 20 > rounds * 19, "{model}: {on_time} of {rounds} reported on time");
-    }
-}
-
 /// Checks a long, linearizable stream and returns periodic samples of the memory use and the number of
 /// configurations.
 fn sample_memory(model: Model, values: u64, concurrency: usize, operations: usize) -> Vec<(usize, usize)> {
@@ -341,27 +228,6 @@ fn sample_memory(model: Model, values: u64, concurrency: usize, operations: usiz
 fn stream_length() -> usize {
     let setting = std::env::var("ANACHRON_OPERATIONS").ok();
     setting.map_or(50_000, |number| number.parse().expect("ANACHRON_OPERATIONS is a number"))
-}
-
-#[test]
-fn memory_use_is_bounded() {
-    for (model, values, concurrency, operations) in [
-        (Model::Register, 0, 10, stream_length()),
-        (Model::Register, 0, 50, stream_length()),
-        (Model::CasRegister, 5, 10, 20_000),
-        (Model::Mutex, 0, 5, 50_000),
-        (Model::LeaderRegister, 3, 5, 50_000),
-        (Model::Counter, 0, 4, 50_000),
-        (Model::Set, 5, 10, 20_000),
-        (Model::FencingLock, 0, 20, 20_000),
-        (Model::Queue, 0, 20, stream_length()),
-        (Model::Stack, 0, 5, stream_length()),
-        (Model::PriorityQueue, 0, 20, stream_length()),
-    ] {
-        let samples = sample_memory(model, values, concurrency, operations);
-        println!("{model}: bytes and configurations {samples:?}");
-        assert!(samples.iter().all(|&(bytes, _)| bytes < 1 << 20), "{model}: {samples:?}");
-    }
 }
 
 /// Creates a successful operation.
@@ -506,5 +372,152 @@ fn peeks_and_drains_are_not_single_removals() {
         }
         let findings = online.finish(&mut Budget::default());
         assert_eq!(findings.is_empty(), is_linearizable, "{middle:?}: {findings:?}");
+    }
+}
+
+mod slow {
+    use super::*;
+
+    #[test]
+    fn verdict_matches_batch_checker() {
+        let mut rng = TestRng::new(2017);
+        for model in Model::ALL {
+            let options = CheckOptions::new(model).initial(testing::initial(model));
+            let (mut violations, mut passes, mut undecided) = (0, 0, 0);
+            for _ in 0..4 * histories_per_model() {
+                let history = small_history(model, &mut rng);
+                let expected = batch_verdict(&history, &options) == VerdictKind::Linearizable;
+                match run_by_operation(&history, &options, &mut rng) {
+                    Ok(actual) => {
+                        assert_eq!(actual, expected, "{model}\n{}", testing::format_history(&history))
+                    }
+                    Err(Undecided) => undecided += 1,
+                }
+                if expected { passes += 1 } else { violations += 1 }
+            }
+            assert!(undecided * 20 < violations + passes, "{model}: {undecided} undecided");
+            assert!(violations > 50 && passes > 50, "{model}: {violations} violations, {passes} passes");
+        }
+    }
+
+    #[test]
+    fn violation_is_reported_as_soon_as_certain() {
+        let mut rng = TestRng::new(5);
+        for model in Model::ALL {
+            let options = CheckOptions::new(model).initial(testing::initial(model));
+            let mut violations = 0;
+            for _ in 0..histories_per_model() {
+                let history = small_history(model, &mut rng);
+                let Ok(actual) = run_by_event(&history, &options, &mut rng) else { continue };
+                let mut times: Vec<i64> = events(&history)
+                    .iter()
+                    .map(|&(Event::Call(now, _) | Event::End(now, _))| now)
+                    .chain([i64::MAX])
+                    .collect();
+                times.dedup();
+                let certain = |now: &i64| {
+                    batch_verdict(&known_before(&history, *now), &options) == VerdictKind::NotLinearizable
+                };
+                let expected = times.into_iter().find(certain);
+                assert_eq!(actual, expected, "{model}\n{}", testing::format_history(&history));
+                violations += u64::from(actual.is_some());
+            }
+            assert!(violations > 20, "{model}: {violations} violations");
+        }
+    }
+
+    /// Uses streams that are long enough for most operations to be discarded. Values are unique, or are reused
+    /// before or after they are discarded.
+    #[test]
+    fn discarding_does_not_hide_violations() {
+        for (model, seed) in
+            [(Model::Register, 97), (Model::Queue, 98), (Model::Stack, 99), (Model::PriorityQueue, 100)]
+        {
+            let mut rng = TestRng::new(seed);
+            let (mut violations, mut undecided, mut on_time) = (0, 0, 0);
+            let is_register = model == Model::Register;
+            let rounds = histories_per_model() * if is_register { 2 } else { 1 };
+            for _ in 0..rounds {
+                let shape = Shape {
+                    model,
+                    operations: 20 + rng.index(if is_register { 100 } else { 60 }),
+                    concurrency: 1 + rng.index(6),
+                    values: if is_register { rng.choose(&[0, 0, 20, 50]) } else { 0 },
+                    keys: 1 + rng.below(2),
+                    unknown_permille: rng.choose(&[0, 0, 50]),
+                    seed: rng.next_u64(),
+                };
+                let mut history = testing::linearizable(&shape);
+                if rng.permille(700) {
+                    testing::inject_violation(&mut history, rng.next_u64());
+                }
+                let ended = history.records.iter_mut().filter(|record| is_register && record.end.is_some());
+                for record in ended.filter(|_| rng.permille(20)) {
+                    // A read of this operation's value may become a violation.
+                    record.outcome = Outcome::Failed;
+                }
+                let options = CheckOptions::new(shape.model).initial(testing::initial(shape.model));
+                let Ok(actual) = run_by_event(&history, &options, &mut rng) else {
+                    undecided += 1;
+                    continue;
+                };
+                let times =
+                    events(&history).into_iter().map(|(Event::Call(now, _) | Event::End(now, _))| now);
+                let mut times: Vec<i64> = times.chain([i64::MAX]).collect();
+                times.dedup();
+                let is_certain = |now: i64| {
+                    batch_verdict(&known_before(&history, now), &options) != VerdictKind::Linearizable
+                };
+                // A violation stays certain, so binary search applies.
+                let first = times.partition_point(|&now| !is_certain(now));
+                let expected = times.get(first).copied();
+                // If the specialized check is inconclusive, the search may have to wait for open operations.
+                let is_delayed = !is_register && actual.is_some() && expected.is_some() && expected <= actual;
+                assert!(
+                    actual == expected || is_delayed,
+                    "{model}: {expected:?}\n{}",
+                    testing::format_history(&history)
+                );
+                on_time += u64::from(actual == expected);
+                let Ok(is_linearizable) = run_by_operation(&history, &options, &mut rng) else {
+                    undecided += 1;
+                    continue;
+                };
+                assert_eq!(
+                    is_linearizable,
+                    actual.is_none(),
+                    "{model}\n{}",
+                    testing::format_history(&history)
+                );
+                violations += u64::from(actual.is_some());
+            }
+            assert!(
+                violations * 4 > rounds && violations * 20 < rounds * 19,
+                "{model}: {violations} of {rounds}"
+            );
+            assert!(undecided * 20 < rounds, "{model}: {undecided} of {rounds} undecided");
+            assert!(on_time * 20 > rounds * 19, "{model}: {on_time} of {rounds} reported on time");
+        }
+    }
+
+    #[test]
+    fn memory_use_is_bounded() {
+        for (model, values, concurrency, operations) in [
+            (Model::Register, 0, 10, stream_length()),
+            (Model::Register, 0, 50, stream_length()),
+            (Model::CasRegister, 5, 10, 20_000),
+            (Model::Mutex, 0, 5, 50_000),
+            (Model::LeaderRegister, 3, 5, 50_000),
+            (Model::Counter, 0, 4, 50_000),
+            (Model::Set, 5, 10, 20_000),
+            (Model::FencingLock, 0, 20, 20_000),
+            (Model::Queue, 0, 20, stream_length()),
+            (Model::Stack, 0, 5, stream_length()),
+            (Model::PriorityQueue, 0, 20, stream_length()),
+        ] {
+            let samples = sample_memory(model, values, concurrency, operations);
+            println!("{model}: bytes and configurations {samples:?}");
+            assert!(samples.iter().all(|&(bytes, _)| bytes < 1 << 20), "{model}: {samples:?}");
+        }
     }
 }

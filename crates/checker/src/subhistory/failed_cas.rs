@@ -85,30 +85,34 @@ mod tests {
     use crate::testing::{TestRng, format_history, random_history};
     use crate::{CheckOptions, Model, naive, partition};
 
-    #[test]
-    fn agrees_with_the_naive_checker() {
-        let (mut rng, options) = (TestRng::new(9), CheckOptions::new(Model::CasRegister));
-        let mut counts = [0; 2];
-        for _ in 0..20_000 {
-            let strict = random_history(Model::CasRegister, &mut rng);
-            let is_observed = |id: OperationId| {
-                let record = strict.record(id);
-                matches!(record.operation, Operation::CompareAndSet { .. })
-                    && record.outcome == Outcome::Ok(REJECTED)
-            };
-            let mut lenient = strict.clone();
-            for (id, _) in strict.iter().filter(|(id, _)| is_observed(*id)) {
-                lenient.records[id.index()].outcome = Outcome::Failed;
+    mod slow {
+        use super::*;
+
+        #[test]
+        fn agrees_with_the_naive_checker() {
+            let (mut rng, options) = (TestRng::new(9), CheckOptions::new(Model::CasRegister));
+            let mut counts = [0; 2];
+            for _ in 0..20_000 {
+                let strict = random_history(Model::CasRegister, &mut rng);
+                let is_observed = |id: OperationId| {
+                    let record = strict.record(id);
+                    matches!(record.operation, Operation::CompareAndSet { .. })
+                        && record.outcome == Outcome::Ok(REJECTED)
+                };
+                let mut lenient = strict.clone();
+                for (id, _) in strict.iter().filter(|(id, _)| is_observed(*id)) {
+                    lenient.records[id.index()].outcome = Outcome::Failed;
+                }
+                let object = &partition(&lenient, &options).expect("operations of the model")[0];
+                let known = object.check(&mut Budget::default());
+                if lenient.records != strict.records && known.verdict.kind() == VerdictKind::Linearizable {
+                    let expected = naive::linearization(&strict, &options).is_some();
+                    let verdict = object.check_with_rejections(&known, &is_observed, &mut Budget::default());
+                    assert_eq!(verdict == VerdictKind::Linearizable, expected, "{}", format_history(&strict));
+                    counts[usize::from(expected)] += 1;
+                }
             }
-            let object = &partition(&lenient, &options).expect("operations of the model")[0];
-            let known = object.check(&mut Budget::default());
-            if lenient.records != strict.records && known.verdict.kind() == VerdictKind::Linearizable {
-                let expected = naive::linearization(&strict, &options).is_some();
-                let verdict = object.check_with_rejections(&known, &is_observed, &mut Budget::default());
-                assert_eq!(verdict == VerdictKind::Linearizable, expected, "{}", format_history(&strict));
-                counts[usize::from(expected)] += 1;
-            }
+            assert!(counts.iter().all(|&count| count > 50), "{counts:?}");
         }
-        assert!(counts.iter().all(|&count| count > 50), "{counts:?}");
     }
 }

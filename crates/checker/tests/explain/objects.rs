@@ -125,47 +125,6 @@ pub(crate) fn counterexample(history: &History, facts: &[&Fact], model: Model) -
         .then(|| Counterexample { operations: listed.collect(), ..Counterexample::default() })
 }
 
-/// Uses histories that are linearizable by construction, have repeated values and are too large for brute
-/// force.
-#[test]
-fn linearizable_histories_have_no_anomaly() {
-    const MODELS: [Model; 7] = [
-        Model::KeyValue,
-        Model::List,
-        Model::Queue,
-        Model::Stack,
-        Model::PriorityQueue,
-        Model::Set,
-        Model::Multiset,
-    ];
-    for seed in 0..60 {
-        for model in MODELS {
-            let mut rng = TestRng::new(seed);
-            let shape = testing::Shape {
-                model,
-                operations: 24,
-                concurrency: 2 + rng.index(4),
-                values: 1 + rng.below(3),
-                keys: 1,
-                unknown_permille: rng.choose(&[0, 100]),
-                seed,
-            };
-            let history = testing::linearizable(&shape);
-            let subject = Subject::new(&history, Key(0), model, testing::initial(model));
-            // Ignore `NoOrder`, which may only mean that the search gave up before it found a
-            // linearization.
-            let explanation = explain_from_start(&subject, &all_operations(&history))
-                .filter(|explanation| explanation.kind != AnomalyKind::NoOrder);
-            assert!(
-                explanation.is_none(),
-                "{model}:\n{}{}",
-                testing::format_history(&history),
-                explanation.expect("an explanation")
-            );
-        }
-    }
-}
-
 /// A counting fact holds only if every part of it is true.
 #[test]
 fn counting_facts_are_validated() {
@@ -198,4 +157,49 @@ fn counting_facts_are_validated() {
         !conclusion.holds(&subject, &[possible_removes(vec![id(2), id(4)])]),
         "two removes can cancel two adds"
     );
+}
+
+mod slow {
+    use super::*;
+
+    /// Uses histories that are linearizable by construction, have repeated values and are too large for brute
+    /// force.
+    #[test]
+    fn linearizable_histories_have_no_anomaly() {
+        const MODELS: [Model; 7] = [
+            Model::KeyValue,
+            Model::List,
+            Model::Queue,
+            Model::Stack,
+            Model::PriorityQueue,
+            Model::Set,
+            Model::Multiset,
+        ];
+        for seed in 0..60 {
+            for model in MODELS {
+                let mut rng = TestRng::new(seed);
+                let shape = testing::Shape {
+                    model,
+                    operations: 24,
+                    concurrency: 2 + rng.index(4),
+                    values: 1 + rng.below(3),
+                    keys: 1,
+                    unknown_permille: rng.choose(&[0, 100]),
+                    seed,
+                };
+                let history = testing::linearizable(&shape);
+                let subject = Subject::new(&history, Key(0), model, testing::initial(model));
+                // Ignore `NoOrder`, which may only mean that the search gave up before it found a
+                // linearization.
+                let explanation = explain_from_start(&subject, &all_operations(&history))
+                    .filter(|explanation| explanation.kind != AnomalyKind::NoOrder);
+                assert!(
+                    explanation.is_none(),
+                    "{model}:\n{}{}",
+                    testing::format_history(&history),
+                    explanation.expect("an explanation")
+                );
+            }
+        }
+    }
 }

@@ -89,77 +89,81 @@ fn assert_kinds_occur(model: Model, count: usize, expected: &[AnomalyKind]) -> S
     stats
 }
 
-#[test]
-fn random_registers() {
-    use AnomalyKind::{Cycle, DoubleWinner, FalseRefusal, FlipFlop, FromTheFuture, Phantom, StaleRead};
-    assert_kinds_occur(
-        Model::Register,
-        test_support::cases(8_000, 20_000),
-        &[Phantom, FromTheFuture, StaleRead, FlipFlop],
-    );
-    let kinds = [Phantom, FromTheFuture, StaleRead, FlipFlop, DoubleWinner, FalseRefusal, Cycle];
-    assert_kinds_occur(Model::CasRegister, test_support::cases(8_000, 20_000), &kinds);
-}
+mod slow {
+    use super::*;
 
-#[test]
-fn random_strings() {
-    use AnomalyKind::{AppendFork, DuplicateAppend, FromTheFuture, LostAppend, Phantom, StaleRead};
-    let kinds = [Phantom, FromTheFuture, StaleRead, LostAppend, AppendFork, DuplicateAppend];
-    assert_kinds_occur(Model::KeyValue, test_support::cases(8_000, 20_000), &kinds);
-}
+    #[test]
+    fn random_registers() {
+        use AnomalyKind::{Cycle, DoubleWinner, FalseRefusal, FlipFlop, FromTheFuture, Phantom, StaleRead};
+        assert_kinds_occur(
+            Model::Register,
+            test_support::cases(8_000, 20_000),
+            &[Phantom, FromTheFuture, StaleRead, FlipFlop],
+        );
+        let kinds = [Phantom, FromTheFuture, StaleRead, FlipFlop, DoubleWinner, FalseRefusal, Cycle];
+        assert_kinds_occur(Model::CasRegister, test_support::cases(8_000, 20_000), &kinds);
+    }
 
-#[test]
-fn random_collections() {
-    use AnomalyKind::{DeliveredTwice, FromTheFuture, OutOfOrder, Phantom, StaleRead, Vanished};
-    let kinds: [(Model, &[AnomalyKind]); 5] = [
-        (Model::Queue, &[Phantom, FromTheFuture, DeliveredTwice, Vanished, OutOfOrder]),
-        (Model::Stack, &[Phantom, FromTheFuture, DeliveredTwice, Vanished, OutOfOrder]),
-        (Model::PriorityQueue, &[Phantom, FromTheFuture, DeliveredTwice, Vanished, OutOfOrder]),
-        (Model::Set, &[Phantom, FromTheFuture, Vanished, StaleRead]),
-        (Model::Multiset, &[Phantom, FromTheFuture, Vanished]),
-    ];
-    for (model, kinds) in kinds {
-        let stats = assert_kinds_occur(model, test_support::cases(2_000, 4_000), kinds);
-        assert!(
-            stats.counting >= test_support::cases(5, 10),
-            "{model}: {} counting arguments",
-            stats.counting
+    #[test]
+    fn random_strings() {
+        use AnomalyKind::{AppendFork, DuplicateAppend, FromTheFuture, LostAppend, Phantom, StaleRead};
+        let kinds = [Phantom, FromTheFuture, StaleRead, LostAppend, AppendFork, DuplicateAppend];
+        assert_kinds_occur(Model::KeyValue, test_support::cases(8_000, 20_000), &kinds);
+    }
+
+    #[test]
+    fn random_collections() {
+        use AnomalyKind::{DeliveredTwice, FromTheFuture, OutOfOrder, Phantom, StaleRead, Vanished};
+        let kinds: [(Model, &[AnomalyKind]); 5] = [
+            (Model::Queue, &[Phantom, FromTheFuture, DeliveredTwice, Vanished, OutOfOrder]),
+            (Model::Stack, &[Phantom, FromTheFuture, DeliveredTwice, Vanished, OutOfOrder]),
+            (Model::PriorityQueue, &[Phantom, FromTheFuture, DeliveredTwice, Vanished, OutOfOrder]),
+            (Model::Set, &[Phantom, FromTheFuture, Vanished, StaleRead]),
+            (Model::Multiset, &[Phantom, FromTheFuture, Vanished]),
+        ];
+        for (model, kinds) in kinds {
+            let stats = assert_kinds_occur(model, test_support::cases(2_000, 4_000), kinds);
+            assert!(
+                stats.counting >= test_support::cases(5, 10),
+                "{model}: {} counting arguments",
+                stats.counting
+            );
+        }
+    }
+
+    #[test]
+    fn random_lists() {
+        use AnomalyKind::{AppendFork, DuplicateAppend, FromTheFuture, LostAppend, Phantom, StaleRead};
+        let kinds = [Phantom, FromTheFuture, DuplicateAppend, LostAppend, AppendFork, StaleRead];
+        let stats = assert_kinds_occur(Model::List, 4_000, &kinds);
+        assert!(stats.counting >= 10, "{} counting arguments", stats.counting);
+    }
+
+    #[test]
+    fn random_counters_and_locks() {
+        use AnomalyKind::{ImpossibleValue, ReleaseWithoutHold, TokenRegression, TooManyHolders, TwoHolders};
+        let count = test_support::cases(2_000, 4_000);
+        assert_kinds_occur(Model::Counter, count, &[ImpossibleValue]);
+        assert_kinds_occur(Model::Mutex, count, &[TwoHolders, ReleaseWithoutHold]);
+        assert_kinds_occur(Model::FencingLock, count, &[TokenRegression, TwoHolders]);
+        assert_kinds_occur(Model::OwnedLock, count, &[TwoHolders, ReleaseWithoutHold]);
+        assert_kinds_occur(Model::ReentrantLock, count, &[TwoHolders, ReleaseWithoutHold]);
+        assert_kinds_occur(Model::Semaphore, count, &[TooManyHolders, ReleaseWithoutHold]);
+    }
+
+    #[test]
+    fn random_leader_registers() {
+        use AnomalyKind::{FalseRefusal, FromTheFuture, Phantom, StaleRead, TwoLeaders};
+        assert_kinds_occur(
+            Model::LeaderRegister,
+            4_000,
+            &[Phantom, FromTheFuture, TwoLeaders, StaleRead, FalseRefusal],
         );
     }
-}
 
-#[test]
-fn random_lists() {
-    use AnomalyKind::{AppendFork, DuplicateAppend, FromTheFuture, LostAppend, Phantom, StaleRead};
-    let kinds = [Phantom, FromTheFuture, DuplicateAppend, LostAppend, AppendFork, StaleRead];
-    let stats = assert_kinds_occur(Model::List, 4_000, &kinds);
-    assert!(stats.counting >= 10, "{} counting arguments", stats.counting);
-}
-
-#[test]
-fn random_counters_and_locks() {
-    use AnomalyKind::{ImpossibleValue, ReleaseWithoutHold, TokenRegression, TooManyHolders, TwoHolders};
-    let count = test_support::cases(2_000, 4_000);
-    assert_kinds_occur(Model::Counter, count, &[ImpossibleValue]);
-    assert_kinds_occur(Model::Mutex, count, &[TwoHolders, ReleaseWithoutHold]);
-    assert_kinds_occur(Model::FencingLock, count, &[TokenRegression, TwoHolders]);
-    assert_kinds_occur(Model::OwnedLock, count, &[TwoHolders, ReleaseWithoutHold]);
-    assert_kinds_occur(Model::ReentrantLock, count, &[TwoHolders, ReleaseWithoutHold]);
-    assert_kinds_occur(Model::Semaphore, count, &[TooManyHolders, ReleaseWithoutHold]);
-}
-
-#[test]
-fn random_leader_registers() {
-    use AnomalyKind::{FalseRefusal, FromTheFuture, Phantom, StaleRead, TwoLeaders};
-    assert_kinds_occur(
-        Model::LeaderRegister,
-        4_000,
-        &[Phantom, FromTheFuture, TwoLeaders, StaleRead, FalseRefusal],
-    );
-}
-
-#[test]
-fn random_multi_registers() {
-    use AnomalyKind::{FracturedRead, FromTheFuture, Phantom, StaleRead};
-    assert_kinds_occur(Model::MultiRegister, 4_000, &[Phantom, FromTheFuture, StaleRead, FracturedRead]);
+    #[test]
+    fn random_multi_registers() {
+        use AnomalyKind::{FracturedRead, FromTheFuture, Phantom, StaleRead};
+        assert_kinds_occur(Model::MultiRegister, 4_000, &[Phantom, FromTheFuture, StaleRead, FracturedRead]);
+    }
 }

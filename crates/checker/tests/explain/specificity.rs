@@ -126,11 +126,6 @@ fn multi_registers() {
 }
 
 #[test]
-fn leader_registers() {
-    assert_no_order_share(Model::LeaderRegister, 15);
-}
-
-#[test]
 fn locks() {
     assert_no_order_share(Model::Mutex, 5);
 }
@@ -146,24 +141,9 @@ fn counters() {
 }
 
 #[test]
-fn strings() {
-    assert_no_order_share(Model::KeyValue, 25);
-}
-
-#[test]
-fn lists() {
-    assert_no_order_share(Model::List, 15);
-}
-
-#[test]
 fn queues() {
     // No specific argument covers duplicate elements that are dequeued out of order.
     assert_no_order_share(Model::Queue, 30);
-}
-
-#[test]
-fn stacks() {
-    assert_no_order_share(Model::Stack, 15);
 }
 
 #[test]
@@ -179,4 +159,28 @@ fn sets() {
 #[test]
 fn multisets() {
     assert_no_order_share(Model::Multiset, 10);
+}
+
+mod slow {
+    use super::*;
+
+    #[test]
+    fn leader_registers() {
+        assert_no_order_share(Model::LeaderRegister, 15);
+    }
+
+    #[test]
+    fn strings() {
+        assert_no_order_share(Model::KeyValue, 25);
+    }
+
+    #[test]
+    fn lists() {
+        assert_no_order_share(Model::List, 15);
+    }
+
+    #[test]
+    fn stacks() {
+        assert_no_order_share(Model::Stack, 15);
+    }
 }

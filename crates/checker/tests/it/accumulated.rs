@@ -26,37 +26,6 @@ fn explain(history: &History, model: Model) -> Option<Explanation> {
 }
 
 #[test]
-fn each_fault_is_named_at_any_length() {
-    use AnomalyKind::{DuplicateAppend, ImpossibleValue, LostAppend, OutOfOrder, Phantom, Vanished};
-    let appends = [LostAppend, OutOfOrder, DuplicateAppend, Phantom].map(Some);
-    for (model, kinds) in [
-        (Model::KeyValue, appends),
-        (Model::List, appends),
-        // Updates that commute may be late if no read notices, and adds are idempotent.
-        (Model::Set, [Some(Vanished), None, None, Some(Phantom)]),
-        (Model::Counter, [Some(ImpossibleValue), None, Some(ImpossibleValue), Some(ImpossibleValue)]),
-    ] {
-        for operations in [150, if model == Model::KeyValue { 3_000 } else { 600 }] {
-            let store = Store {
-                values: if model == Model::Counter { 5 } else { 0 },
-                ..Store::new(model, operations, 4)
-            };
-            for seed in 0..cases(20) {
-                assert_eq!(explain(&store.history(seed), model), None);
-                for (fault, kind) in FAULTS.into_iter().zip(kinds) {
-                    let found = explain(&Store { fault: Some(fault), ..store }.history(seed), model);
-                    assert_eq!(
-                        found.map(|explanation| explanation.kind),
-                        kind,
-                        "{store:?}, {fault:?}, seed {seed}"
-                    );
-                }
-            }
-        }
-    }
-}
-
-#[test]
 fn explanations_state_the_sum_and_the_order() {
     let text = |store: Store| explain(&store.history(1), store.model).expect("a violation").to_string();
     expect![[r"
@@ -150,39 +119,6 @@ fn no_pair_of_operations_refutes_a_linearizable_string() {
     assert!(refuted > cases(200), "{refuted}");
 }
 
-#[test]
-fn verdicts_agree_with_brute_force() {
-    let rng = &mut TestRng::new(3);
-    for (model, operations) in
-        [(Model::Set, 54), (Model::Multiset, 54), (Model::Counter, 54), (Model::KeyValue, 24)]
-    {
-        let options = CheckOptions::new(model);
-        let mut violations = 0;
-        let mut with_others = 0;
-        for seed in 0..cases(1_000) {
-            let mut store = Store::random(model, operations, rng);
-            if matches!(model, Model::KeyValue | Model::Multiset) {
-                store = Store { values: 20 * store.values, clients: 2, ..store };
-            }
-            let mut history = store.history(seed);
-            if rng.permille(200) {
-                inject_violation(&mut history, seed);
-            }
-            let verdict = check_and_verify(&history, &options);
-            let holds = naive::linearization(&history, &options).is_some();
-            assert_eq!(verdict.kind() == VerdictKind::Linearizable, holds, "{}", format_history(&history));
-            violations += u64::from(!holds);
-            with_others +=
-                u64::from(verdict.violation().is_some_and(|(_, found)| found.start == Start::WithOthers));
-        }
-        assert!((cases(200)..cases(900)).contains(&violations), "{model}: {violations}");
-        assert!(
-            matches!(model, Model::Set | Model::Multiset) || with_others > cases(50),
-            "{model}: {with_others}"
-        );
-    }
-}
-
 /// The certificate omits the earlier updates, but the verifier must still take them into account.
 #[test]
 fn certificate_of_a_duplicate_is_rejected_if_an_omitted_update_explains_it() {
@@ -195,5 +131,78 @@ fn certificate_of_a_duplicate_is_rejected_if_an_omitted_update_explains_it() {
         history.records.push(update.expect("the duplicated update").clone());
         assert_eq!(check_and_verify(&history, &options).kind(), VerdictKind::Linearizable);
         assert!(proof::verify(&history, &options, &verdict.parts[0]).is_err(), "{model}");
+    }
+}
+
+mod slow {
+    use super::*;
+
+    #[test]
+    fn each_fault_is_named_at_any_length() {
+        use AnomalyKind::{DuplicateAppend, ImpossibleValue, LostAppend, OutOfOrder, Phantom, Vanished};
+        let appends = [LostAppend, OutOfOrder, DuplicateAppend, Phantom].map(Some);
+        for (model, kinds) in [
+            (Model::KeyValue, appends),
+            (Model::List, appends),
+            // Updates that commute may be late if no read notices, and adds are idempotent.
+            (Model::Set, [Some(Vanished), None, None, Some(Phantom)]),
+            (Model::Counter, [Some(ImpossibleValue), None, Some(ImpossibleValue), Some(ImpossibleValue)]),
+        ] {
+            for operations in [150, if model == Model::KeyValue { 3_000 } else { 600 }] {
+                let store = Store {
+                    values: if model == Model::Counter { 5 } else { 0 },
+                    ..Store::new(model, operations, 4)
+                };
+                for seed in 0..cases(20) {
+                    assert_eq!(explain(&store.history(seed), model), None);
+                    for (fault, kind) in FAULTS.into_iter().zip(kinds) {
+                        let found = explain(&Store { fault: Some(fault), ..store }.history(seed), model);
+                        assert_eq!(
+                            found.map(|explanation| explanation.kind),
+                            kind,
+                            "{store:?}, {fault:?}, seed {seed}"
+                        );
+                    }
+                }
+            }
+        }
+    }
+
+    #[test]
+    fn verdicts_agree_with_brute_force() {
+        let rng = &mut TestRng::new(3);
+        for (model, operations) in
+            [(Model::Set, 54), (Model::Multiset, 54), (Model::Counter, 54), (Model::KeyValue, 24)]
+        {
+            let options = CheckOptions::new(model);
+            let mut violations = 0;
+            let mut with_others = 0;
+            for seed in 0..cases(1_000) {
+                let mut store = Store::random(model, operations, rng);
+                if matches!(model, Model::KeyValue | Model::Multiset) {
+                    store = Store { values: 20 * store.values, clients: 2, ..store };
+                }
+                let mut history = store.history(seed);
+                if rng.permille(200) {
+                    inject_violation(&mut history, seed);
+                }
+                let verdict = check_and_verify(&history, &options);
+                let holds = naive::linearization(&history, &options).is_some();
+                assert_eq!(
+                    verdict.kind() == VerdictKind::Linearizable,
+                    holds,
+                    "{}",
+                    format_history(&history)
+                );
+                violations += u64::from(!holds);
+                with_others +=
+                    u64::from(verdict.violation().is_some_and(|(_, found)| found.start == Start::WithOthers));
+            }
+            assert!((cases(200)..cases(900)).contains(&violations), "{model}: {violations}");
+            assert!(
+                matches!(model, Model::Set | Model::Multiset) || with_others > cases(50),
+                "{model}: {with_others}"
+            );
+        }
     }
 }

@@ -39,43 +39,10 @@ fn measure(family: &Family, clients: usize, operations: usize) -> (VerdictKind, 
     (verdict.kind(), verdict.parts.iter().map(|part| part.configurations).sum(), polls)
 }
 
-/// A figure that rises in this snapshot, or a verdict that is lost, is a regression.
-#[test]
-fn work_of_each_family() {
-    let mut table = String::from("family clients verdict configurations polls\n");
-    for family in all_families() {
-        for clients in [5, 20] {
-            let operations = if family.grid.is_some() { 500 } else { family.sizes[0] };
-            let (verdict, configurations, polls) = measure(family, clients, operations);
-            let _ = writeln!(table, "{} {clients} {verdict:?} {configurations} {polls}", family.name);
-        }
-    }
-    expect_file!["../golden/benchmark-work.txt"].assert_eq(&table);
-}
-
 #[test]
 fn many_pending_compare_and_sets_take_linear_work() {
     let (verdict, configurations, _) = measure(find_family("cas-30-lost").expect("a family"), 20, 10_000);
     assert!(verdict == VerdictKind::Linearizable && configurations < 30_000, "{verdict:?} {configurations}");
-}
-
-/// Only the local search and the count of several registers decide these.
-#[test]
-fn hardest_cells_of_the_grid_take_bounded_work() {
-    for (name, clients, expected) in [
-        ("jepsen-multi-30-even-0", 50, VerdictKind::Linearizable),
-        ("jepsen-multi-30-bursts-5", 50, VerdictKind::Linearizable),
-        ("jepsen-multi-5-even-5-stale", 20, VerdictKind::NotLinearizable),
-        ("jepsen-multi-5-bursts-5-stale", 20, VerdictKind::NotLinearizable),
-    ] {
-        let family = find_family(name).expect("a family");
-        let history = family.history(clients, 2_000, 23);
-        let options = CheckOptions::new(family.model).initial(testing::initial(family.model));
-        let budget = &mut Budget::default().configurations(500_000);
-        let verdict = check_within(&history, &options, budget).expect("operations of the model");
-        assert_eq!(verdict.kind(), expected, "{name}");
-        assert_eq!(proof::verify(&history, &options, &verdict.parts[0]), Ok(()), "{name}");
-    }
 }
 
 /// Returns a history in which reads alternate ten times between a new value and 3, after some writes of 3 time out.
@@ -211,19 +178,6 @@ fn an_append_voids_a_count_only_if_it_overlaps_a_window() {
     }
 }
 
-#[test]
-fn too_few_writes_of_several_registers_are_explained() {
-    let history = find_family("jepsen-multi-5-even-5-stale").expect("a family").history(20, 2_000, 23);
-    let options = CheckOptions::new(Model::Transactions);
-    let verdict = check_and_verify(&history, &options);
-    expect![[r"
-        Too few writes: 1 read of x=0 and z=1 would need 1 write that can make those values hold together, but none can have happened in time
-          1. op2 observed x=0 and z=1.
-          2. Earlier, x or z had another value after op1.
-          3. That takes 1 write that can make x=0 and z=1 hold together, but none can have taken effect at those times.
-    "]].assert_eq(&explain_first(&history, &options, &verdict).expect("a violation").to_string());
-}
-
 /// The first read overlaps the lost update but shows a later one, so it is already a violation.
 #[test]
 fn a_lost_update_is_shown_by_the_read_that_follows_it() {
@@ -249,5 +203,55 @@ fn a_lost_update_is_shown_by_the_read_that_follows_it() {
             let explanation = explain_first(&history, &options, &check_and_verify(&history, &options));
             assert_eq!(explanation.map(|found| (found.kind, found.numbered.len())), lost.map(|_| (kind, 2)));
         }
+    }
+}
+
+mod slow {
+    use super::*;
+
+    /// A figure that rises in this snapshot, or a verdict that is lost, is a regression.
+    #[test]
+    fn work_of_each_family() {
+        let mut table = String::from("family clients verdict configurations polls\n");
+        for family in all_families() {
+            for clients in [5, 20] {
+                let operations = if family.grid.is_some() { 500 } else { family.sizes[0] };
+                let (verdict, configurations, polls) = measure(family, clients, operations);
+                let _ = writeln!(table, "{} {clients} {verdict:?} {configurations} {polls}", family.name);
+            }
+        }
+        expect_file!["../golden/benchmark-work.txt"].assert_eq(&table);
+    }
+
+    /// Only the local search and the count of several registers decide these.
+    #[test]
+    fn hardest_cells_of_the_grid_take_bounded_work() {
+        for (name, clients, expected) in [
+            ("jepsen-multi-30-even-0", 50, VerdictKind::Linearizable),
+            ("jepsen-multi-30-bursts-5", 50, VerdictKind::Linearizable),
+            ("jepsen-multi-5-even-5-stale", 20, VerdictKind::NotLinearizable),
+            ("jepsen-multi-5-bursts-5-stale", 20, VerdictKind::NotLinearizable),
+        ] {
+            let family = find_family(name).expect("a family");
+            let history = family.history(clients, 2_000, 23);
+            let options = CheckOptions::new(family.model).initial(testing::initial(family.model));
+            let budget = &mut Budget::default().configurations(500_000);
+            let verdict = check_within(&history, &options, budget).expect("operations of the model");
+            assert_eq!(verdict.kind(), expected, "{name}");
+            assert_eq!(proof::verify(&history, &options, &verdict.parts[0]), Ok(()), "{name}");
+        }
+    }
+
+    #[test]
+    fn too_few_writes_of_several_registers_are_explained() {
+        let history = find_family("jepsen-multi-5-even-5-stale").expect("a family").history(20, 2_000, 23);
+        let options = CheckOptions::new(Model::Transactions);
+        let verdict = check_and_verify(&history, &options);
+        expect![[r"
+        Too few writes: 1 read of x=0 and z=1 would need 1 write that can make those values hold together, but none can have happened in time
+          1. op2 observed x=0 and z=1.
+          2. Earlier, x or z had another value after op1.
+          3. That takes 1 write that can make x=0 and z=1 hold together, but none can have taken effect at those times.
+    "]].assert_eq(&explain_first(&history, &options, &verdict).expect("a violation").to_string());
     }
 }

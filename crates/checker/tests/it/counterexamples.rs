@@ -138,59 +138,6 @@ fn counterexample_sizes(shape: &Shape, (name, inject): (&str, Injector), runs: u
     sizes
 }
 
-/// Tests the soundness of the verifier's rules for omitting operations, using random candidate
-/// counterexamples.
-#[test]
-fn accepted_counterexample_implies_violation() {
-    let mut rng = TestRng::new(42);
-    let divisor = test_support::cases(4, 1);
-    for model in Model::ALL {
-        let (mut accepted, mut much_smaller) = (0, 0);
-        let options = CheckOptions::new(model).initial(testing::initial(model));
-        for _ in 0..4_000 / divisor {
-            let history = testing::random_history(model, &mut rng);
-            let mut verdict = None;
-            for _ in 0..12 {
-                let omit_permille = rng.choose(&[200, 500, 700]);
-                let mut operations = Vec::new();
-                for (id, _) in history.iter() {
-                    let kept = rng.choose(&[
-                        OperationForm::AsItWas,
-                        OperationForm::AsItWas,
-                        OperationForm::AsUnknown,
-                        OperationForm::AsWrite,
-                    ]);
-                    let kept = if history.record(id).end.is_none() { OperationForm::AsUnknown } else { kept };
-                    if !rng.permille(omit_permille) {
-                        operations.push(CounterexampleOperation { id, kept });
-                    }
-                }
-                let start = rng.choose(&[Start::Initial, Start::Initial, Start::Any, Start::WithOthers]);
-                let counterexample = Counterexample { operations, start, ..Counterexample::default() };
-                if verify_counterexample(&history, &options, Key(0), &counterexample).is_err() {
-                    continue;
-                }
-                accepted += 1;
-                much_smaller += usize::from(counterexample.operations.len() + 2 < history.records.len());
-                let verdict = *verdict
-                    .get_or_insert_with(|| check(&history, &options).expect("supported operations").kind());
-                assert_eq!(
-                    verdict,
-                    VerdictKind::NotLinearizable,
-                    "{model} {counterexample:?}\n{}",
-                    testing::format_history(&history)
-                );
-            }
-        }
-        println!("{model}: {accepted} accepted, {much_smaller} of them much smaller");
-        let threshold = if testing::has_small_counterexamples(model) { 100 } else { 10 };
-        assert!(
-            accepted > 300 / divisor && much_smaller > threshold / divisor,
-            "{model}: {accepted} {much_smaller}"
-        );
-    }
-}
-
 /// When one append among thousands is lost, the counterexample must not include every later operation.
 #[test]
 fn lost_append_has_small_counterexample() {
@@ -218,62 +165,121 @@ fn lost_append_has_small_counterexample() {
     assert!(violations > 2, "{violations} lost appends detected");
 }
 
-/// For a longer run, set `ANACHRON_COUNTEREXAMPLE_OPERATIONS=10000`. `ANACHRON_COUNTEREXAMPLE_MODEL=deque`
-/// selects one model, and `--nocapture` prints the table.
-#[test]
-fn injected_violations_have_small_counterexamples() {
-    let size_override = std::env::var("ANACHRON_COUNTEREXAMPLE_OPERATIONS").ok();
-    let size_override: Option<usize> = size_override.map(|number| number.parse().expect("a number"));
-    let model_filter = std::env::var("ANACHRON_COUNTEREXAMPLE_MODEL").ok();
-    let is_selected = |model: &Model| model_filter.as_ref().is_none_or(|name| *name == model.to_string());
-    // Other models' counterexamples are valid but not minimized, because each candidate would need its own
-    // search.
-    let is_minimized = |model: &Model| {
-        testing::has_small_counterexamples(*model)
-            || matches!(model, Model::ReentrantLock | Model::Semaphore | Model::Transactions)
-    };
-    for model in Model::ALL.into_iter().filter(is_minimized).filter(is_selected) {
-        // Models that write no values cannot have repeated ones.
-        let has_values =
-            !matches!(model, Model::Mutex | Model::FencingLock | Model::Counter | Model::Semaphore);
-        for &values in if has_values { &[0, 5][..] } else { &[0] } {
-            let mut violations = 0;
-            // Use smaller histories if large counterexamples make verification slow, and for multi-registers,
-            // which are slow to minimize.
-            let (default_size, runs) = match size_exemption(model, values > 0) {
-                Some(_) if model == Model::KeyValue && values == 0 => (300, 4),
-                Some(_) => (60, 3),
-                None if model == Model::MultiRegister => (60, 4),
-                None => (300, 4),
-            };
-            // Another release often justifies a blocking acquire, so most injections cause no violation.
-            let is_blocking = matches!(model, Model::OwnedLock | Model::ReentrantLock | Model::Semaphore);
-            let runs = if is_blocking { 3 * runs } else { runs };
-            let operations = size_override.unwrap_or(default_size);
-            for injector in INJECTORS {
-                let shape = Shape {
-                    model,
-                    operations,
-                    concurrency: 4,
-                    values,
-                    keys: 1,
-                    // For a mutex, a single pending operation can compensate for a lost one.
-                    unknown_permille: if model == Model::Mutex { 0 } else { 5 },
-                    seed: 0,
-                };
-                let sizes = counterexample_sizes(&shape, injector, runs);
-                violations += sizes.len();
-                if let Some(worst) = sizes.last() {
-                    let (median, name) = (sizes[sizes.len() / 2], injector.0);
-                    let exemption = if *worst > SMALL { size_exemption(model, values > 0) } else { None };
-                    println!(
-                        "{model}, {values} values, {name}: {} found, median {median}, worst {worst} {}",
-                        sizes.len(),
-                        exemption.unwrap_or_default()
+mod slow {
+    use super::*;
+
+    /// Tests the soundness of the verifier's rules for omitting operations, using random candidate
+    /// counterexamples.
+    #[test]
+    fn accepted_counterexample_implies_violation() {
+        let mut rng = TestRng::new(42);
+        let divisor = test_support::cases(4, 1);
+        for model in Model::ALL {
+            let (mut accepted, mut much_smaller) = (0, 0);
+            let options = CheckOptions::new(model).initial(testing::initial(model));
+            for _ in 0..4_000 / divisor {
+                let history = testing::random_history(model, &mut rng);
+                let mut verdict = None;
+                for _ in 0..12 {
+                    let omit_permille = rng.choose(&[200, 500, 700]);
+                    let mut operations = Vec::new();
+                    for (id, _) in history.iter() {
+                        let kept = rng.choose(&[
+                            OperationForm::AsItWas,
+                            OperationForm::AsItWas,
+                            OperationForm::AsUnknown,
+                            OperationForm::AsWrite,
+                        ]);
+                        let kept =
+                            if history.record(id).end.is_none() { OperationForm::AsUnknown } else { kept };
+                        if !rng.permille(omit_permille) {
+                            operations.push(CounterexampleOperation { id, kept });
+                        }
+                    }
+                    let start = rng.choose(&[Start::Initial, Start::Initial, Start::Any, Start::WithOthers]);
+                    let counterexample = Counterexample { operations, start, ..Counterexample::default() };
+                    if verify_counterexample(&history, &options, Key(0), &counterexample).is_err() {
+                        continue;
+                    }
+                    accepted += 1;
+                    much_smaller += usize::from(counterexample.operations.len() + 2 < history.records.len());
+                    let verdict = *verdict.get_or_insert_with(|| {
+                        check(&history, &options).expect("supported operations").kind()
+                    });
+                    assert_eq!(
+                        verdict,
+                        VerdictKind::NotLinearizable,
+                        "{model} {counterexample:?}\n{}",
+                        testing::format_history(&history)
                     );
                 }
             }
-            assert!(violations >= 3, "{model}: too few violations");
+            println!("{model}: {accepted} accepted, {much_smaller} of them much smaller");
+            let threshold = if testing::has_small_counterexamples(model) { 100 } else { 10 };
+            assert!(
+                accepted > 300 / divisor && much_smaller > threshold / divisor,
+                "{model}: {accepted} {much_smaller}"
+            );
+        }
+    }
+
+    /// For a longer run, set `ANACHRON_COUNTEREXAMPLE_OPERATIONS=10000`. `ANACHRON_COUNTEREXAMPLE_MODEL=deque`
+    /// selects one model, and `--nocapture` prints the table.
+    #[test]
+    fn injected_violations_have_small_counterexamples() {
+        let size_override = std::env::var("ANACHRON_COUNTEREXAMPLE_OPERATIONS").ok();
+        let size_override: Option<usize> = size_override.map(|number| number.parse().expect("a number"));
+        let model_filter = std::env::var("ANACHRON_COUNTEREXAMPLE_MODEL").ok();
+        let is_selected = |model: &Model| model_filter.as_ref().is_none_or(|name| *name == model.to_string());
+        // Other models' counterexamples are valid but not minimized, because each candidate would need its own
+        // search.
+        let is_minimized = |model: &Model| {
+            testing::has_small_counterexamples(*model)
+                || matches!(model, Model::ReentrantLock | Model::Semaphore | Model::Transactions)
+        };
+        for model in Model::ALL.into_iter().filter(is_minimized).filter(is_selected) {
+            // Models that write no values cannot have repeated ones.
+            let has_values =
+                !matches!(model, Model::Mutex | Model::FencingLock | Model::Counter | Model::Semaphore);
+            for &values in if has_values { &[0, 5][..] } else { &[0] } {
+                let mut violations = 0;
+                // Use smaller histories if large counterexamples make verification slow, and for multi-registers,
+                // which are slow to minimize.
+                let (default_size, runs) = match size_exemption(model, values > 0) {
+                    Some(_) if model == Model::KeyValue && values == 0 => (300, 4),
+                    Some(_) => (60, 3),
+                    None if model == Model::MultiRegister => (60, 4),
+                    None => (300, 4),
+                };
+                // Another release often justifies a blocking acquire, so most injections cause no violation.
+                let is_blocking = matches!(model, Model::OwnedLock | Model::ReentrantLock | Model::Semaphore);
+                let runs = if is_blocking { 3 * runs } else { runs };
+                let operations = size_override.unwrap_or(default_size);
+                for injector in INJECTORS {
+                    let shape = Shape {
+                        model,
+                        operations,
+                        concurrency: 4,
+                        values,
+                        keys: 1,
+                        // For a mutex, a single pending operation can compensate for a lost one.
+                        unknown_permille: if model == Model::Mutex { 0 } else { 5 },
+                        seed: 0,
+                    };
+                    let sizes = counterexample_sizes(&shape, injector, runs);
+                    violations += sizes.len();
+                    if let Some(worst) = sizes.last() {
+                        let (median, name) = (sizes[sizes.len() / 2], injector.0);
+                        let exemption = if *worst > SMALL { size_exemption(model, values > 0) } else { None };
+                        println!(
+                            "{model}, {values} values, {name}: {} found, median {median}, worst {worst} {}",
+                            sizes.len(),
+                            exemption.unwrap_or_default()
+                        );
+                    }
+                }
+                assert!(violations >= 3, "{model}: too few violations");
+            }
         }
     }
 }

@@ -153,38 +153,43 @@ fn assert_valid_order(order: &Linearization, events: &[Event<Shop>]) {
     );
 }
 
-#[test]
-fn partitioning_preserves_verdict() {
-    let mut rng = TestRng::new(0x5409);
-    let mut verdict_counts = [0, 0];
-    for _ in 0..5_000 {
-        let products = 1 + rng.below(3);
-        let events: Vec<Event<Shop>> = (0..=rng.below(7))
-            .map(|_| {
-                let call = rng.below_i64(12);
-                Event {
-                    operation: (rng.below(products), rng.below_i64(3)),
-                    reply: (!rng.permille(150)).then(|| 5 - rng.below_i64(4)),
-                    call,
-                    returned: call + rng.below_i64(8),
+mod slow {
+    use super::*;
+
+    #[test]
+    fn partitioning_preserves_verdict() {
+        let mut rng = TestRng::new(0x5409);
+        let mut verdict_counts = [0, 0];
+        for _ in 0..5_000 {
+            let products = 1 + rng.below(3);
+            let events: Vec<Event<Shop>> = (0..=rng.below(7))
+                .map(|_| {
+                    let call = rng.below_i64(12);
+                    Event {
+                        operation: (rng.below(products), rng.below_i64(3)),
+                        reply: (!rng.permille(150)).then(|| 5 - rng.below_i64(4)),
+                        call,
+                        returned: call + rng.below_i64(8),
+                    }
+                })
+                .collect();
+            let unpartitioned =
+                check_specification(&Shop { partitioned: false }, &events, &mut Budget::default());
+            let partitioned =
+                check_specification(&Shop { partitioned: true }, &events, &mut Budget::default());
+            assert_eq!(unpartitioned.kind(), partitioned.kind());
+            match &partitioned {
+                Verdict::Linearizable(order) => assert_valid_order(order, &events),
+                Verdict::NotLinearizable(counterexample) => {
+                    let product_of = |id: anachron_vocabulary::OperationId| events[id.index()].operation.0;
+                    let products: std::collections::BTreeSet<u64> =
+                        counterexample.operations.iter().map(|operation| product_of(operation.id)).collect();
+                    assert_eq!(products.len(), 1, "a counterexample involves one product");
                 }
-            })
-            .collect();
-        let unpartitioned =
-            check_specification(&Shop { partitioned: false }, &events, &mut Budget::default());
-        let partitioned = check_specification(&Shop { partitioned: true }, &events, &mut Budget::default());
-        assert_eq!(unpartitioned.kind(), partitioned.kind());
-        match &partitioned {
-            Verdict::Linearizable(order) => assert_valid_order(order, &events),
-            Verdict::NotLinearizable(counterexample) => {
-                let product_of = |id: anachron_vocabulary::OperationId| events[id.index()].operation.0;
-                let products: std::collections::BTreeSet<u64> =
-                    counterexample.operations.iter().map(|operation| product_of(operation.id)).collect();
-                assert_eq!(products.len(), 1, "a counterexample involves one product");
+                Verdict::Undecided(_) => panic!("a history of at most seven operations must be decided"),
             }
-            Verdict::Undecided(_) => panic!("a history of at most seven operations must be decided"),
+            verdict_counts[usize::from(matches!(partitioned, Verdict::Linearizable(_)))] += 1;
         }
-        verdict_counts[usize::from(matches!(partitioned, Verdict::Linearizable(_)))] += 1;
+        assert!(verdict_counts.iter().all(|&count| count > 250), "{verdict_counts:?}");
     }
-    assert!(verdict_counts.iter().all(|&count| count > 250), "{verdict_counts:?}");
 }

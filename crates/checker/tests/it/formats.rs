@@ -216,49 +216,53 @@ fn files(accesses: &[Access]) -> Vec<(String, &'static str)> {
     ]
 }
 
-#[test]
-fn every_format_gives_the_verdict_of_the_original() {
-    let mut rng = TestRng::new(41);
-    // For each format, the numbers of violations, passes and refusals.
-    let mut counts = [[0; 3]; 15];
-    let rounds = test_support::cases(300, 1_000);
-    for _ in 0..rounds {
-        let accesses = generate(&mut rng);
-        let expected = is_linearizable(&accesses);
-        for ((text, mapping), counts) in files(&accesses).into_iter().zip(&mut counts) {
-            let mut options = ReadOptions::default();
-            options.names = mapping.parse().unwrap_or_default();
-            options.keys =
-                if text.contains("\t:invoke") { anachron_formats::Keys::Tuples } else { options.keys };
-            let read = |options: &ReadOptions| {
-                read(text.as_bytes(), options).unwrap_or_else(|error| panic!("{error}\n{text}"))
-            };
-            let passes = |reading: &Reading| {
-                let verdict = check(reading.history(), &CheckOptions::new(Model::CasRegister));
-                verdict.expect("a register").kind() == VerdictKind::Linearizable
-            };
-            let reading = read(&options);
-            if passes(&reading) == expected {
-                counts[usize::from(expected)] += 1;
-                continue;
+mod slow {
+    use super::*;
+
+    #[test]
+    fn every_format_gives_the_verdict_of_the_original() {
+        let mut rng = TestRng::new(41);
+        // For each format, the numbers of violations, passes and refusals.
+        let mut counts = [[0; 3]; 15];
+        let rounds = test_support::cases(300, 1_000);
+        for _ in 0..rounds {
+            let accesses = generate(&mut rng);
+            let expected = is_linearizable(&accesses);
+            for ((text, mapping), counts) in files(&accesses).into_iter().zip(&mut counts) {
+                let mut options = ReadOptions::default();
+                options.names = mapping.parse().unwrap_or_default();
+                options.keys =
+                    if text.contains("\t:invoke") { anachron_formats::Keys::Tuples } else { options.keys };
+                let read = |options: &ReadOptions| {
+                    read(text.as_bytes(), options).unwrap_or_else(|error| panic!("{error}\n{text}"))
+                };
+                let passes = |reading: &Reading| {
+                    let verdict = check(reading.history(), &CheckOptions::new(Model::CasRegister));
+                    verdict.expect("a register").kind() == VerdictKind::Linearizable
+                };
+                let reading = read(&options);
+                if passes(&reading) == expected {
+                    counts[usize::from(expected)] += 1;
+                    continue;
+                }
+                // The command refuses a file whose readings disagree, and offers the right one.
+                let mut others =
+                    reading.ambiguities.open.iter().map(|field| read(&field.other.options(&options)));
+                assert!(others.any(|other| passes(&other) == expected), "{text}");
+                counts[2] += 1;
             }
-            // The command refuses a file whose readings disagree, and offers the right one.
-            let mut others =
-                reading.ambiguities.open.iter().map(|field| read(&field.other.options(&options)));
-            assert!(others.any(|other| passes(&other) == expected), "{text}");
-            counts[2] += 1;
         }
+        assert!(
+            counts
+                .iter()
+                .all(|&[violations, passes, _]| violations > rounds * 15 / 100 && passes > rounds * 3 / 10),
+            "{counts:?}"
+        );
+        // Only the six tables can be ambiguous.
+        let refusing = counts.iter().filter(|[.., refusals]| *refusals > 0).count();
+        assert!(
+            (1..=6).contains(&refusing) && counts.iter().all(|[.., refusals]| *refusals < rounds / 4),
+            "{counts:?}"
+        );
     }
-    assert!(
-        counts
-            .iter()
-            .all(|&[violations, passes, _]| violations > rounds * 15 / 100 && passes > rounds * 3 / 10),
-        "{counts:?}"
-    );
-    // Only the six tables can be ambiguous.
-    let refusing = counts.iter().filter(|[.., refusals]| *refusals > 0).count();
-    assert!(
-        (1..=6).contains(&refusing) && counts.iter().all(|[.., refusals]| *refusals < rounds / 4),
-        "{counts:?}"
-    );
 }

@@ -67,34 +67,45 @@ fn check_is_deterministic() {
     assert_eq!(run(), run());
 }
 
-/// A memory limit may make the result undecided, but a search that continues after freeing memory must reach
-/// the same verdict.
-#[test]
-fn memory_limit_never_flips_verdict() {
-    let (mut same, mut undecided) = (0, 0);
-    for seed in 0..300 {
-        let model = [Model::Queue, Model::Stack, Model::CasRegister, Model::KeyValue, Model::Counter]
-            [usize::try_from(seed % 5).expect("the index fits in usize")];
-        let shape =
-            Shape { model, operations: 24, concurrency: 6, values: 3, keys: 1, unknown_permille: 100, seed };
-        let mut history = linearizable(&shape);
-        if seed % 2 == 0 {
-            inject_violation(&mut history, seed);
-        }
-        let options = CheckOptions::new(model).initial(initial(model));
-        let check_kind = |budget: &mut Budget<'_>| {
-            check_within(&history, &options, budget).expect("supported operations").kind()
-        };
-        let without_limit = check_kind(&mut Budget::default());
-        for memory in (9..17).map(|size| 3 << size) {
-            match check_kind(&mut Budget::default().memory(memory)) {
-                VerdictKind::Undecided => undecided += 1,
-                decided => {
-                    assert_eq!(decided, without_limit, "{memory} bytes, {shape:?}");
-                    same += 1;
+mod slow {
+    use super::*;
+
+    /// A memory limit may make the result undecided, but a search that continues after freeing memory must reach
+    /// the same verdict.
+    #[test]
+    fn memory_limit_never_flips_verdict() {
+        let (mut same, mut undecided) = (0, 0);
+        for seed in 0..300 {
+            let model = [Model::Queue, Model::Stack, Model::CasRegister, Model::KeyValue, Model::Counter]
+                [usize::try_from(seed % 5).expect("the index fits in usize")];
+            let shape = Shape {
+                model,
+                operations: 24,
+                concurrency: 6,
+                values: 3,
+                keys: 1,
+                unknown_permille: 100,
+                seed,
+            };
+            let mut history = linearizable(&shape);
+            if seed % 2 == 0 {
+                inject_violation(&mut history, seed);
+            }
+            let options = CheckOptions::new(model).initial(initial(model));
+            let check_kind = |budget: &mut Budget<'_>| {
+                check_within(&history, &options, budget).expect("supported operations").kind()
+            };
+            let without_limit = check_kind(&mut Budget::default());
+            for memory in (9..17).map(|size| 3 << size) {
+                match check_kind(&mut Budget::default().memory(memory)) {
+                    VerdictKind::Undecided => undecided += 1,
+                    decided => {
+                        assert_eq!(decided, without_limit, "{memory} bytes, {shape:?}");
+                        same += 1;
+                    }
                 }
             }
         }
+        assert!(same > 500 && undecided > 200, "{same} the same, {undecided} undecided");
     }
-    assert!(same > 500 && undecided > 200, "{same} the same, {undecided} undecided");
 }

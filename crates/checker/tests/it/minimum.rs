@@ -91,37 +91,41 @@ fn likely_violation(model: Model, seed: u64) -> Option<History> {
     inject(&mut history, seed).map(|_| history)
 }
 
-#[test]
-fn counterexamples_are_nearly_smallest() {
-    let count_override = std::env::var("ANACHRON_COUNTEREXAMPLE_HISTORIES").ok();
-    let count: usize =
-        count_override.map_or(test_support::cases(15, 60), |number| number.parse().expect("a number"));
-    for model in Model::ALL {
-        let options = CheckOptions::new(model).initial(testing::initial(model));
-        let (mut violations, mut larger, mut max_excess) = (0, 0, 0);
-        for seed in 0.. {
-            if violations == count {
-                break;
+mod slow {
+    use super::*;
+
+    #[test]
+    fn counterexamples_are_nearly_smallest() {
+        let count_override = std::env::var("ANACHRON_COUNTEREXAMPLE_HISTORIES").ok();
+        let count: usize =
+            count_override.map_or(test_support::cases(15, 60), |number| number.parse().expect("a number"));
+        for model in Model::ALL {
+            let options = CheckOptions::new(model).initial(testing::initial(model));
+            let (mut violations, mut larger, mut max_excess) = (0, 0, 0);
+            for seed in 0.. {
+                if violations == count {
+                    break;
+                }
+                let Some(history) = likely_violation(model, seed) else { continue };
+                let verdict = check(&history, &options).expect("the model supports the generated operations");
+                let Verdict::NotLinearizable(counterexample) = &verdict.parts[0].verdict else { continue };
+                violations += 1;
+                let size = counterexample.operations.len();
+                if let Some(smallest) = find_smaller(&history, &options, counterexample) {
+                    larger += 1;
+                    let excess = size - smallest.operations.len();
+                    max_excess = max_excess.max(excess);
+                }
             }
-            let Some(history) = likely_violation(model, seed) else { continue };
-            let verdict = check(&history, &options).expect("the model supports the generated operations");
-            let Verdict::NotLinearizable(counterexample) = &verdict.parts[0].verdict else { continue };
-            violations += 1;
-            let size = counterexample.operations.len();
-            if let Some(smallest) = find_smaller(&history, &options, counterexample) {
-                larger += 1;
-                let excess = size - smallest.operations.len();
-                max_excess = max_excess.max(excess);
-            }
+            println!(
+                "{model}: {violations} counterexamples, {larger} larger than the smallest, by at most {max_excess}"
+            );
+            // If there are several violations, the checker need not find the one with the smallest
+            // counterexample.
+            assert!(
+                larger * 5 <= violations && max_excess <= 5,
+                "{model}: {larger} of {violations}, by {max_excess}"
+            );
         }
-        println!(
-            "{model}: {violations} counterexamples, {larger} larger than the smallest, by at most {max_excess}"
-        );
-        // If there are several violations, the checker need not find the one with the smallest
-        // counterexample.
-        assert!(
-            larger * 5 <= violations && max_excess <= 5,
-            "{model}: {larger} of {violations}, by {max_excess}"
-        );
     }
 }

@@ -42,63 +42,6 @@ fn has_serial_order(history: &History, options: &CheckOptions) -> bool {
     false
 }
 
-#[test]
-fn search_with_sessions_agrees_with_brute_force() {
-    let rng = &mut TestRng::new(1);
-    let options = CheckOptions::new(Model::Transactions);
-    let mut searched = 0;
-    let mut only_sessions = 0;
-    for seed in 0..cases(1_500) {
-        // So few values make the search over states run first.
-        let store = Store {
-            values: 2,
-            registers: rng.choose(&[1, 2, 4]),
-            tick: rng.choose(&[20, 100]),
-            ..Store::random(Model::Transactions, 56, rng)
-        };
-        let mut history = store.history(seed);
-        if rng.permille(500) {
-            // The order of the records then says nothing about equal timestamps of different clients.
-            history.records.sort_by_key(|record| record.client);
-        }
-        let verdict = check_and_verify(&history, &options);
-        let holds = has_serial_order(&history, &options);
-        assert_eq!(verdict.kind() == VerdictKind::Linearizable, holds, "{store:?}, seed {seed}");
-        searched += u64::from(holds && verdict.parts[0].road == Algorithm::Search);
-        only_sessions += u64::from(!holds && naive::linearization(&history, &options).is_some());
-    }
-    assert!(searched > cases(700) && only_sessions > cases(20), "{searched} {only_sessions}");
-}
-
-#[test]
-fn dependencies_of_a_multi_register_agree_with_brute_force() {
-    let rng = &mut TestRng::new(2);
-    let options = CheckOptions::new(Model::MultiRegister);
-    let mut analysed = [0, 0];
-    for seed in 0..cases(3_000) {
-        let mut history = Store::random(Model::MultiRegister, rng.choose(&[20, 20, 52]), rng).history(seed);
-        if rng.permille(200) {
-            anachron_checker::testing::inject_violation(&mut history, seed);
-        }
-        let verdict = check_and_verify(&history, &options);
-        let holds = naive::linearization(&history, &options).is_some();
-        assert_eq!(verdict.kind() == VerdictKind::Linearizable, holds, "{}", format_history(&history));
-        analysed[usize::from(holds)] += u64::from(verdict.parts[0].road == Algorithm::Dependencies);
-    }
-    assert!(analysed.iter().all(|&count| count > cases(100)), "{analysed:?}");
-}
-
-/// The verifier must try the orders of the pending writes, so the counterexample may keep only a few.
-#[test]
-fn a_violation_among_many_timeouts_is_verified() {
-    let store =
-        Store { registers: 4, values: 12, timeout_permille: 300, ..Store::new(Model::MultiRegister, 60, 5) };
-    let options = CheckOptions::new(store.model);
-    let verdicts = (0..40)
-        .map(|seed| check_and_verify(&Store { fault: Some(Fault::Lost), ..store }.history(seed), &options));
-    assert!(verdicts.filter(|verdict| verdict.violation().is_some()).count() >= 2);
-}
-
 /// Each register alone has an order, but each client's read would have to overtake its write.
 #[test]
 fn sessions_connect_independent_registers() {
@@ -170,5 +113,72 @@ fn unique_values_take_little_work_under_either_model() {
         assert_eq!(check_with_little_work(store, 1), VerdictKind::Linearizable);
         let faulty = Store { fault: Some(Fault::Invented), ..store };
         assert!((0..8).any(|seed| check_with_little_work(faulty, seed) == VerdictKind::NotLinearizable));
+    }
+}
+
+mod slow {
+    use super::*;
+
+    #[test]
+    fn search_with_sessions_agrees_with_brute_force() {
+        let rng = &mut TestRng::new(1);
+        let options = CheckOptions::new(Model::Transactions);
+        let mut searched = 0;
+        let mut only_sessions = 0;
+        for seed in 0..cases(1_500) {
+            // So few values make the search over states run first.
+            let store = Store {
+                values: 2,
+                registers: rng.choose(&[1, 2, 4]),
+                tick: rng.choose(&[20, 100]),
+                ..Store::random(Model::Transactions, 56, rng)
+            };
+            let mut history = store.history(seed);
+            if rng.permille(500) {
+                // The order of the records then says nothing about equal timestamps of different clients.
+                history.records.sort_by_key(|record| record.client);
+            }
+            let verdict = check_and_verify(&history, &options);
+            let holds = has_serial_order(&history, &options);
+            assert_eq!(verdict.kind() == VerdictKind::Linearizable, holds, "{store:?}, seed {seed}");
+            searched += u64::from(holds && verdict.parts[0].road == Algorithm::Search);
+            only_sessions += u64::from(!holds && naive::linearization(&history, &options).is_some());
+        }
+        assert!(searched > cases(700) && only_sessions > cases(20), "{searched} {only_sessions}");
+    }
+
+    #[test]
+    fn dependencies_of_a_multi_register_agree_with_brute_force() {
+        let rng = &mut TestRng::new(2);
+        let options = CheckOptions::new(Model::MultiRegister);
+        let mut analysed = [0, 0];
+        for seed in 0..cases(3_000) {
+            let mut history =
+                Store::random(Model::MultiRegister, rng.choose(&[20, 20, 52]), rng).history(seed);
+            if rng.permille(200) {
+                anachron_checker::testing::inject_violation(&mut history, seed);
+            }
+            let verdict = check_and_verify(&history, &options);
+            let holds = naive::linearization(&history, &options).is_some();
+            assert_eq!(verdict.kind() == VerdictKind::Linearizable, holds, "{}", format_history(&history));
+            analysed[usize::from(holds)] += u64::from(verdict.parts[0].road == Algorithm::Dependencies);
+        }
+        assert!(analysed.iter().all(|&count| count > cases(100)), "{analysed:?}");
+    }
+
+    /// The verifier must try the orders of the pending writes, so the counterexample may keep only a few.
+    #[test]
+    fn a_violation_among_many_timeouts_is_verified() {
+        let store = Store {
+            registers: 4,
+            values: 12,
+            timeout_permille: 300,
+            ..Store::new(Model::MultiRegister, 60, 5)
+        };
+        let options = CheckOptions::new(store.model);
+        let verdicts = (0..40).map(|seed| {
+            check_and_verify(&Store { fault: Some(Fault::Lost), ..store }.history(seed), &options)
+        });
+        assert!(verdicts.filter(|verdict| verdict.violation().is_some()).count() >= 2);
     }
 }

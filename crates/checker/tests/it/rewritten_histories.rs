@@ -112,89 +112,6 @@ impl Specification for VersionedKey {
     }
 }
 
-#[test]
-fn versioned_key_matches_specification() {
-    let mut rng = TestRng::new(2601);
-    let mut verdict_counts = [0, 0];
-    for _ in 0..4_000 {
-        // `relaxed` lets a "maybe" put take effect after it has returned, as the rewriting may.
-        let (mut state, mut exact, mut relaxed, mut text) = ((0, 0), Vec::new(), Vec::new(), String::new());
-        let operations = 2 + rng.index(6);
-        let corrupt_index = rng.index(2 * operations);
-        for (number, (client, timing)) in random_timings(&mut rng, operations).into_iter().enumerate() {
-            let version = state.1 - i64::from(state.1 > 0 && rng.permille(300));
-            let operation = if rng.permille(400) {
-                KeyOperation::Get
-            } else {
-                KeyOperation::Put(1 + rng.below_i64(3), version)
-            };
-            let mut reply = match operation {
-                KeyOperation::Get => KeyReply::Value(state.0, state.1),
-                KeyOperation::Put(..) if rng.permille(150) => KeyReply::Maybe,
-                KeyOperation::Put(_, version) | KeyOperation::HasVersion(version) => {
-                    KeyReply::Bool(version == state.1)
-                }
-            };
-            if timing.returns || rng.permille(500) {
-                state = VersionedKey
-                    .step(&state, &operation, None)
-                    .expect("a step without a reply is always valid");
-            }
-            if number == corrupt_index {
-                reply = match reply {
-                    KeyReply::Value(value, version) if version > 1 => KeyReply::Value(value, version - 1),
-                    KeyReply::Value(value, version) => KeyReply::Value(value + version, version),
-                    KeyReply::Bool(applied) => KeyReply::Bool(!applied),
-                    KeyReply::Maybe => KeyReply::Maybe,
-                };
-            }
-            let fields = match (&operation, &reply) {
-                (KeyOperation::Get, KeyReply::Value(value, version)) => {
-                    format!("\"f\":\"read\",\"ret\":[{value},{version}]")
-                }
-                (KeyOperation::Put(value, version), reply) => {
-                    let reply = match reply {
-                        KeyReply::Bool(applied) => applied.to_string(),
-                        _ => "\"maybe\"".to_owned(),
-                    };
-                    format!("\"f\":\"put-if-version\",\"arg\":[{value},{version}],\"ret\":{reply}")
-                }
-                _ => unreachable!("a get returns a value"),
-            };
-            text += &json_line(number, client, &timing, &fields);
-            let (call, returned) = (timing.call, timing.end);
-            exact.push(Event {
-                operation: operation.clone(),
-                reply: timing.returns.then(|| reply.clone()),
-                call,
-                returned,
-            });
-            let mut push = |operation, reply| relaxed.push(Event { operation, reply, call, returned });
-            match (operation, reply) {
-                (KeyOperation::Put(value, version), KeyReply::Maybe) if timing.returns => {
-                    push(KeyOperation::Put(value, version), None);
-                    push(KeyOperation::HasVersion(version), Some(KeyReply::Bool(false)));
-                }
-                (operation, reply) => push(operation, timing.returns.then_some(reply)),
-            }
-        }
-        let [exactly, at_most] = [&exact, &relaxed].map(|events| {
-            matches!(
-                check_specification(&VersionedKey, events, &mut Budget::default()),
-                Verdict::Linearizable(_)
-            )
-        });
-        // Either verdict is allowed for a violation that a late effect would explain.
-        if text.contains("put") && (exactly || !at_most) {
-            verdict_counts[usize::from(assert_same_verdict(&VersionedKey, &exact, &text))] += 1;
-        }
-    }
-    assert!(
-        verdict_counts.iter().all(|&count| count > 400),
-        "both verdicts must be common: {verdict_counts:?}"
-    );
-}
-
 /// A log whose entries have increasing offsets, possibly with gaps.
 #[derive(Clone, Copy)]
 struct Log;
@@ -239,67 +156,155 @@ impl Specification for Log {
     }
 }
 
-#[test]
-fn offset_log_matches_specification() {
-    let mut rng = TestRng::new(2602);
-    let mut verdict_counts = [0, 0];
-    for _ in 0..4_000 {
-        let (mut log, mut generated) = (Vec::new(), Vec::new());
-        let operations = 2 + rng.index(6);
-        let corrupt_index = rng.index(2 * operations);
-        let mut next = 0;
-        for (number, (client, timing)) in random_timings(&mut rng, operations).into_iter().enumerate() {
-            if rng.permille(600) {
-                let message = 10 + i64::try_from(number).expect("a small index");
-                let offset = if number == corrupt_index { (next - 2).max(0) } else { next };
-                next += 1 + i64::from(rng.permille(200));
-                log.push((offset, message));
-                generated.push((client, timing, LogOperation::Send(message, offset)));
-            } else {
-                let from = rng.index(log.len() + 1);
-                let to = from + rng.index(log.len() + 1 - from);
-                let mut polled = log[from..to].to_vec();
-                if number == corrupt_index && polled.len() > 2 {
-                    polled.remove(1);
-                } else if number == corrupt_index && !polled.is_empty() {
-                    polled[0].1 += 1;
+mod slow {
+    use super::*;
+
+    #[test]
+    fn versioned_key_matches_specification() {
+        let mut rng = TestRng::new(2601);
+        let mut verdict_counts = [0, 0];
+        for _ in 0..4_000 {
+            // `relaxed` lets a "maybe" put take effect after it has returned, as the rewriting may.
+            let (mut state, mut exact, mut relaxed, mut text) =
+                ((0, 0), Vec::new(), Vec::new(), String::new());
+            let operations = 2 + rng.index(6);
+            let corrupt_index = rng.index(2 * operations);
+            for (number, (client, timing)) in random_timings(&mut rng, operations).into_iter().enumerate() {
+                let version = state.1 - i64::from(state.1 > 0 && rng.permille(300));
+                let operation = if rng.permille(400) {
+                    KeyOperation::Get
+                } else {
+                    KeyOperation::Put(1 + rng.below_i64(3), version)
+                };
+                let mut reply = match operation {
+                    KeyOperation::Get => KeyReply::Value(state.0, state.1),
+                    KeyOperation::Put(..) if rng.permille(150) => KeyReply::Maybe,
+                    KeyOperation::Put(_, version) | KeyOperation::HasVersion(version) => {
+                        KeyReply::Bool(version == state.1)
+                    }
+                };
+                if timing.returns || rng.permille(500) {
+                    state = VersionedKey
+                        .step(&state, &operation, None)
+                        .expect("a step without a reply is always valid");
                 }
-                // A pending poll has no effect on the verdict, so every poll returns.
-                generated.push((client, Timing { returns: true, ..timing }, LogOperation::Poll(polled)));
-            }
-        }
-        let is_polled = |entry: (i64, i64)| {
-            generated.iter().any(|(_, _, operation)| matches!(operation, LogOperation::Poll(polled) if polled.contains(&entry)))
-        };
-        let (mut events, mut text) = (Vec::new(), String::new());
-        for (number, (client, timing, operation)) in generated.iter().enumerate() {
-            let fields = match operation {
-                LogOperation::Send(message, offset) => {
-                    format!("\"f\":\"send\",\"key\":\"k\",\"arg\":{message},\"ret\":{offset}")
+                if number == corrupt_index {
+                    reply = match reply {
+                        KeyReply::Value(value, version) if version > 1 => KeyReply::Value(value, version - 1),
+                        KeyReply::Value(value, version) => KeyReply::Value(value + version, version),
+                        KeyReply::Bool(applied) => KeyReply::Bool(!applied),
+                        KeyReply::Maybe => KeyReply::Maybe,
+                    };
                 }
-                LogOperation::Poll(polled) => {
-                    let polled: Vec<String> =
-                        polled.iter().map(|(offset, message)| format!("[{offset},{message}]")).collect();
-                    format!("\"f\":\"poll\",\"ret\":{{\"k\":[{}]}}", polled.join(","))
-                }
-            };
-            text += &json_line(number, *client, timing, &fields);
-            let is_observed = match operation {
-                LogOperation::Send(message, offset) => timing.returns || is_polled((*offset, *message)),
-                LogOperation::Poll(_) => true,
-            };
-            if is_observed {
-                let reply = timing.returns.then_some(());
+                let fields = match (&operation, &reply) {
+                    (KeyOperation::Get, KeyReply::Value(value, version)) => {
+                        format!("\"f\":\"read\",\"ret\":[{value},{version}]")
+                    }
+                    (KeyOperation::Put(value, version), reply) => {
+                        let reply = match reply {
+                            KeyReply::Bool(applied) => applied.to_string(),
+                            _ => "\"maybe\"".to_owned(),
+                        };
+                        format!("\"f\":\"put-if-version\",\"arg\":[{value},{version}],\"ret\":{reply}")
+                    }
+                    _ => unreachable!("a get returns a value"),
+                };
+                text += &json_line(number, client, &timing, &fields);
                 let (call, returned) = (timing.call, timing.end);
-                events.push(Event { operation: operation.clone(), reply, call, returned });
+                exact.push(Event {
+                    operation: operation.clone(),
+                    reply: timing.returns.then(|| reply.clone()),
+                    call,
+                    returned,
+                });
+                let mut push = |operation, reply| relaxed.push(Event { operation, reply, call, returned });
+                match (operation, reply) {
+                    (KeyOperation::Put(value, version), KeyReply::Maybe) if timing.returns => {
+                        push(KeyOperation::Put(value, version), None);
+                        push(KeyOperation::HasVersion(version), Some(KeyReply::Bool(false)));
+                    }
+                    (operation, reply) => push(operation, timing.returns.then_some(reply)),
+                }
+            }
+            let [exactly, at_most] = [&exact, &relaxed].map(|events| {
+                matches!(
+                    check_specification(&VersionedKey, events, &mut Budget::default()),
+                    Verdict::Linearizable(_)
+                )
+            });
+            // Either verdict is allowed for a violation that a late effect would explain.
+            if text.contains("put") && (exactly || !at_most) {
+                verdict_counts[usize::from(assert_same_verdict(&VersionedKey, &exact, &text))] += 1;
             }
         }
-        if text.contains("send") {
-            verdict_counts[usize::from(assert_same_verdict(&Log, &events, &text))] += 1;
-        }
+        assert!(
+            verdict_counts.iter().all(|&count| count > 400),
+            "both verdicts must be common: {verdict_counts:?}"
+        );
     }
-    assert!(
-        verdict_counts.iter().all(|&count| count > 300),
-        "both verdicts must be common: {verdict_counts:?}"
-    );
+
+    #[test]
+    fn offset_log_matches_specification() {
+        let mut rng = TestRng::new(2602);
+        let mut verdict_counts = [0, 0];
+        for _ in 0..4_000 {
+            let (mut log, mut generated) = (Vec::new(), Vec::new());
+            let operations = 2 + rng.index(6);
+            let corrupt_index = rng.index(2 * operations);
+            let mut next = 0;
+            for (number, (client, timing)) in random_timings(&mut rng, operations).into_iter().enumerate() {
+                if rng.permille(600) {
+                    let message = 10 + i64::try_from(number).expect("a small index");
+                    let offset = if number == corrupt_index { (next - 2).max(0) } else { next };
+                    next += 1 + i64::from(rng.permille(200));
+                    log.push((offset, message));
+                    generated.push((client, timing, LogOperation::Send(message, offset)));
+                } else {
+                    let from = rng.index(log.len() + 1);
+                    let to = from + rng.index(log.len() + 1 - from);
+                    let mut polled = log[from..to].to_vec();
+                    if number == corrupt_index && polled.len() > 2 {
+                        polled.remove(1);
+                    } else if number == corrupt_index && !polled.is_empty() {
+                        polled[0].1 += 1;
+                    }
+                    // A pending poll has no effect on the verdict, so every poll returns.
+                    generated.push((client, Timing { returns: true, ..timing }, LogOperation::Poll(polled)));
+                }
+            }
+            let is_polled = |entry: (i64, i64)| {
+                generated.iter().any(|(_, _, operation)| matches!(operation, LogOperation::Poll(polled) if polled.contains(&entry)))
+            };
+            let (mut events, mut text) = (Vec::new(), String::new());
+            for (number, (client, timing, operation)) in generated.iter().enumerate() {
+                let fields = match operation {
+                    LogOperation::Send(message, offset) => {
+                        format!("\"f\":\"send\",\"key\":\"k\",\"arg\":{message},\"ret\":{offset}")
+                    }
+                    LogOperation::Poll(polled) => {
+                        let polled: Vec<String> =
+                            polled.iter().map(|(offset, message)| format!("[{offset},{message}]")).collect();
+                        format!("\"f\":\"poll\",\"ret\":{{\"k\":[{}]}}", polled.join(","))
+                    }
+                };
+                text += &json_line(number, *client, timing, &fields);
+                let is_observed = match operation {
+                    LogOperation::Send(message, offset) => timing.returns || is_polled((*offset, *message)),
+                    LogOperation::Poll(_) => true,
+                };
+                if is_observed {
+                    let reply = timing.returns.then_some(());
+                    let (call, returned) = (timing.call, timing.end);
+                    events.push(Event { operation: operation.clone(), reply, call, returned });
+                }
+            }
+            if text.contains("send") {
+                verdict_counts[usize::from(assert_same_verdict(&Log, &events, &text))] += 1;
+            }
+        }
+        assert!(
+            verdict_counts.iter().all(|&count| count > 300),
+            "both verdicts must be common: {verdict_counts:?}"
+        );
+    }
 }

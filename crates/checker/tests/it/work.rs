@@ -98,27 +98,6 @@ impl Workload {
 }
 
 #[test]
-fn ordinary_histories_take_linear_work() {
-    for workload in [
-        Workload::new(Model::Counter, 3_000, 10, 5, 50),
-        Workload::new(Model::Counter, 1_000, 10, 0, 50),
-        Workload::new(Model::Set, 2_000, 10, 20, 50),
-        Workload::new(Model::Queue, 2_000, 5, 5, 0),
-        Workload::new(Model::Queue, 1_000, 5, 3, 50),
-        Workload::new(Model::Deque, 2_000, 5, 0, 0),
-        Workload::new(Model::CasRegister, 4_000, 50, 5, 0),
-    ] {
-        for seed in 0..3 {
-            let (history, options) = (workload.history(seed, false), CheckOptions::new(workload.model));
-            let mut budget = Budget::default().configurations(50 * u64::from(workload.operations));
-            let verdict = check_within(&history, &options, &mut budget).expect("operations of the model");
-            assert_eq!(verdict.kind(), VerdictKind::Linearizable, "{workload:?}, seed {seed}");
-            assert_eq!(proof::verify(&history, &options, &verdict.parts[0]), Ok(()));
-        }
-    }
-}
-
-#[test]
 fn a_queue_with_peeks_takes_linear_work() {
     for (values, timeout_permille, seed) in [(10, 0, 0), (10, 0, 1), (3, 0, 2), (10, 20, 3), (0, 20, 4)] {
         let mut history =
@@ -157,37 +136,6 @@ fn a_reentrant_lock_with_timeouts_takes_linear_work() {
             check_within(&history, &options, &mut Budget::default().configurations(10_000)).unwrap();
         assert_eq!(verdict.kind(), VerdictKind::Linearizable, "seed {seed}");
         assert_eq!(proof::verify(&history, &options, &verdict.parts[0]), Ok(()));
-    }
-}
-
-#[test]
-fn locks_with_many_timeouts_agree_with_the_naive_search() {
-    for model in [Model::OwnedLock, Model::ReentrantLock] {
-        let options = CheckOptions::new(model);
-        let mut verdicts = [0; 2];
-        for seed in 0..testing::cases(3_000) {
-            let shape = Shape {
-                model,
-                operations: 16,
-                concurrency: 2,
-                values: 2 + seed % 4,
-                keys: 1,
-                unknown_permille: 300,
-                seed,
-            };
-            let mut history = testing::linearizable(&shape);
-            testing::inject_false_failure(&mut history, seed);
-            testing::inject_duplicate(&mut history, seed);
-
-            let passes = naive::linearization(&history, &options).is_some();
-            let verdict = check_within(&history, &options, &mut Budget::default()).unwrap();
-            assert_eq!(verdict.kind() == VerdictKind::Linearizable, passes, "{shape:?}");
-            for part in &verdict.parts {
-                assert_eq!(proof::verify(&history, &options, part), Ok(()), "{shape:?}");
-            }
-            verdicts[usize::from(passes)] += 1;
-        }
-        assert!(verdicts.iter().all(|&count| count > 20), "{model}: {verdicts:?}");
     }
 }
 
@@ -323,32 +271,88 @@ fn check_as_custom(history: &History, model: Model) -> (VerdictKind, u64) {
     (check_specification(&specification, &events, budget).kind(), specification.1.get())
 }
 
-#[test]
-fn timeouts_do_not_multiply_the_steps_of_a_custom_specification() {
-    for (model, values) in
-        [(Model::CasRegister, 0), (Model::CasRegister, 5), (Model::Counter, 5), (Model::Set, 20)]
-    {
-        for (operations, timeout_permille) in [(1_000, 20), (6_000, 20), (3_000, 100)] {
-            let workload = Workload::new(model, operations, 5, values, timeout_permille);
-            let (verdict, steps) = check_as_custom(&workload.history(1, false), model);
-            assert_eq!(verdict, VerdictKind::Linearizable, "{workload:?}");
-            assert!(steps < 20 * u64::from(operations), "{workload:?}: {steps} steps");
+mod slow {
+    use super::*;
+
+    #[test]
+    fn ordinary_histories_take_linear_work() {
+        for workload in [
+            Workload::new(Model::Counter, 3_000, 10, 5, 50),
+            Workload::new(Model::Counter, 1_000, 10, 0, 50),
+            Workload::new(Model::Set, 2_000, 10, 20, 50),
+            Workload::new(Model::Queue, 2_000, 5, 5, 0),
+            Workload::new(Model::Queue, 1_000, 5, 3, 50),
+            Workload::new(Model::Deque, 2_000, 5, 0, 0),
+            Workload::new(Model::CasRegister, 4_000, 50, 5, 0),
+        ] {
+            for seed in 0..3 {
+                let (history, options) = (workload.history(seed, false), CheckOptions::new(workload.model));
+                let mut budget = Budget::default().configurations(50 * u64::from(workload.operations));
+                let verdict = check_within(&history, &options, &mut budget).expect("operations of the model");
+                assert_eq!(verdict.kind(), VerdictKind::Linearizable, "{workload:?}, seed {seed}");
+                assert_eq!(proof::verify(&history, &options, &verdict.parts[0]), Ok(()));
+            }
         }
     }
-}
 
-#[test]
-fn custom_specification_finds_a_timeout_that_takes_effect_much_later() {
-    let mut history = Workload::new(Model::CasRegister, 1_500, 5, 0, 50).history(2, false);
-    let records = &mut history.records;
-    let last = records.iter().filter_map(|record| record.end).max().expect("an operation returns");
-    let read = Outcome::Ok(Reply::Value("late".into()));
-    let (call, end) = (Timestamp(last.0 + 1), Some(Timestamp(last.0 + 2)));
-    records.push(Record { operation: Operation::Read, call, end, outcome: read, ..records[0].clone() });
-    let write = Operation::Write("late".into());
-    records.push(Record { operation: write, end: None, outcome: Outcome::Unknown, ..records[0].clone() });
-    let (verdict, steps) = check_as_custom(&history, Model::CasRegister);
-    assert!(verdict == VerdictKind::Linearizable && steps < 30_000, "{verdict:?} after {steps} steps");
-    history.records.pop();
-    assert_eq!(check_as_custom(&history, Model::CasRegister).0, VerdictKind::NotLinearizable);
+    #[test]
+    fn locks_with_many_timeouts_agree_with_the_naive_search() {
+        for model in [Model::OwnedLock, Model::ReentrantLock] {
+            let options = CheckOptions::new(model);
+            let mut verdicts = [0; 2];
+            for seed in 0..testing::cases(3_000) {
+                let shape = Shape {
+                    model,
+                    operations: 16,
+                    concurrency: 2,
+                    values: 2 + seed % 4,
+                    keys: 1,
+                    unknown_permille: 300,
+                    seed,
+                };
+                let mut history = testing::linearizable(&shape);
+                testing::inject_false_failure(&mut history, seed);
+                testing::inject_duplicate(&mut history, seed);
+
+                let passes = naive::linearization(&history, &options).is_some();
+                let verdict = check_within(&history, &options, &mut Budget::default()).unwrap();
+                assert_eq!(verdict.kind() == VerdictKind::Linearizable, passes, "{shape:?}");
+                for part in &verdict.parts {
+                    assert_eq!(proof::verify(&history, &options, part), Ok(()), "{shape:?}");
+                }
+                verdicts[usize::from(passes)] += 1;
+            }
+            assert!(verdicts.iter().all(|&count| count > 20), "{model}: {verdicts:?}");
+        }
+    }
+
+    #[test]
+    fn timeouts_do_not_multiply_the_steps_of_a_custom_specification() {
+        for (model, values) in
+            [(Model::CasRegister, 0), (Model::CasRegister, 5), (Model::Counter, 5), (Model::Set, 20)]
+        {
+            for (operations, timeout_permille) in [(1_000, 20), (6_000, 20), (3_000, 100)] {
+                let workload = Workload::new(model, operations, 5, values, timeout_permille);
+                let (verdict, steps) = check_as_custom(&workload.history(1, false), model);
+                assert_eq!(verdict, VerdictKind::Linearizable, "{workload:?}");
+                assert!(steps < 20 * u64::from(operations), "{workload:?}: {steps} steps");
+            }
+        }
+    }
+
+    #[test]
+    fn custom_specification_finds_a_timeout_that_takes_effect_much_later() {
+        let mut history = Workload::new(Model::CasRegister, 1_500, 5, 0, 50).history(2, false);
+        let records = &mut history.records;
+        let last = records.iter().filter_map(|record| record.end).max().expect("an operation returns");
+        let read = Outcome::Ok(Reply::Value("late".into()));
+        let (call, end) = (Timestamp(last.0 + 1), Some(Timestamp(last.0 + 2)));
+        records.push(Record { operation: Operation::Read, call, end, outcome: read, ..records[0].clone() });
+        let write = Operation::Write("late".into());
+        records.push(Record { operation: write, end: None, outcome: Outcome::Unknown, ..records[0].clone() });
+        let (verdict, steps) = check_as_custom(&history, Model::CasRegister);
+        assert!(verdict == VerdictKind::Linearizable && steps < 30_000, "{verdict:?} after {steps} steps");
+        history.records.pop();
+        assert_eq!(check_as_custom(&history, Model::CasRegister).0, VerdictKind::NotLinearizable);
+    }
 }

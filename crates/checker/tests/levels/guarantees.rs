@@ -43,25 +43,6 @@ fn every_spelling_names_one_guarantee() {
 }
 
 #[test]
-fn each_level_alone_matches_its_definition() {
-    let mut rng = TestRng::new(0x6a7a);
-    let options = CheckOptions::new(Model::Register).initial(0.into());
-    for _ in 0..300 {
-        let history = register_history(&mut rng);
-        let (oracle, context) = (Oracle::new(&history, &0.into()), || format!("{:#?}", history.records));
-        let results = classify(&history, &options, &mut Budget::default()).unwrap();
-        let states = check_against_definitions(&oracle, &results, &context);
-        for (level, state) in Level::ALL.into_iter().zip(states) {
-            assert_eq!(check(level.name(), &history, &options).state, state, "{level}\n{}", context());
-        }
-        for k in 1..4 {
-            let holds = check(&format!("{k}-atomic"), &history, &options).state == State::Holds;
-            assert_eq!(holds, oracle.k_atomicity().is_some_and(|least| least <= k), "{k}\n{}", context());
-        }
-    }
-}
-
-#[test]
 fn an_unknown_initial_value_is_not_a_garbage_read() {
     let options = CheckOptions::new(Model::Register).any_initial();
     let state = |text| check("causal", &history(text), &options).state;
@@ -111,5 +92,28 @@ fn at_least_once_allows_everything_but_lost_and_invented_messages() {
     }
     for undrained in ["- +1", "+1 +2 - -2"] {
         assert_eq!(check_delivery(undrained), (State::Undecided, None), "{undrained}");
+    }
+}
+
+mod slow {
+    use super::*;
+
+    #[test]
+    fn each_level_alone_matches_its_definition() {
+        let mut rng = TestRng::new(0x6a7a);
+        let options = CheckOptions::new(Model::Register).initial(0.into());
+        for _ in 0..300 {
+            let history = register_history(&mut rng);
+            let (oracle, context) = (Oracle::new(&history, &0.into()), || format!("{:#?}", history.records));
+            let results = classify(&history, &options, &mut Budget::default()).unwrap();
+            let states = check_against_definitions(&oracle, &results, &context);
+            for (level, state) in Level::ALL.into_iter().zip(states) {
+                assert_eq!(check(level.name(), &history, &options).state, state, "{level}\n{}", context());
+            }
+            for k in 1..4 {
+                let holds = check(&format!("{k}-atomic"), &history, &options).state == State::Holds;
+                assert_eq!(holds, oracle.k_atomicity().is_some_and(|least| least <= k), "{k}\n{}", context());
+            }
+        }
     }
 }

@@ -128,48 +128,6 @@ fn format_records(history: &History) -> String {
     format!("{:#?}", history.records)
 }
 
-#[test]
-fn register_levels_match_oracle() {
-    let mut rng = TestRng::new(0x1add_e500);
-    let mut held = [0_u64; 14];
-    let mut separations = [0_u64; SEPARATIONS.len()];
-    let (mut links, mut high_k) = (0, 0);
-    let options = CheckOptions::new(Model::Register).initial(0.into());
-    let rounds = test_support::cases(ROUNDS / 4, ROUNDS);
-    for _ in 0..rounds {
-        let history = register_history(&mut rng);
-        assert_eq!(history.validate(), Ok(()));
-        let oracle = Oracle::new(&history, &0.into());
-        assert!(oracle.has_unique_values(Model::Register));
-        let results = classify(&history, &options, &mut Budget::default()).expect("reads and writes");
-        let context = || format!("{}{results:?}", format_records(&history));
-        let states = check_against_definitions(&oracle, &results, &context);
-        for (held, state) in held.iter_mut().zip(states) {
-            *held += u64::from(state == State::Holds);
-        }
-        for (count, (holds, violated)) in separations.iter_mut().zip(SEPARATIONS) {
-            let [holds, violated] = [holds, violated].map(|level| results.state(level));
-            *count += u64::from(holds == State::Holds && violated == State::Violated);
-        }
-        high_k += u64::from(results.k_atomicity.value().is_some_and(|k| k > 2));
-        check_hierarchy(&results, has_back_to_back_operations(&history), &context);
-        links += evidence::validate(&history, &options, &results);
-    }
-    println!("{rounds} histories; {links} links checked; {high_k} with k > 2; levels hold in {held:?}");
-    for ((holds, violated), count) in SEPARATIONS.iter().zip(separations) {
-        println!("  {holds} without {violated}: {count}");
-    }
-    assert!(
-        separations.iter().all(|&count| count >= rounds / 1_500),
-        "every pair of levels must be separated often"
-    );
-    let is_balanced = held.iter().all(|&held| held > rounds / 50 && held < rounds - rounds / 50);
-    assert!(
-        is_balanced && links > rounds && high_k > rounds / 300,
-        "every level both holds and is violated often"
-    );
-}
-
 /// Generates a register whose reads return any value that was being written or had been by then.
 fn lagging_register(operations: usize, concurrency: usize, seed: u64) -> History {
     let shape = Shape {
@@ -222,50 +180,6 @@ fn k_of_a_wide_history_takes_a_few_passes() {
     }
 }
 
-#[test]
-fn sequential_matches_oracle_for_every_model() {
-    let mut rng = TestRng::new(0x5e90);
-    let rounds = anachron_checker::testing::cases(ROUNDS / 4);
-    for model in Model::ALL {
-        let initial = anachron_checker::testing::initial(model);
-        let options = CheckOptions::new(model).initial(initial.clone());
-        let (mut held, mut violated, mut undefined) = (0, 0, 0);
-        for _ in 0..rounds {
-            // A client's transactions are ordered even when their timestamps are equal, which this oracle
-            // does not model. The oracle in `tests/transactions` covers that case.
-            let is_comparable =
-                |history: &History| model != Model::Transactions || !has_back_to_back_operations(history);
-            let history =
-                std::iter::repeat_with(|| history_for_model(model, &mut rng)).find(is_comparable).unwrap();
-            assert_eq!(history.validate(), Ok(()));
-            let oracle = Oracle::new(&history, &initial);
-            let results = classify(&history, &options, &mut Budget::default()).expect("supported operations");
-            let context = || format!("{}{results:?}", format_records(&history));
-            assert_eq!(
-                results.state(Level::Linearizable),
-                state(oracle.linearizable(model)),
-                "{}",
-                context()
-            );
-            assert_eq!(results.state(Level::Sequential), state(oracle.sequential(model)), "{}", context());
-            let is_defined = oracle.has_unique_values(model);
-            assert_eq!(results.state(Level::Pram) != State::NotDefined, is_defined, "{}", context());
-            if is_defined {
-                check_against_definitions(&oracle, &results, &context);
-            }
-            check_hierarchy(&results, has_back_to_back_operations(&history), &context);
-            evidence::validate(&history, &options, &results);
-            match results.state(Level::Sequential) {
-                State::Holds => held += 1,
-                _ => violated += 1,
-            }
-            undefined += u64::from(!is_defined);
-        }
-        println!("{model}: {held} sequential, {violated} not; {undefined} with undefined register levels");
-        assert!(held.min(violated).min(undefined) > rounds / 15, "{model}");
-    }
-}
-
 /// With an exhausted budget, each level is either undecided or the same as with an unlimited one.
 #[test]
 fn exhausted_budget_is_undecided() {
@@ -289,4 +203,103 @@ fn exhausted_budget_is_undecided() {
         }
     }
     assert!(undecided > 2_000, "{undecided}");
+}
+
+mod slow {
+    use super::*;
+
+    #[test]
+    fn register_levels_match_oracle() {
+        let mut rng = TestRng::new(0x1add_e500);
+        let mut held = [0_u64; 14];
+        let mut separations = [0_u64; SEPARATIONS.len()];
+        let (mut links, mut high_k) = (0, 0);
+        let options = CheckOptions::new(Model::Register).initial(0.into());
+        let rounds = test_support::cases(ROUNDS / 4, ROUNDS);
+        for _ in 0..rounds {
+            let history = register_history(&mut rng);
+            assert_eq!(history.validate(), Ok(()));
+            let oracle = Oracle::new(&history, &0.into());
+            assert!(oracle.has_unique_values(Model::Register));
+            let results = classify(&history, &options, &mut Budget::default()).expect("reads and writes");
+            let context = || format!("{}{results:?}", format_records(&history));
+            let states = check_against_definitions(&oracle, &results, &context);
+            for (held, state) in held.iter_mut().zip(states) {
+                *held += u64::from(state == State::Holds);
+            }
+            for (count, (holds, violated)) in separations.iter_mut().zip(SEPARATIONS) {
+                let [holds, violated] = [holds, violated].map(|level| results.state(level));
+                *count += u64::from(holds == State::Holds && violated == State::Violated);
+            }
+            high_k += u64::from(results.k_atomicity.value().is_some_and(|k| k > 2));
+            check_hierarchy(&results, has_back_to_back_operations(&history), &context);
+            links += evidence::validate(&history, &options, &results);
+        }
+        println!("{rounds} histories; {links} links checked; {high_k} with k > 2; levels hold in {held:?}");
+        for ((holds, violated), count) in SEPARATIONS.iter().zip(separations) {
+            println!("  {holds} without {violated}: {count}");
+        }
+        assert!(
+            separations.iter().all(|&count| count >= rounds / 1_500),
+            "every pair of levels must be separated often"
+        );
+        let is_balanced = held.iter().all(|&held| held > rounds / 50 && held < rounds - rounds / 50);
+        assert!(
+            is_balanced && links > rounds && high_k > rounds / 300,
+            "every level both holds and is violated often"
+        );
+    }
+
+    #[test]
+    fn sequential_matches_oracle_for_every_model() {
+        let mut rng = TestRng::new(0x5e90);
+        let rounds = anachron_checker::testing::cases(ROUNDS / 4);
+        for model in Model::ALL {
+            let initial = anachron_checker::testing::initial(model);
+            let options = CheckOptions::new(model).initial(initial.clone());
+            let (mut held, mut violated, mut undefined) = (0, 0, 0);
+            for _ in 0..rounds {
+                // A client's transactions are ordered even when their timestamps are equal, which this oracle
+                // does not model. The oracle in `tests/transactions` covers that case.
+                let is_comparable =
+                    |history: &History| model != Model::Transactions || !has_back_to_back_operations(history);
+                let history = std::iter::repeat_with(|| history_for_model(model, &mut rng))
+                    .find(is_comparable)
+                    .unwrap();
+                assert_eq!(history.validate(), Ok(()));
+                let oracle = Oracle::new(&history, &initial);
+                let results =
+                    classify(&history, &options, &mut Budget::default()).expect("supported operations");
+                let context = || format!("{}{results:?}", format_records(&history));
+                assert_eq!(
+                    results.state(Level::Linearizable),
+                    state(oracle.linearizable(model)),
+                    "{}",
+                    context()
+                );
+                assert_eq!(
+                    results.state(Level::Sequential),
+                    state(oracle.sequential(model)),
+                    "{}",
+                    context()
+                );
+                let is_defined = oracle.has_unique_values(model);
+                assert_eq!(results.state(Level::Pram) != State::NotDefined, is_defined, "{}", context());
+                if is_defined {
+                    check_against_definitions(&oracle, &results, &context);
+                }
+                check_hierarchy(&results, has_back_to_back_operations(&history), &context);
+                evidence::validate(&history, &options, &results);
+                match results.state(Level::Sequential) {
+                    State::Holds => held += 1,
+                    _ => violated += 1,
+                }
+                undefined += u64::from(!is_defined);
+            }
+            println!(
+                "{model}: {held} sequential, {violated} not; {undefined} with undefined register levels"
+            );
+            assert!(held.min(violated).min(undefined) > rounds / 15, "{model}");
+        }
+    }
 }

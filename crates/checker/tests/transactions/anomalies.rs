@@ -167,36 +167,6 @@ fn with_background(others: usize, case: &str) -> String {
     background(0) + &case.lines().map(shift_line).collect::<String>() + &background(others / 2 + 20)
 }
 
-#[test]
-fn each_anomaly_violates_expected_level() {
-    let options = CheckOptions::new(Model::Transactions);
-    for (name, case, violated, satisfied) in CASES {
-        for others in [0, 40, 2_000] {
-            let history =
-                parse(events(&with_background(others, case)).as_bytes(), None).expect("a history").history;
-            let results = classify(&history, &options, &mut Budget::default())
-                .expect("no key is both a register and a list");
-            let weakest_violated =
-                Level::ALL.into_iter().rev().find(|&level| results.state(level) == State::Violated);
-            let strongest_satisfied =
-                Level::ALL.into_iter().find(|&level| results.state(level) == State::Holds);
-            assert_eq!(
-                (weakest_violated, strongest_satisfied),
-                (Some(violated), satisfied),
-                "{name}, background transactions: {others}"
-            );
-            let subhistory =
-                partition(&history, &options).expect("the history consists of transactions").remove(0);
-            let verdict = subhistory.check(&mut Budget::default());
-            assert_eq!(
-                verify(&history, &options, &verdict),
-                Ok(()),
-                "{name}, background transactions: {others}"
-            );
-        }
-    }
-}
-
 /// An invalid read is detected wherever it appears in its transaction, for both registers and lists.
 #[test]
 fn detects_invalid_reads_at_any_position() {
@@ -246,5 +216,40 @@ fn malformed_history_has_no_defined_level() {
         corrupt(&mut history);
         let results = classify(&history, &options, &mut Budget::default()).expect("no key is a list");
         assert!(Level::ALL.iter().all(|&level| results.state(level) == State::NotDefined), "{history:?}");
+    }
+}
+
+mod slow {
+    use super::*;
+
+    #[test]
+    fn each_anomaly_violates_expected_level() {
+        let options = CheckOptions::new(Model::Transactions);
+        for (name, case, violated, satisfied) in CASES {
+            for others in [0, 40, 2_000] {
+                let history = parse(events(&with_background(others, case)).as_bytes(), None)
+                    .expect("a history")
+                    .history;
+                let results = classify(&history, &options, &mut Budget::default())
+                    .expect("no key is both a register and a list");
+                let weakest_violated =
+                    Level::ALL.into_iter().rev().find(|&level| results.state(level) == State::Violated);
+                let strongest_satisfied =
+                    Level::ALL.into_iter().find(|&level| results.state(level) == State::Holds);
+                assert_eq!(
+                    (weakest_violated, strongest_satisfied),
+                    (Some(violated), satisfied),
+                    "{name}, background transactions: {others}"
+                );
+                let subhistory =
+                    partition(&history, &options).expect("the history consists of transactions").remove(0);
+                let verdict = subhistory.check(&mut Budget::default());
+                assert_eq!(
+                    verify(&history, &options, &verdict),
+                    Ok(()),
+                    "{name}, background transactions: {others}"
+                );
+            }
+        }
     }
 }

@@ -29,55 +29,6 @@ fn history_of(transactions: &[Transaction]) -> History {
 }
 
 #[test]
-fn a_headline_names_a_writer_only_if_there_is_no_other() {
-    let options = CheckOptions::new(Model::Transactions);
-    let mut rng = TestRng::new(0x6ead);
-    let [mut named, mut early, mut unnamed] = [0; 3];
-    for _ in 0..1_500 {
-        let transactions = [(); 5].map(|()| {
-            let read = rng.permille(600).then(|| rng.below(3));
-            let write = (read.is_none() || rng.permille(500)).then(|| 1 + rng.below(2));
-            Transaction { read, write, call: rng.below(12) }
-        });
-        let history = history_of(&transactions);
-        let writers =
-            |value: u64| transactions.iter().enumerate().filter(move |(_, txn)| txn.write == Some(value));
-
-        for counterexample in classify(&history, &options, &mut Budget::default()).unwrap().counterexamples()
-        {
-            let explanation = explain_counterexample(&history, &options, counterexample);
-            let context = format!("{explanation}{:?}", history.records);
-            let words: Vec<&str> = explanation.headline.split([' ', ',']).collect();
-            let number = |word: &str| word.trim_start_matches(['c', 'x', '=']).parse::<u64>().unwrap();
-            for clause in words.windows(6) {
-                match *clause {
-                    [reader, "saw", _, "write", "of", value] if reader != "neither" => {
-                        let others =
-                            writers(number(value)).filter(|&(client, _)| client as u64 != number(reader));
-                        assert_eq!(others.count(), 1, "{context}");
-                        named += 1;
-                    }
-                    [reader, "read", value, "before", "any", "write"] => {
-                        let returned = transactions[usize::try_from(number(reader)).unwrap()].call + DURATION;
-                        assert!(
-                            writers(number(value)).all(|(_, writer)| writer.call > returned),
-                            "{context}"
-                        );
-                        early += 1;
-                    }
-                    _ => {}
-                }
-            }
-            if explanation.to_string().contains("assume the most plausible") {
-                assert_eq!(explanation.kind, AnomalyKind::NoOrder, "{context}");
-                unnamed += 1;
-            }
-        }
-    }
-    assert!(named > 20 && early > 20 && unnamed > 20, "{named} {early} {unnamed}");
-}
-
-#[test]
 fn a_lost_update_is_told_in_the_order_of_its_steps() {
     let options = CheckOptions::new(Model::Transactions);
     for (steps, result, expected) in [
@@ -146,4 +97,59 @@ fn a_lost_update_violates_cursor_stability_and_update_atomic() {
         counts[usize::from(is_lost)] += 1;
     }
     assert!(counts.iter().all(|&count| count > 50), "{counts:?}");
+}
+
+mod slow {
+    use super::*;
+
+    #[test]
+    fn a_headline_names_a_writer_only_if_there_is_no_other() {
+        let options = CheckOptions::new(Model::Transactions);
+        let mut rng = TestRng::new(0x6ead);
+        let [mut named, mut early, mut unnamed] = [0; 3];
+        for _ in 0..1_500 {
+            let transactions = [(); 5].map(|()| {
+                let read = rng.permille(600).then(|| rng.below(3));
+                let write = (read.is_none() || rng.permille(500)).then(|| 1 + rng.below(2));
+                Transaction { read, write, call: rng.below(12) }
+            });
+            let history = history_of(&transactions);
+            let writers =
+                |value: u64| transactions.iter().enumerate().filter(move |(_, txn)| txn.write == Some(value));
+
+            for counterexample in
+                classify(&history, &options, &mut Budget::default()).unwrap().counterexamples()
+            {
+                let explanation = explain_counterexample(&history, &options, counterexample);
+                let context = format!("{explanation}{:?}", history.records);
+                let words: Vec<&str> = explanation.headline.split([' ', ',']).collect();
+                let number = |word: &str| word.trim_start_matches(['c', 'x', '=']).parse::<u64>().unwrap();
+                for clause in words.windows(6) {
+                    match *clause {
+                        [reader, "saw", _, "write", "of", value] if reader != "neither" => {
+                            let others =
+                                writers(number(value)).filter(|&(client, _)| client as u64 != number(reader));
+                            assert_eq!(others.count(), 1, "{context}");
+                            named += 1;
+                        }
+                        [reader, "read", value, "before", "any", "write"] => {
+                            let returned =
+                                transactions[usize::try_from(number(reader)).unwrap()].call + DURATION;
+                            assert!(
+                                writers(number(value)).all(|(_, writer)| writer.call > returned),
+                                "{context}"
+                            );
+                            early += 1;
+                        }
+                        _ => {}
+                    }
+                }
+                if explanation.to_string().contains("assume the most plausible") {
+                    assert_eq!(explanation.kind, AnomalyKind::NoOrder, "{context}");
+                    unnamed += 1;
+                }
+            }
+        }
+        assert!(named > 20 && early > 20 && unnamed > 20, "{named} {early} {unnamed}");
+    }
 }

@@ -86,22 +86,26 @@ fn rejects_two_initial_values_for_one_key() {
 }
 
 #[test]
-fn random_verdicts_have_valid_certificates() {
-    for seed in 0..5_000 {
-        let (history, _) = random_history(&mut TestRng::new(seed));
-        if !history.is_vacuous() {
-            assert_ne!(
-                verdict(&history, &any_initial()),
-                VerdictKind::Undecided,
-                "{}",
-                format_history(&history)
-            );
-        }
-    }
-}
-
-#[test]
 fn empty_list_equals_null() {
     let history = history("1 0 1 :ok [[:w x []]]\n2 2 3 :ok [[:r x nil]]");
     assert_eq!(verdict(&history, &CheckOptions::new(Model::Transactions)), VerdictKind::Linearizable);
+}
+
+mod slow {
+    use super::*;
+
+    #[test]
+    fn random_verdicts_have_valid_certificates() {
+        for seed in 0..5_000 {
+            let (history, _) = random_history(&mut TestRng::new(seed));
+            if !history.is_vacuous() {
+                assert_ne!(
+                    verdict(&history, &any_initial()),
+                    VerdictKind::Undecided,
+                    "{}",
+                    format_history(&history)
+                );
+            }
+        }
+    }
 }

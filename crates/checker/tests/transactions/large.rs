@@ -67,26 +67,6 @@ fn stale_snapshots_violate_only_session_levels() {
 }
 
 #[test]
-fn serializable_histories_are_decided_with_and_without_a_clock() {
-    for (has_clock, clients, keys) in
-        [(true, 10, 100), (false, 10, 100), (false, 25, 1_000), (false, 50, 100)]
-    {
-        let history = mvcc_history(|store| {
-            (store.validates_reads, store.has_clock, store.clients, store.keys) =
-                (true, has_clock, clients, keys);
-        });
-        for level in [
-            IsolationLevel::SERIALIZABLE,
-            IsolationLevel::STRICT_SERIALIZABLE,
-            IsolationLevel::SNAPSHOT_ISOLATION,
-            IsolationLevel::CAUSAL,
-        ] {
-            assert_eq!(decide(&history, level), State::Holds, "{level}");
-        }
-    }
-}
-
-#[test]
 fn distinguishes_si_from_serializability_without_clock() {
     let history = mvcc_history(|store| store.has_clock = false);
     assert_eq!(decide(&history, IsolationLevel::SESSION_SERIALIZABLE), State::Violated);
@@ -125,5 +105,29 @@ fn stopped_check_is_undecided_and_reports_limit() {
         );
         assert_eq!(checker.results().limit(IsolationLevel::SERIALIZABLE), Some(Limit::Stopped));
         assert_eq!(polls, allowed + 1);
+    }
+}
+
+mod slow {
+    use super::*;
+
+    #[test]
+    fn serializable_histories_are_decided_with_and_without_a_clock() {
+        for (has_clock, clients, keys) in
+            [(true, 10, 100), (false, 10, 100), (false, 25, 1_000), (false, 50, 100)]
+        {
+            let history = mvcc_history(|store| {
+                (store.validates_reads, store.has_clock, store.clients, store.keys) =
+                    (true, has_clock, clients, keys);
+            });
+            for level in [
+                IsolationLevel::SERIALIZABLE,
+                IsolationLevel::STRICT_SERIALIZABLE,
+                IsolationLevel::SNAPSHOT_ISOLATION,
+                IsolationLevel::CAUSAL,
+            ] {
+                assert_eq!(decide(&history, level), State::Holds, "{level}");
+            }
+        }
     }
 }

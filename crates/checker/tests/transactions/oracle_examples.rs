@@ -211,26 +211,6 @@ fn samples() -> impl Iterator<Item = (History, Value)> {
     (0..SAMPLES).map(|seed| random_history(&mut TestRng::new(seed)))
 }
 
-#[test]
-fn random_histories_respect_and_separate_adjacent_levels() {
-    let mut separations = [0; IMPLICATIONS.len()];
-    for (history, initial) in samples() {
-        let verdicts = BTreeMap::from(LEVELS.map(|level| (level, holds(&history, &initial, level))));
-        for ((stronger, weaker), count) in IMPLICATIONS.into_iter().zip(&mut separations) {
-            assert!(
-                verdicts[weaker] || !verdicts[stronger],
-                "{stronger} without {weaker}:\n{}",
-                format_history(&history)
-            );
-            *count += u64::from(verdicts[weaker] && !verdicts[stronger]);
-        }
-    }
-    for ((stronger, weaker), count) in IMPLICATIONS.into_iter().zip(separations) {
-        println!("{count:5} of {SAMPLES} histories satisfy {weaker} but not {stronger}");
-        assert!(count >= SAMPLES / 500, "only {count} histories separate {stronger} from {weaker}");
-    }
-}
-
 /// One step of a history, with its context.
 struct Access<'a> {
     id: usize,
@@ -342,5 +322,29 @@ fn random_histories_are_well_formed_and_have_every_feature() {
     for (feature, count) in counts {
         println!("{count:5} of {SAMPLES} histories have: {feature}");
         assert!(count >= SAMPLES / 2000, "only {count} histories have: {feature}");
+    }
+}
+
+mod slow {
+    use super::*;
+
+    #[test]
+    fn random_histories_respect_and_separate_adjacent_levels() {
+        let mut separations = [0; IMPLICATIONS.len()];
+        for (history, initial) in samples() {
+            let verdicts = BTreeMap::from(LEVELS.map(|level| (level, holds(&history, &initial, level))));
+            for ((stronger, weaker), count) in IMPLICATIONS.into_iter().zip(&mut separations) {
+                assert!(
+                    verdicts[weaker] || !verdicts[stronger],
+                    "{stronger} without {weaker}:\n{}",
+                    format_history(&history)
+                );
+                *count += u64::from(verdicts[weaker] && !verdicts[stronger]);
+            }
+        }
+        for ((stronger, weaker), count) in IMPLICATIONS.into_iter().zip(separations) {
+            println!("{count:5} of {SAMPLES} histories satisfy {weaker} but not {stronger}");
+            assert!(count >= SAMPLES / 500, "only {count} histories separate {stronger} from {weaker}");
+        }
     }
 }

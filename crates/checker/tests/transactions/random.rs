@@ -24,48 +24,52 @@ fn seeds() -> Range<u64> {
     number(first)..number(end)
 }
 
-#[test]
-fn every_level_agrees_with_the_oracle() {
-    let budget = &mut Budget::default();
-    let mut counts = vec![[0; 2]; LEVELS.len()];
-    for seed in seeds() {
-        let (history, initial) = random_history(&mut TestRng::new(seed));
-        if history.is_vacuous() {
-            continue;
-        }
-        let context = || format!("seed {seed}, initial {initial}\n{}", format_history(&history));
-        let options = CheckOptions::new(Model::Transactions).initial(initial.clone());
-        let results = classify(&history, &options, budget).expect("no key is both a register and a list");
-        for (name, counts) in LEVELS.iter().zip(&mut counts) {
-            let level = IsolationLevel::from_name(name).expect(name);
-            let expected = if holds(&history, &initial, name) { State::Holds } else { State::Violated };
-            // A fresh checker cannot infer the level from another one.
-            let fresh_result = IsolationChecker::new(&history, &options).unwrap().decide(level, budget);
-            assert_eq!(fresh_result, expected, "{level}, {}", context());
-            if IsolationLevel::STANDARD.contains(&level) {
-                assert_eq!(results.state_of(level), expected, "{level} from `classify`, {}", context());
+mod slow {
+    use super::*;
+
+    #[test]
+    fn every_level_agrees_with_the_oracle() {
+        let budget = &mut Budget::default();
+        let mut counts = vec![[0; 2]; LEVELS.len()];
+        for seed in seeds() {
+            let (history, initial) = random_history(&mut TestRng::new(seed));
+            if history.is_vacuous() {
+                continue;
             }
-            counts[usize::from(expected == State::Holds)] += 1;
-        }
+            let context = || format!("seed {seed}, initial {initial}\n{}", format_history(&history));
+            let options = CheckOptions::new(Model::Transactions).initial(initial.clone());
+            let results = classify(&history, &options, budget).expect("no key is both a register and a list");
+            for (name, counts) in LEVELS.iter().zip(&mut counts) {
+                let level = IsolationLevel::from_name(name).expect(name);
+                let expected = if holds(&history, &initial, name) { State::Holds } else { State::Violated };
+                // A fresh checker cannot infer the level from another one.
+                let fresh_result = IsolationChecker::new(&history, &options).unwrap().decide(level, budget);
+                assert_eq!(fresh_result, expected, "{level}, {}", context());
+                if IsolationLevel::STANDARD.contains(&level) {
+                    assert_eq!(results.state_of(level), expected, "{level} from `classify`, {}", context());
+                }
+                counts[usize::from(expected == State::Holds)] += 1;
+            }
 
-        let subject = Subject::new(&history, Key(0), Model::Transactions, initial.clone());
-        for counterexample in results.counterexamples() {
-            let explanation = explain_counterexample(&history, &options, counterexample);
-            let has_proof = !explanation.to_string().contains("It did not find a short proof");
-            assert!(has_proof, "{explanation}{}", context());
-            assert!(explanation.holds(&subject), "{explanation}{}", context());
-        }
+            let subject = Subject::new(&history, Key(0), Model::Transactions, initial.clone());
+            for counterexample in results.counterexamples() {
+                let explanation = explain_counterexample(&history, &options, counterexample);
+                let has_proof = !explanation.to_string().contains("It did not find a short proof");
+                assert!(has_proof, "{explanation}{}", context());
+                assert!(explanation.holds(&subject), "{explanation}{}", context());
+            }
 
-        let verdict =
-            partition(&history, &options).expect("the history consists of transactions")[0].check(budget);
-        let is_strict = results.state_of(IsolationLevel::STRICT_SERIALIZABLE) == State::Holds;
-        let expected = if is_strict { VerdictKind::Linearizable } else { VerdictKind::NotLinearizable };
-        assert_eq!(verdict.verdict.kind(), expected, "{}", context());
-        assert_eq!(verify(&history, &options, &verdict), Ok(()), "{verdict:?}, {}", context());
+            let verdict =
+                partition(&history, &options).expect("the history consists of transactions")[0].check(budget);
+            let is_strict = results.state_of(IsolationLevel::STRICT_SERIALIZABLE) == State::Holds;
+            let expected = if is_strict { VerdictKind::Linearizable } else { VerdictKind::NotLinearizable };
+            assert_eq!(verdict.verdict.kind(), expected, "{}", context());
+            assert_eq!(verify(&history, &options, &verdict), Ok(()), "{verdict:?}, {}", context());
+        }
+        let minimum = test_support::cases(5, 20);
+        assert!(
+            counts.iter().flatten().all(|&count| count > minimum),
+            "each level must both hold and be violated more than {minimum} times: {counts:?}"
+        );
     }
-    let minimum = test_support::cases(5, 20);
-    assert!(
-        counts.iter().flatten().all(|&count| count > minimum),
-        "each level must both hold and be violated more than {minimum} times: {counts:?}"
-    );
 }

@@ -62,22 +62,6 @@ fn scenario_numbers_are_unique() {
     assert!(numbers.windows(2).all(|pair| pair[0] < pair[1]), "duplicate scenario number: {numbers:?}");
 }
 
-#[test]
-fn every_variant_meets_its_expectations() {
-    let scenarios = scenarios();
-    let results = verify_all(&scenarios, plan(check::cores().get()));
-    let failures: Vec<String> = results
-        .iter()
-        .flat_map(|(name, verification)| {
-            verification.missed.iter().map(move |mismatch| {
-                let (field, expected, found) = (mismatch.field, &mismatch.expected, &mismatch.found);
-                format!("{name} --seed {}: {field}: expected {expected}, found {found}", mismatch.seed)
-            })
-        })
-        .collect();
-    assert!(failures.is_empty(), "unmet expectations:\n{}", failures.join("\n"));
-}
-
 /// The one scenario whose register history is linearizable by design. It violates a lock's guarantee instead.
 const LINEARIZABLE_EXCEPTION: &str = "delayed-packet-from-dead-owner";
 
@@ -266,5 +250,25 @@ fn seed_ranges_support_always_within_and_never() {
             message.into_iter().collect::<Vec<_>>(),
             "{seed_and_expect}"
         );
+    }
+}
+
+mod slow {
+    use super::*;
+
+    #[test]
+    fn every_variant_meets_its_expectations() {
+        let scenarios = scenarios();
+        let results = verify_all(&scenarios, plan(check::cores().get()));
+        let failures: Vec<String> = results
+            .iter()
+            .flat_map(|(name, verification)| {
+                verification.missed.iter().map(move |mismatch| {
+                    let (field, expected, found) = (mismatch.field, &mismatch.expected, &mismatch.found);
+                    format!("{name} --seed {}: {field}: expected {expected}, found {found}", mismatch.seed)
+                })
+            })
+            .collect();
+        assert!(failures.is_empty(), "unmet expectations:\n{}", failures.join("\n"));
     }
 }

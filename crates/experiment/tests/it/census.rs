@@ -169,16 +169,6 @@ fn small_runs_agree_with_the_oracles() {
 }
 
 #[test]
-fn random_histories_agree_with_the_oracle() {
-    let (mut comparison, mut rng) = (Comparison::default(), TestRng::new(158));
-    for model in [Model::Register, Model::CasRegister].into_iter().cycle().take(20_000) {
-        comparison.add_history(&random_history(model, &mut rng), &CheckOptions::new(model));
-    }
-    let kinds = ["phantom", "from-the-future", "stale-read", "flip-flop", "double-winner", "false-refusal"];
-    comparison.assert_agreement(&kinds);
-}
-
-#[test]
 fn every_kind_that_is_found_can_occur_in_its_model() {
     let mut rng = TestRng::new(158);
     let models = [
@@ -228,4 +218,19 @@ fn a_list_has_the_kinds_that_follow_its_first_anomaly() {
     };
     assert_eq!(kinds_with_last_read(&[1, 2]), [AnomalyKind::StaleRead]);
     assert_eq!(kinds_with_last_read(&[1, 2, 2]), [AnomalyKind::StaleRead, AnomalyKind::DuplicateAppend]);
+}
+
+mod slow {
+    use super::*;
+
+    #[test]
+    fn random_histories_agree_with_the_oracle() {
+        let (mut comparison, mut rng) = (Comparison::default(), TestRng::new(158));
+        for model in [Model::Register, Model::CasRegister].into_iter().cycle().take(20_000) {
+            comparison.add_history(&random_history(model, &mut rng), &CheckOptions::new(model));
+        }
+        let kinds =
+            ["phantom", "from-the-future", "stale-read", "flip-flop", "double-winner", "false-refusal"];
+        comparison.assert_agreement(&kinds);
+    }
 }

@@ -325,57 +325,61 @@ fn try_crashes(cases: &[Case], all_sends: bool, step: usize) -> (Option<String>,
     (None, crashes)
 }
 
-#[test]
-fn correct_strategies_tolerate_crash_after_send() {
-    let standard = modes().map(|(entry, mode)| (entry, mode, "{}"));
-    let extra = EXTRA_OPTIONS.iter().map(|(name, extra)| {
-        let (entry, mode) = campaign::find(name).expect("the mode is built in");
-        (entry, mode, *extra)
-    });
-    let all_sends = std::env::var_os("ALL_SENDS").is_some();
-    let step = if all_sends { 1 } else { test_support::cases(7, 1) };
-    let mut total_crashes = 0;
-    let mut failures = Vec::new();
-    for (entry, mode, extra) in standard.chain(extra) {
-        let (violation, crashes) = try_crashes(&cases(entry, mode, extra, None), all_sends, step);
-        println!("{} {extra}: {crashes} crashes {violation:?}", mode.name);
-        assert!(crashes > 20 / step, "{}: only {crashes} sends were tested", mode.name);
-        total_crashes += crashes;
-        failures.extend(violation.map(|violation| format!("{} {extra}: {violation}", mode.name)));
-    }
-    println!("{total_crashes} crashes, each after another send");
-    assert!(failures.is_empty(), "{}", failures.join("\n"));
-}
+mod slow {
+    use super::*;
 
-/// Shows that the test above can detect missing persistence.
-#[test]
-fn detects_injected_persistence_bugs() {
-    let mut missed = Vec::new();
-    for (mode, extra, injected_bug) in [
-        ("abd", "{}", "abd-found-before-sync"),
-        (
-            "leaderless-majorities",
-            r#"{"siblings": "all", "read_repair": "background"}"#,
-            "leaderless-repair-before-sync",
-        ),
-        ("chain", "{}", "chain-forward-before-sync"),
-        ("raft-log", BASIC_RAFT, "raft-vote-not-persisted"),
-        ("raft-log", BASIC_RAFT, "raft-vote-written-apart"),
-        ("raft-log", BASIC_RAFT, "raft-own-vote-not-persisted"),
-        ("raft-log", "{}", "raft-term-not-persisted"),
-        ("raft-log", "{}", "raft-ack-before-fsync"),
-        ("raft-lease", "{}", "raft-restarted-voter-ignores-lease"),
-        ("multi-paxos", "{}", "paxos-promise-not-persisted"),
-        ("multi-paxos", "{}", "paxos-ballot-reuse"),
-        ("viewstamped", r#"{"check_quorum": false}"#, "vr-amnesiac-replica-counts"),
-        ("lease-lock-raft", "{}", "resource-fence-in-memory"),
-    ] {
-        let (entry, mode) = campaign::find(mode).expect("the mode is built in");
-        let (violation, crashes) = try_crashes(&cases(entry, mode, extra, Some(injected_bug)), true, 1);
-        println!("{injected_bug}: {crashes} crashes, {violation:?}");
-        if violation.is_none() {
-            missed.push(injected_bug);
+    #[test]
+    fn correct_strategies_tolerate_crash_after_send() {
+        let standard = modes().map(|(entry, mode)| (entry, mode, "{}"));
+        let extra = EXTRA_OPTIONS.iter().map(|(name, extra)| {
+            let (entry, mode) = campaign::find(name).expect("the mode is built in");
+            (entry, mode, *extra)
+        });
+        let all_sends = std::env::var_os("ALL_SENDS").is_some();
+        let step = if all_sends { 1 } else { test_support::cases(7, 1) };
+        let mut total_crashes = 0;
+        let mut failures = Vec::new();
+        for (entry, mode, extra) in standard.chain(extra) {
+            let (violation, crashes) = try_crashes(&cases(entry, mode, extra, None), all_sends, step);
+            println!("{} {extra}: {crashes} crashes {violation:?}", mode.name);
+            assert!(crashes > 20 / step, "{}: only {crashes} sends were tested", mode.name);
+            total_crashes += crashes;
+            failures.extend(violation.map(|violation| format!("{} {extra}: {violation}", mode.name)));
         }
+        println!("{total_crashes} crashes, each after another send");
+        assert!(failures.is_empty(), "{}", failures.join("\n"));
     }
-    assert!(missed.is_empty(), "undetected bugs: {}", missed.join(", "));
+
+    /// Shows that the test above can detect missing persistence.
+    #[test]
+    fn detects_injected_persistence_bugs() {
+        let mut missed = Vec::new();
+        for (mode, extra, injected_bug) in [
+            ("abd", "{}", "abd-found-before-sync"),
+            (
+                "leaderless-majorities",
+                r#"{"siblings": "all", "read_repair": "background"}"#,
+                "leaderless-repair-before-sync",
+            ),
+            ("chain", "{}", "chain-forward-before-sync"),
+            ("raft-log", BASIC_RAFT, "raft-vote-not-persisted"),
+            ("raft-log", BASIC_RAFT, "raft-vote-written-apart"),
+            ("raft-log", BASIC_RAFT, "raft-own-vote-not-persisted"),
+            ("raft-log", "{}", "raft-term-not-persisted"),
+            ("raft-log", "{}", "raft-ack-before-fsync"),
+            ("raft-lease", "{}", "raft-restarted-voter-ignores-lease"),
+            ("multi-paxos", "{}", "paxos-promise-not-persisted"),
+            ("multi-paxos", "{}", "paxos-ballot-reuse"),
+            ("viewstamped", r#"{"check_quorum": false}"#, "vr-amnesiac-replica-counts"),
+            ("lease-lock-raft", "{}", "resource-fence-in-memory"),
+        ] {
+            let (entry, mode) = campaign::find(mode).expect("the mode is built in");
+            let (violation, crashes) = try_crashes(&cases(entry, mode, extra, Some(injected_bug)), true, 1);
+            println!("{injected_bug}: {crashes} crashes, {violation:?}");
+            if violation.is_none() {
+                missed.push(injected_bug);
+            }
+        }
+        assert!(missed.is_empty(), "undetected bugs: {}", missed.join(", "));
+    }
 }

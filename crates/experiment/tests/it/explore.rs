@@ -99,87 +99,6 @@ fn every_strategy_can_be_model_checked() {
     }
 }
 
-/// Dropping dead messages, whose delivery has no effect, must not change the reachable states of nodes,
-/// clients and the checker.
-#[test]
-fn dropping_dead_messages_preserves_reachable_states() {
-    for (name, options, clients, is_correct) in CASES {
-        // Avoid reads where they could expose a violation, which would end the search early.
-        let clients = if is_correct { clients } else { WRITE_TWICE };
-        let scenario = small_scenario(&format!(r#"{{ "name": "{name}", "options": {options} }}"#), clients);
-        let [full, reduced] = [true, false]
-            .map(|keeps_spent| model_check(&scenario, Settings { keeps_spent, ..Settings::default() }));
-        assert_eq!(
-            (&full.report.outcome, &reduced.report.outcome),
-            (&Outcome::Sound, &Outcome::Sound),
-            "{name}"
-        );
-        assert_eq!(full.report.reached, reduced.report.reached, "{name}");
-        assert!(reduced.report.progress.states <= full.report.progress.states, "{name}");
-    }
-}
-
-/// Sleep sets skip transitions but not states, even with crashes or when the search ends in a violation.
-#[test]
-fn sleep_sets_preserve_reachable_states() {
-    for (name, options, clients, _) in CASES {
-        let scenario = small_scenario(&format!(r#"{{ "name": "{name}", "options": {options} }}"#), clients);
-        for crashes in [0, 1] {
-            let [full, reduced] = [true, false].map(|takes_all_steps| {
-                let settings = Settings { crashes, takes_all_steps, ..Settings::default() };
-                let report = model_check(&scenario, settings).report;
-                (report.outcome, report.progress.states)
-            });
-            assert_eq!(full, reduced, "{name} with {crashes} crashes");
-            // A crash multiplies the number of states by several hundred.
-            if full.1 > 2_000 {
-                break;
-            }
-        }
-    }
-}
-
-/// These injected bugs survive campaigns of hundreds of seeds.
-#[test]
-fn finds_bugs_that_campaigns_miss() {
-    let bounded = |timeouts, crashes| Settings { timeouts: Some(timeouts), crashes, ..Settings::default() };
-    let with_fifo = |settings| Settings { links_keep_order: true, ..settings };
-    for (strategy, clients, settings) in [
-        (r#"{ "name": "abd", "weakenings": ["abd-async-write-back"] }"#, READ_TWICE, bounded(0, 0)),
-        (
-            r#"{
-                "name": "single-leader", "options": { "replication": "semi-synchronous", "failover": "automatic" },
-                "weakenings": ["sl-semisync-timeout-fallback"]
-            }"#,
-            WRITE_AND_READ_ANYWHERE,
-            bounded(2, 0),
-        ),
-        (
-            r#"{
-                "name": "raft", "options": { "initial_leader": "n1", "pre_vote": false, "check_quorum": false },
-                "weakenings": ["raft-vote-written-apart"]
-            }"#,
-            WRITE_AND_READ_ANYWHERE,
-            bounded(1, 1),
-        ),
-        (
-            r#"{
-                "name": "multi-paxos", "options": { "initial_leader": "n1", "check_quorum": false },
-                "weakenings": ["paxos-any-accepted-value"]
-            }"#,
-            WRITE_TWICE,
-            with_fifo(bounded(2, 0)),
-        ),
-    ] {
-        let exploration = model_check(&small_scenario(strategy, clients), settings);
-        assert!(matches!(exploration.report.outcome, Outcome::Wrong(..)), "{strategy}");
-        let counterexample = exploration.story.expect("the counterexample can be replayed");
-        assert!(
-            counterexample.variants.len() == 1 || counterexample.variants[1].strategy.weakenings.is_empty()
-        );
-    }
-}
-
 #[test]
 fn counterexample_replays_as_scenario() {
     let buggy = small_scenario(r#"{ "name": "abd", "weakenings": ["abd-no-write-back"] }"#, READ_TWICE);
@@ -261,43 +180,6 @@ fn finding_due_to_bug(broken: &Scenario, correct: &Scenario) -> Option<Finding> 
 }
 
 #[test]
-fn no_bug_that_fails_without_faults_passes_in_silence() {
-    let mut found = Vec::new();
-    let mut others = Vec::new();
-    for entry in built_in_strategies() {
-        for bug in (entry.weakenings)() {
-            let failing = entry.modes.iter().find_map(|mode| {
-                let scenario = faultless(entry, mode, &[bug.name]);
-                finding_due_to_bug(&scenario, &faultless(entry, mode, &[])).map(|finding| (scenario, finding))
-            });
-            let Some((scenario, finding)) = failing else { continue };
-            let name = match finding.kind {
-                Kind::Liveness => "liveness",
-                Kind::Divergence => "convergence",
-                _ => invariant_title(finding.rule),
-            };
-
-            // A run has timeouts even without faults, so a search that allows too few may rightly pass.
-            let result = (0..=3).find_map(|timeouts| {
-                let settings = Settings { timeouts: Some(timeouts), ..Settings::default() };
-                let (exploration, scope) = explore_up_to(30_000, &scenario, settings);
-                match exploration.report.outcome {
-                    Outcome::Wrong(..) => Some("found"),
-                    Outcome::Stopped => Some("out of budget"),
-                    Outcome::Sound => scope.unchecked_invariants().concat().contains(name).then_some("named"),
-                }
-            });
-            let result =
-                result.unwrap_or_else(|| panic!("{} violates {name}, but passes in silence", bug.name));
-            println!("{}: {name}: {result}", bug.name);
-            if result == "found" { &mut found } else { &mut others }.push(bug.name);
-        }
-    }
-    assert!(found.contains(&"raft-ack-before-fsync"), "{found:?}");
-    assert!(found.len() >= 5 && found.len() + others.len() >= 8, "found {found:?}, but not {others:?}");
-}
-
-#[test]
 fn no_mode_violates_an_invariant() {
     let mut checked = 0;
     for entry in built_in_strategies() {
@@ -350,5 +232,134 @@ fn a_pass_names_only_the_invariants_about_its_claims() {
         let text = scope.unchecked_invariants().concat();
         assert!(text.contains(named), "{text}");
         assert!(!omitted.iter().any(|name| text.contains(name)), "{text}");
+    }
+}
+
+mod slow {
+    use super::*;
+
+    /// Dropping dead messages, whose delivery has no effect, must not change the reachable states of nodes,
+    /// clients and the checker.
+    #[test]
+    fn dropping_dead_messages_preserves_reachable_states() {
+        for (name, options, clients, is_correct) in CASES {
+            // Avoid reads where they could expose a violation, which would end the search early.
+            let clients = if is_correct { clients } else { WRITE_TWICE };
+            let scenario =
+                small_scenario(&format!(r#"{{ "name": "{name}", "options": {options} }}"#), clients);
+            let [full, reduced] = [true, false]
+                .map(|keeps_spent| model_check(&scenario, Settings { keeps_spent, ..Settings::default() }));
+            assert_eq!(
+                (&full.report.outcome, &reduced.report.outcome),
+                (&Outcome::Sound, &Outcome::Sound),
+                "{name}"
+            );
+            assert_eq!(full.report.reached, reduced.report.reached, "{name}");
+            assert!(reduced.report.progress.states <= full.report.progress.states, "{name}");
+        }
+    }
+
+    /// Sleep sets skip transitions but not states, even with crashes or when the search ends in a violation.
+    #[test]
+    fn sleep_sets_preserve_reachable_states() {
+        for (name, options, clients, _) in CASES {
+            let scenario =
+                small_scenario(&format!(r#"{{ "name": "{name}", "options": {options} }}"#), clients);
+            for crashes in [0, 1] {
+                let [full, reduced] = [true, false].map(|takes_all_steps| {
+                    let settings = Settings { crashes, takes_all_steps, ..Settings::default() };
+                    let report = model_check(&scenario, settings).report;
+                    (report.outcome, report.progress.states)
+                });
+                assert_eq!(full, reduced, "{name} with {crashes} crashes");
+                // A crash multiplies the number of states by several hundred.
+                if full.1 > 2_000 {
+                    break;
+                }
+            }
+        }
+    }
+
+    /// These injected bugs survive campaigns of hundreds of seeds.
+    #[test]
+    fn finds_bugs_that_campaigns_miss() {
+        let bounded =
+            |timeouts, crashes| Settings { timeouts: Some(timeouts), crashes, ..Settings::default() };
+        let with_fifo = |settings| Settings { links_keep_order: true, ..settings };
+        for (strategy, clients, settings) in [
+            (r#"{ "name": "abd", "weakenings": ["abd-async-write-back"] }"#, READ_TWICE, bounded(0, 0)),
+            (
+                r#"{
+                "name": "single-leader", "options": { "replication": "semi-synchronous", "failover": "automatic" },
+                "weakenings": ["sl-semisync-timeout-fallback"]
+            }"#,
+                WRITE_AND_READ_ANYWHERE,
+                bounded(2, 0),
+            ),
+            (
+                r#"{
+                "name": "raft", "options": { "initial_leader": "n1", "pre_vote": false, "check_quorum": false },
+                "weakenings": ["raft-vote-written-apart"]
+            }"#,
+                WRITE_AND_READ_ANYWHERE,
+                bounded(1, 1),
+            ),
+            (
+                r#"{
+                "name": "multi-paxos", "options": { "initial_leader": "n1", "check_quorum": false },
+                "weakenings": ["paxos-any-accepted-value"]
+            }"#,
+                WRITE_TWICE,
+                with_fifo(bounded(2, 0)),
+            ),
+        ] {
+            let exploration = model_check(&small_scenario(strategy, clients), settings);
+            assert!(matches!(exploration.report.outcome, Outcome::Wrong(..)), "{strategy}");
+            let counterexample = exploration.story.expect("the counterexample can be replayed");
+            assert!(
+                counterexample.variants.len() == 1
+                    || counterexample.variants[1].strategy.weakenings.is_empty()
+            );
+        }
+    }
+
+    #[test]
+    fn no_bug_that_fails_without_faults_passes_in_silence() {
+        let mut found = Vec::new();
+        let mut others = Vec::new();
+        for entry in built_in_strategies() {
+            for bug in (entry.weakenings)() {
+                let failing = entry.modes.iter().find_map(|mode| {
+                    let scenario = faultless(entry, mode, &[bug.name]);
+                    finding_due_to_bug(&scenario, &faultless(entry, mode, &[]))
+                        .map(|finding| (scenario, finding))
+                });
+                let Some((scenario, finding)) = failing else { continue };
+                let name = match finding.kind {
+                    Kind::Liveness => "liveness",
+                    Kind::Divergence => "convergence",
+                    _ => invariant_title(finding.rule),
+                };
+
+                // A run has timeouts even without faults, so a search that allows too few may rightly pass.
+                let result = (0..=3).find_map(|timeouts| {
+                    let settings = Settings { timeouts: Some(timeouts), ..Settings::default() };
+                    let (exploration, scope) = explore_up_to(30_000, &scenario, settings);
+                    match exploration.report.outcome {
+                        Outcome::Wrong(..) => Some("found"),
+                        Outcome::Stopped => Some("out of budget"),
+                        Outcome::Sound => {
+                            scope.unchecked_invariants().concat().contains(name).then_some("named")
+                        }
+                    }
+                });
+                let result =
+                    result.unwrap_or_else(|| panic!("{} violates {name}, but passes in silence", bug.name));
+                println!("{}: {name}: {result}", bug.name);
+                if result == "found" { &mut found } else { &mut others }.push(bug.name);
+            }
+        }
+        assert!(found.contains(&"raft-ack-before-fsync"), "{found:?}");
+        assert!(found.len() >= 5 && found.len() + others.len() >= 8, "found {found:?}, but not {others:?}");
     }
 }

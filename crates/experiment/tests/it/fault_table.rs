@@ -185,47 +185,6 @@ fn is_in_scope(fault: &FaultType, scope: Scope, struck: &[&str]) -> bool {
 }
 
 #[test]
-fn every_fault_has_its_documented_effect() {
-    let mut failures = Vec::new();
-    let mut runs = 0;
-    for fault in FAULTS {
-        let mut check = |form: &str, file: &Json, is_right: &dyn Fn(&[&str]) -> bool| {
-            let observation = Observation::of(file);
-            let struck = effect(fault.name).targets(&observation);
-            if !is_right(&struck) || !observation.idle.is_empty() {
-                failures
-                    .push(format!("{} ({form}) struck {struck:?}; idle: {:?}", fault.name, observation.idle));
-            }
-            runs += 1;
-        };
-        let mut file = base(fault);
-        check("absent", &file, &|struck| struck.is_empty());
-
-        let (value, expected) = scheduled(fault);
-        let mut entry = json!({"at": "100ms", fault.name: value});
-        let mut random = with_parameters(fault, json!({"uptime": {"constant": "100ms"}}));
-        if !fault.is_instantaneous {
-            entry["lasting"] = json!("100ms");
-            random["lasting"] = json!({"constant": "100ms"});
-        }
-        file["faults"].as_array_mut().unwrap().push(entry);
-        check("scheduled", &file, &|struck| struck.join(" ") == expected);
-
-        assert!(!fault.scopes.is_empty(), "`{}` cannot be random", fault.name);
-        for &scope in fault.scopes {
-            let mut file = base(fault);
-            file["fault_plan"] = json!({"until": "200ms", scope.field(): {fault.name: random}});
-            if scope.is_independent() {
-                file["fault_plan"][scope.field()][fault.name]["nodes"] = json!("n1");
-            }
-            check(scope.field(), &file, &|struck| is_in_scope(fault, scope, struck));
-        }
-    }
-    assert!(failures.is_empty(), "{}", failures.join("\n"));
-    assert!(runs > 150, "{runs}");
-}
-
-#[test]
 fn narrow_link_drains_in_order_at_the_remaining_limit() {
     let narrow = |until: &str, rate: u32| json!({"at": "100ms", "until": until, "narrow-link": {"from": "n1", "to": "n2", "bytes_per_second": rate}});
     let mut file = base(&FAULTS[0]);
@@ -245,4 +204,51 @@ fn narrow_link_drains_in_order_at_the_remaining_limit() {
         );
     }
     assert!(sent_during(link).count() > 200);
+}
+
+mod slow {
+    use super::*;
+
+    #[test]
+    fn every_fault_has_its_documented_effect() {
+        let mut failures = Vec::new();
+        let mut runs = 0;
+        for fault in FAULTS {
+            let mut check = |form: &str, file: &Json, is_right: &dyn Fn(&[&str]) -> bool| {
+                let observation = Observation::of(file);
+                let struck = effect(fault.name).targets(&observation);
+                if !is_right(&struck) || !observation.idle.is_empty() {
+                    failures.push(format!(
+                        "{} ({form}) struck {struck:?}; idle: {:?}",
+                        fault.name, observation.idle
+                    ));
+                }
+                runs += 1;
+            };
+            let mut file = base(fault);
+            check("absent", &file, &|struck| struck.is_empty());
+
+            let (value, expected) = scheduled(fault);
+            let mut entry = json!({"at": "100ms", fault.name: value});
+            let mut random = with_parameters(fault, json!({"uptime": {"constant": "100ms"}}));
+            if !fault.is_instantaneous {
+                entry["lasting"] = json!("100ms");
+                random["lasting"] = json!({"constant": "100ms"});
+            }
+            file["faults"].as_array_mut().unwrap().push(entry);
+            check("scheduled", &file, &|struck| struck.join(" ") == expected);
+
+            assert!(!fault.scopes.is_empty(), "`{}` cannot be random", fault.name);
+            for &scope in fault.scopes {
+                let mut file = base(fault);
+                file["fault_plan"] = json!({"until": "200ms", scope.field(): {fault.name: random}});
+                if scope.is_independent() {
+                    file["fault_plan"][scope.field()][fault.name]["nodes"] = json!("n1");
+                }
+                check(scope.field(), &file, &|struck| is_in_scope(fault, scope, struck));
+            }
+        }
+        assert!(failures.is_empty(), "{}", failures.join("\n"));
+        assert!(runs > 150, "{runs}");
+    }
 }

@@ -372,31 +372,6 @@ fn raft_gets_every_operation_of_its_store() {
     assert!(coverage.max_keys() > 2);
 }
 
-/// Replay commands name only a mode and a seed, so the scenario of a seed must never change.
-#[test]
-fn every_mode_passes_replays_by_name_and_keeps_its_runs() {
-    let mut runs = String::new();
-    // The position of a mode selects its seeds, so a later mode comes last.
-    let (later, first): (Vec<_>, Vec<_>) = modes().partition(|(entry, mode)| entry.has_manual_failover(mode));
-    for (index, (_, mode)) in (0..).zip([first, later].concat()) {
-        let runner = runner(mode.name);
-        runs += mode.name;
-        for seed in index * 3..index * 3 + 3 {
-            let case = runner.case(seed);
-            assert_eq!(case.name(), format!("full-{}-{seed}", mode.name));
-            let run = run_case(&runner, &case);
-            assert_eq!(cause(&run), None, "{}", case.name());
-            let text = campaign::scenario_text(built_in_strategies(), &case.name()).unwrap();
-            let named = Scenario::parse(&text).unwrap();
-            let (entry, _) = campaign::find(mode.name).unwrap();
-            assert_eq!(*campaign::with_stated_checks(Some(entry), &named, case.variant()), case.scenario);
-            runs.extend([" ", &run.result.run.fingerprint.to_string()[..6]]);
-        }
-        runs.push('\n');
-    }
-    expect_test::expect_file!["../data/full_runs.txt"].assert_eq(&runs);
-}
-
 #[test]
 fn every_scenario_can_be_saved() {
     for mode in ["raft-log", "transactions", "leaderless-siblings", "lease-lock-viewstamped"] {
@@ -444,4 +419,34 @@ fn correct_modes_pass_in_corner_cases() {
 #[test]
 fn an_operation_that_panics_in_its_trial_is_still_tested() {
     assert!(matches!(search(&store_runner::<false>(Behavior::CasPanics, 1)), Err(Cause::Panic(_))));
+}
+
+mod slow {
+    use super::*;
+
+    /// Replay commands name only a mode and a seed, so the scenario of a seed must never change.
+    #[test]
+    fn every_mode_passes_replays_by_name_and_keeps_its_runs() {
+        let mut runs = String::new();
+        // The position of a mode selects its seeds, so a later mode comes last.
+        let (later, first): (Vec<_>, Vec<_>) =
+            modes().partition(|(entry, mode)| entry.has_manual_failover(mode));
+        for (index, (_, mode)) in (0..).zip([first, later].concat()) {
+            let runner = runner(mode.name);
+            runs += mode.name;
+            for seed in index * 3..index * 3 + 3 {
+                let case = runner.case(seed);
+                assert_eq!(case.name(), format!("full-{}-{seed}", mode.name));
+                let run = run_case(&runner, &case);
+                assert_eq!(cause(&run), None, "{}", case.name());
+                let text = campaign::scenario_text(built_in_strategies(), &case.name()).unwrap();
+                let named = Scenario::parse(&text).unwrap();
+                let (entry, _) = campaign::find(mode.name).unwrap();
+                assert_eq!(*campaign::with_stated_checks(Some(entry), &named, case.variant()), case.scenario);
+                runs.extend([" ", &run.result.run.fingerprint.to_string()[..6]]);
+            }
+            runs.push('\n');
+        }
+        expect_test::expect_file!["../data/full_runs.txt"].assert_eq(&runs);
+    }
 }

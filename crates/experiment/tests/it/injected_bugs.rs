@@ -32,30 +32,6 @@ const CHAOS_RUNS: [&str; 9] = [
     "leaderless-repair-before-sync-in-leaderless leaderless-majorities 39",
 ];
 
-#[test]
-fn recorded_seeds_still_expose_their_bugs() {
-    let mut checked = 0;
-    let recorded = std::fs::read_to_string(RECORD_PATH).unwrap_or_default();
-    let updates = std::env::var_os("UPDATE_EXPECT").is_some();
-    let mut rows = String::new();
-    for mutant in Mutant::all().into_iter().filter(|mutant| mutant.exemption(Generator::Full).is_none()) {
-        checked += 1;
-        let id = mutant.id();
-        let row = match recorded.lines().find(|row| exposes(row, &mutant, Generator::Full)) {
-            Some(row) => row.to_owned(),
-            None if updates => search(&mutant),
-            None => panic!("no recorded seed exposes {id}; UPDATE_EXPECT=1 searches for one"),
-        };
-        rows.extend([&row, "\n"]);
-    }
-    if updates {
-        std::fs::write(RECORD_PATH, rows).unwrap();
-    } else {
-        assert_eq!(recorded, rows);
-    }
-    assert!(checked >= 50, "only {checked} cases were checked");
-}
-
 /// Returns whether a row names this bug and a run that fails with it and passes without it.
 fn exposes(row: &str, mutant: &Mutant, generator: Generator) -> bool {
     let [id, mode, seed] = row.split(' ').collect::<Vec<_>>()[..] else { return false };
@@ -114,5 +90,33 @@ fn chaos_exposes_the_bugs_that_only_other_generators_exempt() {
     assert_eq!(mutants.len(), CHAOS_RUNS.len());
     for (mutant, row) in mutants.iter().zip(CHAOS_RUNS) {
         assert!(exposes(row, mutant, Generator::Chaos), "{row} does not expose {}", mutant.id());
+    }
+}
+
+mod slow {
+    use super::*;
+
+    #[test]
+    fn recorded_seeds_still_expose_their_bugs() {
+        let mut checked = 0;
+        let recorded = std::fs::read_to_string(RECORD_PATH).unwrap_or_default();
+        let updates = std::env::var_os("UPDATE_EXPECT").is_some();
+        let mut rows = String::new();
+        for mutant in Mutant::all().into_iter().filter(|mutant| mutant.exemption(Generator::Full).is_none()) {
+            checked += 1;
+            let id = mutant.id();
+            let row = match recorded.lines().find(|row| exposes(row, &mutant, Generator::Full)) {
+                Some(row) => row.to_owned(),
+                None if updates => search(&mutant),
+                None => panic!("no recorded seed exposes {id}; UPDATE_EXPECT=1 searches for one"),
+            };
+            rows.extend([&row, "\n"]);
+        }
+        if updates {
+            std::fs::write(RECORD_PATH, rows).unwrap();
+        } else {
+            assert_eq!(recorded, rows);
+        }
+        assert!(checked >= 50, "only {checked} cases were checked");
     }
 }

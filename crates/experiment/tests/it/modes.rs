@@ -63,31 +63,6 @@ fn costs_match_papers_or_differences_are_explained() {
 }
 
 #[test]
-fn linearizable_modes_pass_their_campaigns() {
-    let mut checked = 0;
-    let mut failures = Vec::new();
-    for (entry, mode) in modes().filter(|(_, mode)| mode.is_linearizable()) {
-        checked += 1;
-        let runner = classic_runner(entry, mode, None);
-        let (mut called, mut succeeded, mut faults) = (0, 0, 0);
-        for seed in 0..seeds() {
-            let run = run_case(&runner, &runner.case(seed));
-            let records = &run.result.run.history.records;
-            called += records.len();
-            succeeded += records.iter().filter(|record| matches!(record.outcome, Outcome::Ok(_))).count();
-            faults += run.observed.faults;
-            if let Some(cause) = cause(&run) {
-                failures.push(format!("anachron run {}: {cause}", campaign::replay_args(mode, seed)));
-            }
-        }
-        assert!(succeeded * 2 > called, "{} completed {succeeded} of {called}, which is too few", mode.name);
-        assert!(faults as u64 > 30 * seeds(), "{}: {faults} faults are too few", mode.name);
-    }
-    assert!(failures.is_empty(), "{}", failures.join("\n"));
-    assert!(checked >= 10, "only {checked} cases were checked");
-}
-
-#[test]
 fn weaker_modes_violate_linearizability() {
     let mut checked = 0;
     let mut failures = Vec::new();
@@ -128,5 +103,38 @@ fn campaigns_find_injected_bugs() {
         let runner = classic_runner(entry, mode, Some(bug));
         let found = (0..300).find(|&seed| cause(&run_case(&runner, &runner.case(seed))).is_some());
         assert!(found.is_some(), "300 runs did not detect {bug}");
+    }
+}
+
+mod slow {
+    use super::*;
+
+    #[test]
+    fn linearizable_modes_pass_their_campaigns() {
+        let mut checked = 0;
+        let mut failures = Vec::new();
+        for (entry, mode) in modes().filter(|(_, mode)| mode.is_linearizable()) {
+            checked += 1;
+            let runner = classic_runner(entry, mode, None);
+            let (mut called, mut succeeded, mut faults) = (0, 0, 0);
+            for seed in 0..seeds() {
+                let run = run_case(&runner, &runner.case(seed));
+                let records = &run.result.run.history.records;
+                called += records.len();
+                succeeded += records.iter().filter(|record| matches!(record.outcome, Outcome::Ok(_))).count();
+                faults += run.observed.faults;
+                if let Some(cause) = cause(&run) {
+                    failures.push(format!("anachron run {}: {cause}", campaign::replay_args(mode, seed)));
+                }
+            }
+            assert!(
+                succeeded * 2 > called,
+                "{} completed {succeeded} of {called}, which is too few",
+                mode.name
+            );
+            assert!(faults as u64 > 30 * seeds(), "{}: {faults} faults are too few", mode.name);
+        }
+        assert!(failures.is_empty(), "{}", failures.join("\n"));
+        assert!(checked >= 10, "only {checked} cases were checked");
     }
 }

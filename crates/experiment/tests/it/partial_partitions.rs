@@ -132,33 +132,37 @@ fn find_stalls(nodes: u16, down_link_sets: &[DownLinks]) -> Vec<String> {
     failures
 }
 
-#[test]
-fn three_nodes_stay_live_with_required_links() {
-    let links = links(3);
-    let sets = (0_u32..1 << links.len()).map(|set| {
-        let down = links.iter().enumerate().filter(|(index, _)| set & 1 << index != 0);
-        down.map(|(_, link)| *link).collect::<DownLinks>()
-    });
-    let failures = find_stalls(3, &sets.collect::<Vec<_>>());
-    assert!(failures.is_empty(), "{}", failures.join("\n"));
-}
+mod slow {
+    use super::*;
 
-#[test]
-fn four_and_five_nodes_stay_live_with_required_links() {
-    let sample_count =
-        std::env::var("PARTITIONS").map_or(12, |text| text.parse().expect("PARTITIONS is a number"));
-    for nodes in [4, 5] {
-        let mut rng = Random::new(u64::from(nodes), 0);
-        let mut sample = || {
-            let percent = 10 + rng.below(60);
-            links(nodes).into_iter().filter(|_| rng.below(100) < percent).collect::<DownLinks>()
-        };
-        // Keep only the samples in which some node can reach a majority.
-        let down_link_sets: Vec<DownLinks> = std::iter::repeat_with(&mut sample)
-            .filter(|down_links| has_required_links(RequiredLinks::Hub, nodes, down_links))
-            .take(sample_count)
-            .collect();
-        let failures = find_stalls(nodes, &down_link_sets);
-        assert!(failures.is_empty(), "{nodes} nodes:\n{}", failures.join("\n"));
+    #[test]
+    fn three_nodes_stay_live_with_required_links() {
+        let links = links(3);
+        let sets = (0_u32..1 << links.len()).map(|set| {
+            let down = links.iter().enumerate().filter(|(index, _)| set & 1 << index != 0);
+            down.map(|(_, link)| *link).collect::<DownLinks>()
+        });
+        let failures = find_stalls(3, &sets.collect::<Vec<_>>());
+        assert!(failures.is_empty(), "{}", failures.join("\n"));
+    }
+
+    #[test]
+    fn four_and_five_nodes_stay_live_with_required_links() {
+        let sample_count =
+            std::env::var("PARTITIONS").map_or(12, |text| text.parse().expect("PARTITIONS is a number"));
+        for nodes in [4, 5] {
+            let mut rng = Random::new(u64::from(nodes), 0);
+            let mut sample = || {
+                let percent = 10 + rng.below(60);
+                links(nodes).into_iter().filter(|_| rng.below(100) < percent).collect::<DownLinks>()
+            };
+            // Keep only the samples in which some node can reach a majority.
+            let down_link_sets: Vec<DownLinks> = std::iter::repeat_with(&mut sample)
+                .filter(|down_links| has_required_links(RequiredLinks::Hub, nodes, down_links))
+                .take(sample_count)
+                .collect();
+            let failures = find_stalls(nodes, &down_link_sets);
+            assert!(failures.is_empty(), "{nodes} nodes:\n{}", failures.join("\n"));
+        }
     }
 }

@@ -61,38 +61,6 @@ fn making_a_run_explicit_preserves_it() {
 }
 
 #[test]
-fn injected_bugs_shrink_to_few_operations() {
-    for (id, seed) in [
-        ("campaign-raft-log+raft-no-uptodate-check", 8),
-        ("campaign-abd+abd-writer-skips-query", 0),
-        ("campaign-chain+chain-ack-at-head", 0),
-    ] {
-        let scenario = campaign_scenario(id);
-        let shrunk = shrink_run(&scenario, seed, 2).unwrap_or_else(|error| panic!("{id}: {error}"));
-        assert!(shrunk.after.operations <= 10 && shrunk.after.faults <= 3, "{id}: {}", shrunk.after);
-        assert!(shrunk.after < shrunk.before);
-        // The saved scenario fails like the original run, and passes without the bug.
-        let text = shrunk.scenario.to_json().expect("the scenario can be serialized");
-        let parsed = Scenario::parse(&text).expect("a valid scenario");
-        let [buggy, fixed] = &parsed.variants[..] else {
-            panic!("{id}: expected a buggy and a fixed variant")
-        };
-        for (variant, fails) in [(buggy, true), (fixed, false)] {
-            let experiment = Experiment::new(&parsed, variant).expect("the variant is valid");
-            let result = experiment.run(variant.seed, single_threaded(), &AtomicBool::new(false));
-            assert_eq!(occurs_in(shrunk.failure, &experiment, &result), fails, "{id} {}", variant.name);
-        }
-        if id.contains("abd") || test_support::runs_all_cases() {
-            assert_eq!(
-                shrink_run(&scenario, seed, 1),
-                Ok(shrunk),
-                "{id}: the result depends on the number of threads"
-            );
-        }
-    }
-}
-
-#[test]
 fn passing_run_cannot_be_shrunk() {
     assert_eq!(shrink_run(&campaign_scenario("campaign-raft-log"), 0, 1), Err(ShrinkError::Sound));
 }
@@ -117,4 +85,40 @@ fn shrinking_keeps_registers_used_by_transactions() {
     let text = shrunk.scenario.to_json().expect("the scenario can be serialized");
     assert_eq!(Scenario::parse(&text).map(|parsed| parsed.keys), Ok(shrunk.scenario.keys));
     assert_eq!(shrunk.after.operations, 2, "one transaction per doctor");
+}
+
+mod slow {
+    use super::*;
+
+    #[test]
+    fn injected_bugs_shrink_to_few_operations() {
+        for (id, seed) in [
+            ("campaign-raft-log+raft-no-uptodate-check", 8),
+            ("campaign-abd+abd-writer-skips-query", 0),
+            ("campaign-chain+chain-ack-at-head", 0),
+        ] {
+            let scenario = campaign_scenario(id);
+            let shrunk = shrink_run(&scenario, seed, 2).unwrap_or_else(|error| panic!("{id}: {error}"));
+            assert!(shrunk.after.operations <= 10 && shrunk.after.faults <= 3, "{id}: {}", shrunk.after);
+            assert!(shrunk.after < shrunk.before);
+            // The saved scenario fails like the original run, and passes without the bug.
+            let text = shrunk.scenario.to_json().expect("the scenario can be serialized");
+            let parsed = Scenario::parse(&text).expect("a valid scenario");
+            let [buggy, fixed] = &parsed.variants[..] else {
+                panic!("{id}: expected a buggy and a fixed variant")
+            };
+            for (variant, fails) in [(buggy, true), (fixed, false)] {
+                let experiment = Experiment::new(&parsed, variant).expect("the variant is valid");
+                let result = experiment.run(variant.seed, single_threaded(), &AtomicBool::new(false));
+                assert_eq!(occurs_in(shrunk.failure, &experiment, &result), fails, "{id} {}", variant.name);
+            }
+            if id.contains("abd") || test_support::runs_all_cases() {
+                assert_eq!(
+                    shrink_run(&scenario, seed, 1),
+                    Ok(shrunk),
+                    "{id}: the result depends on the number of threads"
+                );
+            }
+        }
+    }
 }

@@ -52,22 +52,6 @@ fn fingerprint(scenario: &Scenario, seed: u64) -> Fingerprint {
 }
 
 #[test]
-fn every_mode_passes_and_replays_from_a_file() {
-    for (index, (_, mode)) in (0..).zip(modes()) {
-        let runner = runner(mode.name, None);
-        // Each mode takes other seeds, so that together they cover every kind of fault.
-        for seed in index * 6..index * 6 + 6 {
-            let case = runner.case(seed);
-            assert_eq!(case.name(), format!("swarm-{}-{seed}", mode.name));
-            let run = run_case(&runner, &case);
-            assert_eq!(cause(&run), None, "{}", case.name());
-            let saved = Scenario::parse(&case.scenario.to_json().unwrap()).unwrap();
-            assert_eq!(fingerprint(&saved, seed), run.result.run.fingerprint, "{}", case.name());
-        }
-    }
-}
-
-#[test]
 fn faults_stay_within_the_fault_model() {
     for (_, mode) in modes() {
         let runner = runner(mode.name, None);
@@ -198,4 +182,24 @@ fn modes_get_different_faults_from_one_seed() {
     let equal = (0..10).filter(|&seed| faults("raft-log", seed) == faults("raft-local", seed));
     // Two runs of a classic scenario have the same scripted faults.
     assert!(equal.count() <= 1);
+}
+
+mod slow {
+    use super::*;
+
+    #[test]
+    fn every_mode_passes_and_replays_from_a_file() {
+        for (index, (_, mode)) in (0..).zip(modes()) {
+            let runner = runner(mode.name, None);
+            // Each mode takes other seeds, so that together they cover every kind of fault.
+            for seed in index * 6..index * 6 + 6 {
+                let case = runner.case(seed);
+                assert_eq!(case.name(), format!("swarm-{}-{seed}", mode.name));
+                let run = run_case(&runner, &case);
+                assert_eq!(cause(&run), None, "{}", case.name());
+                let saved = Scenario::parse(&case.scenario.to_json().unwrap()).unwrap();
+                assert_eq!(fingerprint(&saved, seed), run.result.run.fingerprint, "{}", case.name());
+            }
+        }
+    }
 }

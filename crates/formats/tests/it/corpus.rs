@@ -120,79 +120,89 @@ fn only_key_value_data_starts_as_the_empty_string() {
     }
 }
 
-/// A truncated file gives an error or a prefix of the same history. An unclosed collection is always
-/// reported.
-#[test]
-fn truncated_file_gives_error_or_prefix() {
-    let (mut errors, mut prefixes) = (0, 0);
-    for file in corpus(LOG).into_iter().chain(corpus(KNOSSOS)).chain(corpus(KEY_VALUE)) {
-        let complete = parse(&file.bytes, None).expect("a history");
-        let trimmed = file.bytes.trim_ascii_end().len();
-        let first = file.bytes.iter().find(|byte| !byte.is_ascii_whitespace());
-        let in_brackets = complete.format == Format::Edn && first != Some(&b'{');
-        for end in (0..file.bytes.len()).step_by(97) {
-            match parse(&file.bytes[..end], Some(complete.format)) {
-                Err(_) => errors += 1,
-                Ok(prefix) => {
-                    prefixes += 1;
-                    assert!(
-                        !in_brackets || end >= trimmed || !prefix.notes.is_empty(),
-                        "{} cut at {end}",
-                        file.name
-                    );
-                    assert_eq!(prefix.history.validate(), Ok(()));
-                    let records = &prefix.history.records;
-                    assert!(records.len() <= complete.history.records.len());
-                    for (truncated, full) in records.iter().zip(&complete.history.records) {
-                        assert_eq!(
-                            (truncated.client, truncated.key, truncated.call),
-                            (full.client, full.key, full.call)
+mod slow {
+    use super::*;
+
+    /// A truncated file gives an error or a prefix of the same history. An unclosed collection is always
+    /// reported.
+    #[test]
+    fn truncated_file_gives_error_or_prefix() {
+        let (mut errors, mut prefixes) = (0, 0);
+        for file in corpus(LOG).into_iter().chain(corpus(KNOSSOS)).chain(corpus(KEY_VALUE)) {
+            let complete = parse(&file.bytes, None).expect("a history");
+            let trimmed = file.bytes.trim_ascii_end().len();
+            let first = file.bytes.iter().find(|byte| !byte.is_ascii_whitespace());
+            let in_brackets = complete.format == Format::Edn && first != Some(&b'{');
+            for end in (0..file.bytes.len()).step_by(97) {
+                match parse(&file.bytes[..end], Some(complete.format)) {
+                    Err(_) => errors += 1,
+                    Ok(prefix) => {
+                        prefixes += 1;
+                        assert!(
+                            !in_brackets || end >= trimmed || !prefix.notes.is_empty(),
+                            "{} cut at {end}",
+                            file.name
                         );
-                        assert_eq!(truncated.operation, full.operation, "{} cut at {end}", file.name);
-                        assert!(truncated.outcome == full.outcome || truncated.outcome == Outcome::Unknown);
+                        assert_eq!(prefix.history.validate(), Ok(()));
+                        let records = &prefix.history.records;
+                        assert!(records.len() <= complete.history.records.len());
+                        for (truncated, full) in records.iter().zip(&complete.history.records) {
+                            assert_eq!(
+                                (truncated.client, truncated.key, truncated.call),
+                                (full.client, full.key, full.call)
+                            );
+                            assert_eq!(truncated.operation, full.operation, "{} cut at {end}", file.name);
+                            assert!(
+                                truncated.outcome == full.outcome || truncated.outcome == Outcome::Unknown
+                            );
+                        }
                     }
                 }
             }
         }
+        println!("{errors} errors, {prefixes} prefixes");
     }
-    println!("{errors} errors, {prefixes} prefixes");
-}
 
-/// After flipping bits, replacing bytes or deleting ranges, a file gives a valid history or an error with a
-/// valid location.
-#[test]
-fn corrupted_file_gives_history_or_located_error() {
-    let mut rng_state = 42_u64;
-    let mut random_below = |bound: usize| {
-        rng_state = rng_state.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1_442_695_040_888_963_407);
-        usize::try_from(rng_state >> 33).expect("31 bits fit in usize") % bound
-    };
-    for file in corpus(LOG).into_iter().chain(corpus(KNOSSOS)).chain(corpus(KEY_VALUE)) {
-        let format = parse(&file.bytes, None).expect("a history").format;
-        for round in 0..60 {
-            let mut bytes = file.bytes.clone();
-            for _ in 0..=random_below(3) {
-                let at = random_below(bytes.len());
-                match round % 3 {
-                    0 => bytes[at] ^= 1 << random_below(8),
-                    1 => bytes[at] = b"{}[]()\"\\#;:, \n\t\0_0-/"[random_below(20)],
-                    _ => {
-                        let end = (at + random_below(200)).min(bytes.len() - 1);
-                        bytes.drain(at..end);
+    /// After flipping bits, replacing bytes or deleting ranges, a file gives a valid history or an error with a
+    /// valid location.
+    #[test]
+    fn corrupted_file_gives_history_or_located_error() {
+        let mut rng_state = 42_u64;
+        let mut random_below = |bound: usize| {
+            rng_state =
+                rng_state.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1_442_695_040_888_963_407);
+            usize::try_from(rng_state >> 33).expect("31 bits fit in usize") % bound
+        };
+        for file in corpus(LOG).into_iter().chain(corpus(KNOSSOS)).chain(corpus(KEY_VALUE)) {
+            let format = parse(&file.bytes, None).expect("a history").format;
+            for round in 0..60 {
+                let mut bytes = file.bytes.clone();
+                for _ in 0..=random_below(3) {
+                    let at = random_below(bytes.len());
+                    match round % 3 {
+                        0 => bytes[at] ^= 1 << random_below(8),
+                        1 => bytes[at] = b"{}[]()\"\\#;:, \n\t\0_0-/"[random_below(20)],
+                        _ => {
+                            let end = (at + random_below(200)).min(bytes.len() - 1);
+                            bytes.drain(at..end);
+                        }
                     }
                 }
-            }
-            for format in [None, Some(format)] {
-                match parse(&bytes, format) {
-                    Ok(parsed) => assert_eq!(parsed.history.validate(), Ok(())),
-                    Err(error) => {
-                        let lines = bytes.split(|&byte| byte == b'\n').count();
-                        assert!((1..=lines).contains(&error.line), "{error}");
-                        assert!(error.caret <= error.excerpt.chars().count() && error.column >= 1, "{error}");
-                        assert!(
-                            !error.to_string().contains('\n') && error.to_string().len() < 1_000,
-                            "{error}"
-                        );
+                for format in [None, Some(format)] {
+                    match parse(&bytes, format) {
+                        Ok(parsed) => assert_eq!(parsed.history.validate(), Ok(())),
+                        Err(error) => {
+                            let lines = bytes.split(|&byte| byte == b'\n').count();
+                            assert!((1..=lines).contains(&error.line), "{error}");
+                            assert!(
+                                error.caret <= error.excerpt.chars().count() && error.column >= 1,
+                                "{error}"
+                            );
+                            assert!(
+                                !error.to_string().contains('\n') && error.to_string().len() < 1_000,
+                                "{error}"
+                            );
+                        }
                     }
                 }
             }

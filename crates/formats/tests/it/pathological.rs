@@ -86,64 +86,73 @@ fn handles_deep_nesting_and_repeated_tokens() {
     assert!(parse_timed("carriage returns", &format!("{{\"client\":0,{}", "\r".repeat(1_000_000))).is_err());
 }
 
-#[test]
-fn handles_many_keys_fields_elements_and_processes() {
-    let count = cases(100_000, 200_000);
-    let reversed = (0..count).rev();
-    let entries: Vec<String> =
-        reversed.clone().map(|n| format!("\"{n:06}\":{{\"b\":1,\"a\":[{n}]}}")).collect();
-    let json = format!(r#"{{"client":0,"f":"write","arg":{{{}}},"call":1,"return":2}}"#, entries.join(","));
-    let parsed = parse_timed("fields of an object", &json).expect("a history");
-    assert!(
-        matches!(first_written_value(&parsed), Value::Literal(text) if text.starts_with(r#"{"000000":{"a":[0],"b":1},"#))
-    );
+mod slow {
+    use super::*;
 
-    let names: Vec<String> = reversed.clone().map(|n| format!("\"{n:06}\"")).collect();
-    let json = format!(
-        r#"{{"client":0,"f":"multi-read","arg":[{0}],"ret":[{0}],"call":1,"return":2}}"#,
-        names.join(",")
-    );
-    assert!(parse_timed("names of registers", &json).is_ok());
-    let json =
-        format!(r#"{{"client":0,"f":"multi-write","arg":{{{}}},"call":1,"return":2}}"#, entries.join(","));
-    assert!(parse_timed("registers in one multi-write", &json).is_ok());
+    #[test]
+    fn handles_many_keys_fields_elements_and_processes() {
+        let count = cases(100_000, 200_000);
+        let reversed = (0..count).rev();
+        let entries: Vec<String> =
+            reversed.clone().map(|n| format!("\"{n:06}\":{{\"b\":1,\"a\":[{n}]}}")).collect();
+        let json =
+            format!(r#"{{"client":0,"f":"write","arg":{{{}}},"call":1,"return":2}}"#, entries.join(","));
+        let parsed = parse_timed("fields of an object", &json).expect("a history");
+        assert!(
+            matches!(first_written_value(&parsed), Value::Literal(text) if text.starts_with(r#"{"000000":{"a":[0],"b":1},"#))
+        );
 
-    let unknown: Vec<String> = (0..count).map(|n| format!("\"u{n}\":{n}")).collect();
-    let json = format!(r#"{{{},"client":0,"f":"write","arg":1,"call":1,"return":2}}"#, unknown.join(","));
-    assert!(parse_timed("unknown fields", &json).is_ok());
+        let names: Vec<String> = reversed.clone().map(|n| format!("\"{n:06}\"")).collect();
+        let json = format!(
+            r#"{{"client":0,"f":"multi-read","arg":[{0}],"ret":[{0}],"call":1,"return":2}}"#,
+            names.join(",")
+        );
+        assert!(parse_timed("names of registers", &json).is_ok());
+        let json = format!(
+            r#"{{"client":0,"f":"multi-write","arg":{{{}}},"call":1,"return":2}}"#,
+            entries.join(",")
+        );
+        assert!(parse_timed("registers in one multi-write", &json).is_ok());
 
-    let elements: Vec<String> = reversed.clone().map(|n| format!("#{{{n} :x}}")).collect();
-    let edn = format!("{{:process 0 :type :invoke :f :write :value #{{{}}}}}", elements.join(" "));
-    assert!(parse_timed("elements of a set", &edn).is_ok());
+        let unknown: Vec<String> = (0..count).map(|n| format!("\"u{n}\":{n}")).collect();
+        let json = format!(r#"{{{},"client":0,"f":"write","arg":1,"call":1,"return":2}}"#, unknown.join(","));
+        assert!(parse_timed("unknown fields", &json).is_ok());
 
-    let keys: Vec<String> = reversed.map(|n| format!(":k{n} {n}")).collect();
-    let edn = format!("{{{} :process 0 :type :invoke :f :read}}", keys.join(" "));
-    assert!(parse_timed("keys of an event", &edn).is_ok());
-    let edn = format!("{{{} :k7 1 :process 0 :type :invoke :f :read}}", keys.join(" "));
-    assert_eq!(
-        parse_timed("a duplicate among many keys", &edn).expect_err("a duplicate key").expected,
-        "unique map keys"
-    );
+        let elements: Vec<String> = reversed.clone().map(|n| format!("#{{{n} :x}}")).collect();
+        let edn = format!("{{:process 0 :type :invoke :f :write :value #{{{}}}}}", elements.join(" "));
+        assert!(parse_timed("elements of a set", &edn).is_ok());
 
-    let mut edn = String::new();
-    for kind in [":type :invoke", ":type :ok"] {
-        for process in 0..count {
-            writeln!(edn, "{{:process {process} {kind} :f :write :value 1 :key {process}}}")
-                .expect("writing to a String");
+        let keys: Vec<String> = reversed.map(|n| format!(":k{n} {n}")).collect();
+        let edn = format!("{{{} :process 0 :type :invoke :f :read}}", keys.join(" "));
+        assert!(parse_timed("keys of an event", &edn).is_ok());
+        let edn = format!("{{{} :k7 1 :process 0 :type :invoke :f :read}}", keys.join(" "));
+        assert_eq!(
+            parse_timed("a duplicate among many keys", &edn).expect_err("a duplicate key").expected,
+            "unique map keys"
+        );
+
+        let mut edn = String::new();
+        for kind in [":type :invoke", ":type :ok"] {
+            for process in 0..count {
+                writeln!(edn, "{{:process {process} {kind} :f :write :value 1 :key {process}}}")
+                    .expect("writing to a String");
+            }
         }
-    }
-    let parsed = parse_timed("processes and keys", &edn).expect("a history");
-    assert_eq!((parsed.history.clients.len(), parsed.history.keys.len()), (count, count));
+        let parsed = parse_timed("processes and keys", &edn).expect("a history");
+        assert_eq!((parsed.history.clients.len(), parsed.history.keys.len()), (count, count));
 
-    let json: String = (0..count)
-        .rev()
-        .map(|n| format!("{{\"client\":0,\"f\":\"write\",\"arg\":1,\"call\":{n},\"return\":{}}}\n", n + 1))
-        .collect();
-    assert!(parse_timed("one client, latest first", &json).is_ok());
-    let result = parse_timed(
-        "one overlap among many operations",
-        &format!("{json}{}", json.lines().nth(7).expect("a line")),
-    );
-    let error = result.expect_err("overlapping operations of one client");
-    assert!(error.line == count + 1 || error.line <= 9, "{error}");
+        let json: String = (0..count)
+            .rev()
+            .map(|n| {
+                format!("{{\"client\":0,\"f\":\"write\",\"arg\":1,\"call\":{n},\"return\":{}}}\n", n + 1)
+            })
+            .collect();
+        assert!(parse_timed("one client, latest first", &json).is_ok());
+        let result = parse_timed(
+            "one overlap among many operations",
+            &format!("{json}{}", json.lines().nth(7).expect("a line")),
+        );
+        let error = result.expect_err("overlapping operations of one client");
+        assert!(error.line == count + 1 || error.line <= 9, "{error}");
+    }
 }

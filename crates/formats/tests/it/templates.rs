@@ -365,32 +365,6 @@ fn a_late_completion_that_does_not_match_its_call_is_never_paired() {
     }
 }
 
-#[test]
-fn templates_and_blocks_change_no_history_note_or_error() {
-    let mut random = Random(113);
-    let mut read_in_parts = 0;
-    for (header, lines) in LAYOUTS {
-        let mut options = ReadOptions::default();
-        options.format = lines[0].contains(":invoke").then_some(Format::Edn);
-        let mut counts = [0; 2];
-        for _ in 0..150 {
-            let text = generate(header, lines, &mut random);
-            let alone = read_merged(&[text.as_bytes()], &options);
-            // Files that are merged have no templates.
-            let merged = read_merged(&[text.as_bytes(), b""], &options);
-            assert_same(&alone, &merged, &text);
-            if let Some(reading) = read_blocks(&text, 150 + random.below(500), random.below(2) == 0, &options)
-            {
-                assert_same(&Ok::<_, ()>(reading), &merged, &text);
-                read_in_parts += 1;
-            }
-            counts[usize::from(alone.is_ok())] += 1;
-        }
-        assert!(counts.iter().all(|&count| count >= 10), "{counts:?} errors and histories for {lines:?}");
-    }
-    assert!(read_in_parts > 500, "{read_in_parts}");
-}
-
 /// Reads a log with templates, and without them because of a mapping that has no effect.
 fn assert_templates_keep_log(text: &str) -> bool {
     #[allow(clippy::result_large_err)] // that is the reader's own error
@@ -497,5 +471,36 @@ fn a_truncated_file_has_no_shortened_value() {
                 "{line}: {length}"
             );
         }
+    }
+}
+
+mod slow {
+    use super::*;
+
+    #[test]
+    fn templates_and_blocks_change_no_history_note_or_error() {
+        let mut random = Random(113);
+        let mut read_in_parts = 0;
+        for (header, lines) in LAYOUTS {
+            let mut options = ReadOptions::default();
+            options.format = lines[0].contains(":invoke").then_some(Format::Edn);
+            let mut counts = [0; 2];
+            for _ in 0..150 {
+                let text = generate(header, lines, &mut random);
+                let alone = read_merged(&[text.as_bytes()], &options);
+                // Files that are merged have no templates.
+                let merged = read_merged(&[text.as_bytes(), b""], &options);
+                assert_same(&alone, &merged, &text);
+                if let Some(reading) =
+                    read_blocks(&text, 150 + random.below(500), random.below(2) == 0, &options)
+                {
+                    assert_same(&Ok::<_, ()>(reading), &merged, &text);
+                    read_in_parts += 1;
+                }
+                counts[usize::from(alone.is_ok())] += 1;
+            }
+            assert!(counts.iter().all(|&count| count >= 10), "{counts:?} errors and histories for {lines:?}");
+        }
+        assert!(read_in_parts > 500, "{read_in_parts}");
     }
 }

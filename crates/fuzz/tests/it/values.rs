@@ -109,22 +109,6 @@ fn failures(document: &Value, subtree: &str, offset: usize) -> BTreeMap<String, 
 }
 
 #[test]
-#[allow(clippy::disallowed_methods)] // reads the sample scenario
-fn boundary_values_in_every_field() {
-    let path = root().join("crates/scenario/tests/data/everything.json");
-    let mut document: Value =
-        serde_json::from_slice(&fs::read(path).expect("the sample scenario is readable"))
-            .expect("the sample scenario is valid JSON");
-    // Replace the sample's variants with one that can run.
-    document["variants"] = json!([{
-        "name": "v", "title": "t", "strategy": {"name": "raft"}, "seed": 1,
-        "client_nodes": {"one": "nearest"}, "expect": {"verdict": "linearizable"},
-    }]);
-    let failures = failures(&document, "", 0);
-    assert!(failures.is_empty(), "{failures:#?}");
-}
-
-#[test]
 fn boundary_values_in_every_strategy_option() {
     let mut all_failures = BTreeMap::new();
     for (index, (_, mode)) in modes().enumerate() {
@@ -135,4 +119,24 @@ fn boundary_values_in_every_strategy_option() {
         }
     }
     assert!(all_failures.is_empty(), "{all_failures:#?}");
+}
+
+mod slow {
+    use super::*;
+
+    #[test]
+    #[allow(clippy::disallowed_methods)] // reads the sample scenario
+    fn boundary_values_in_every_field() {
+        let path = root().join("crates/scenario/tests/data/everything.json");
+        let mut document: Value =
+            serde_json::from_slice(&fs::read(path).expect("the sample scenario is readable"))
+                .expect("the sample scenario is valid JSON");
+        // Replace the sample's variants with one that can run.
+        document["variants"] = json!([{
+            "name": "v", "title": "t", "strategy": {"name": "raft"}, "seed": 1,
+            "client_nodes": {"one": "nearest"}, "expect": {"verdict": "linearizable"},
+        }]);
+        let failures = failures(&document, "", 0);
+        assert!(failures.is_empty(), "{failures:#?}");
+    }
 }

@@ -39,58 +39,62 @@ fn runs() -> usize {
     std::env::var("RAFT_RUNS").map_or(6_000, |text| text.parse().expect("RAFT_RUNS is a number"))
 }
 
-#[test]
-fn preserves_invariants() {
-    let runs = runs();
-    let mut total = Summary::default();
-    for seed in 0..runs as u64 {
-        let summary = run(seed, InjectedBugs::NONE).unwrap_or_else(|error| {
-            // Repeat the run to print its steps.
-            let _ = TestCluster::new(seed, InjectedBugs::NONE).verbose().run(STEPS);
-            panic!("seed {seed}: {error} (cluster.rs, {STEPS} steps)")
-        });
-        total.committed += summary.committed;
-        total.leaders += summary.leaders;
-        total.operations += summary.operations;
-        total.snapshots += summary.snapshots;
-        total.configurations += summary.configurations;
-    }
-    println!(
-        "{runs} runs: {} terms with a leader, {} entries committed, {} operations completed, {} snapshots, {} \
-         configurations adopted",
-        total.leaders, total.committed, total.operations, total.snapshots, total.configurations
-    );
-    // Guard against a vacuous pass.
-    assert!(total.leaders > runs && total.committed > 4 * runs && total.operations > 3 * runs);
-    assert!(total.snapshots > runs && total.configurations > runs);
-}
-
-#[test]
-#[allow(clippy::disallowed_methods)] // The choice of bugs does not affect any individual run.
-fn injected_bugs_are_detected() {
-    let mut missed = Vec::new();
-    let only = std::env::var("RAFT_BUG")
-        .ok()
-        .map(|name| InjectedBug::from_name(&name).expect("the name of an injected bug"));
-    let is_selected = |bug: &InjectedBug| only.is_none_or(|only| only == *bug);
-    let safety_bugs = InjectedBug::ALL.iter().filter(|bug| !LIVENESS_BUGS.contains(bug));
-    for &bug in safety_bugs.filter(|bug| is_selected(bug)) {
-        let bugs = InjectedBugs::NONE.with(bug);
-        let known = FIRST_SEEDS.iter().find(|(name, _)| *name == bug.name()).map_or(0, |&(_, seed)| seed);
-        let first = test_support::cases(known, 0);
-        match (first..SEEDS_MAX).chain(0..first).find_map(|seed| Some((seed, run(seed, bugs).err()?))) {
-            Some((seed, error)) => println!("{:36} seed {seed:5}, {error}", bug.name()),
-            None => missed.push(bug.name()),
-        }
-    }
-    assert!(missed.is_empty(), "not detected in {SEEDS_MAX} runs: {}", missed.join(", "));
-}
-
 /// The seed printed by a failing test must reproduce the failure.
 #[test]
 fn runs_are_deterministic() {
     let bugs = InjectedBugs::NONE.with(InjectedBug::NoUptodateCheck);
     for seed in 0..20 {
         assert_eq!(run(seed, bugs).err(), run(seed, bugs).err());
+    }
+}
+
+mod slow {
+    use super::*;
+
+    #[test]
+    fn preserves_invariants() {
+        let runs = runs();
+        let mut total = Summary::default();
+        for seed in 0..runs as u64 {
+            let summary = run(seed, InjectedBugs::NONE).unwrap_or_else(|error| {
+                // Repeat the run to print its steps.
+                let _ = TestCluster::new(seed, InjectedBugs::NONE).verbose().run(STEPS);
+                panic!("seed {seed}: {error} (cluster.rs, {STEPS} steps)")
+            });
+            total.committed += summary.committed;
+            total.leaders += summary.leaders;
+            total.operations += summary.operations;
+            total.snapshots += summary.snapshots;
+            total.configurations += summary.configurations;
+        }
+        println!(
+            "{runs} runs: {} terms with a leader, {} entries committed, {} operations completed, {} snapshots, {} \
+         configurations adopted",
+            total.leaders, total.committed, total.operations, total.snapshots, total.configurations
+        );
+        // Guard against a vacuous pass.
+        assert!(total.leaders > runs && total.committed > 4 * runs && total.operations > 3 * runs);
+        assert!(total.snapshots > runs && total.configurations > runs);
+    }
+
+    #[test]
+    #[allow(clippy::disallowed_methods)] // The choice of bugs does not affect any individual run.
+    fn injected_bugs_are_detected() {
+        let mut missed = Vec::new();
+        let only = std::env::var("RAFT_BUG")
+            .ok()
+            .map(|name| InjectedBug::from_name(&name).expect("the name of an injected bug"));
+        let is_selected = |bug: &InjectedBug| only.is_none_or(|only| only == *bug);
+        let safety_bugs = InjectedBug::ALL.iter().filter(|bug| !LIVENESS_BUGS.contains(bug));
+        for &bug in safety_bugs.filter(|bug| is_selected(bug)) {
+            let bugs = InjectedBugs::NONE.with(bug);
+            let known = FIRST_SEEDS.iter().find(|(name, _)| *name == bug.name()).map_or(0, |&(_, seed)| seed);
+            let first = test_support::cases(known, 0);
+            match (first..SEEDS_MAX).chain(0..first).find_map(|seed| Some((seed, run(seed, bugs).err()?))) {
+                Some((seed, error)) => println!("{:36} seed {seed:5}, {error}", bug.name()),
+                None => missed.push(bug.name()),
+            }
+        }
+        assert!(missed.is_empty(), "not detected in {SEEDS_MAX} runs: {}", missed.join(", "));
     }
 }

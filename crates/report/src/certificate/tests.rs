@@ -87,38 +87,6 @@ fn certificates_of_large_histories_verify() {
     assert!(total_small > 60, "{total_small} small counterexamples");
 }
 
-/// Changes bytes, swaps field values and reorders operations. A certificate that still verifies must have the
-/// correct verdict.
-#[test]
-fn tampering_never_proves_wrong_verdict() {
-    let mut rng = TestRng::new(0x7a3b);
-    let (mut rejected, mut unreadable, mut still_valid) = (0, 0, 0);
-    for round in 0..12_000 {
-        let model = Model::ALL[round % Model::ALL.len()];
-        let (history, options, verdict) = random_checked_history(model, &mut rng);
-        let mut bytes = serialize(&Certificate::new(&history, &options, &verdict));
-        for _ in 0..=rng.below(3) {
-            tamper(&mut bytes, &mut rng);
-        }
-        let Ok(parsed) = Certificate::read(&bytes) else {
-            unreadable += 1;
-            continue;
-        };
-        let Ok(summary) = parsed.verify_partial(&history) else {
-            rejected += 1;
-            continue;
-        };
-        if summary.open.is_none() {
-            let expected =
-                check(&history, parsed.options()).expect("the certificate was verified with this model");
-            assert_eq!(parsed.verdict(), expected.kind(), "{}", String::from_utf8_lossy(&bytes));
-            still_valid += 1;
-        }
-    }
-    println!("{rejected} rejected, {unreadable} unreadable, {still_valid} still valid");
-    assert!(rejected > 3_000 && unreadable > 500 && still_valid > 100);
-}
-
 /// Applies one mutation that often leaves the certificate parseable.
 fn tamper(bytes: &mut Vec<u8>, rng: &mut TestRng) {
     let text = String::from_utf8_lossy(bytes).into_owned();
@@ -228,5 +196,41 @@ fn rejects_malformed_input_with_reason() {
     ] {
         let message = Certificate::read(text.as_bytes()).unwrap_err();
         assert!(message.contains(reason), "{message}");
+    }
+}
+
+mod slow {
+    use super::*;
+
+    /// Changes bytes, swaps field values and reorders operations. A certificate that still verifies must have the
+    /// correct verdict.
+    #[test]
+    fn tampering_never_proves_wrong_verdict() {
+        let mut rng = TestRng::new(0x7a3b);
+        let (mut rejected, mut unreadable, mut still_valid) = (0, 0, 0);
+        for round in 0..12_000 {
+            let model = Model::ALL[round % Model::ALL.len()];
+            let (history, options, verdict) = random_checked_history(model, &mut rng);
+            let mut bytes = serialize(&Certificate::new(&history, &options, &verdict));
+            for _ in 0..=rng.below(3) {
+                tamper(&mut bytes, &mut rng);
+            }
+            let Ok(parsed) = Certificate::read(&bytes) else {
+                unreadable += 1;
+                continue;
+            };
+            let Ok(summary) = parsed.verify_partial(&history) else {
+                rejected += 1;
+                continue;
+            };
+            if summary.open.is_none() {
+                let expected =
+                    check(&history, parsed.options()).expect("the certificate was verified with this model");
+                assert_eq!(parsed.verdict(), expected.kind(), "{}", String::from_utf8_lossy(&bytes));
+                still_valid += 1;
+            }
+        }
+        println!("{rejected} rejected, {unreadable} unreadable, {still_valid} still valid");
+        assert!(rejected > 3_000 && unreadable > 500 && still_valid > 100);
     }
 }

@@ -268,60 +268,6 @@ fn schema_and_parser_accept_samples_and_catalogue() {
 }
 
 #[test]
-fn schema_and_parser_agree_on_mutated_samples() {
-    let schema = schema();
-    let mut reported_field_sets = BTreeSet::new();
-    let mut known_field_sets = BTreeSet::new();
-    collect_field_sets(&schema, &mut known_field_sets);
-    let (mut accepted, mut rejected) = (0, 0);
-    let parts = |(path, sample)| {
-        split_sample(sample).into_iter().map(move |(part, subtree)| (String::clone(&path), part, subtree))
-    };
-    for (path, value, subtree) in samples(&schema).into_iter().flat_map(parts) {
-        let errors = parse_with_diagnostics(&value.to_string(), "sample", None).err();
-        assert_eq!(errors, None, "{path}: the part with {subtree}");
-        for_each_mutation(&value, &subtree, |mutated, mutation| {
-            let errors = match parse_with_diagnostics(&mutated.to_string(), "sample", None) {
-                Ok(scenario) => {
-                    // Any scenario that parses must be runnable.
-                    for variant in &scenario.variants {
-                        assert_eq!(scenario.environment(variant).validate(), Ok(()), "{path}: {mutation}");
-                    }
-                    Vec::new()
-                }
-                Err(errors) => errors,
-            };
-            let schema_accepts = Validator::new(&schema).accepts(mutated);
-            if schema_accepts {
-                let structural = errors.iter().find(|(_, structural)| *structural);
-                assert!(
-                    structural.is_none(),
-                    "{path}: {mutation}\nthe parser reports {structural:?}, but the schema accepts it"
-                );
-            } else {
-                assert!(!errors.is_empty(), "{path}: {mutation}\nthe schema rejects what the parser accepts");
-            }
-            *(if schema_accepts { &mut accepted } else { &mut rejected }) += 1;
-            reported_field_sets
-                .extend(errors.iter().filter_map(|(error, _)| allowed_fields(&error.diagnostic.to_string())));
-        });
-    }
-    println!("the schema accepted {accepted} mutations and rejected {rejected}");
-    assert!(accepted > 200 / replacement_step() && rejected > 5_000 / replacement_step());
-    for fields in &reported_field_sets {
-        assert!(
-            known_field_sets.contains(fields),
-            "no object of the schema has exactly these fields: {fields:?}"
-        );
-    }
-    assert!(
-        reported_field_sets.len() > 30,
-        "too few distinct field sets were reported: {}",
-        reported_field_sets.len()
-    );
-}
-
-#[test]
 fn samples_cover_every_schema_field() {
     let schema = schema();
     let mut used = BTreeSet::new();
@@ -336,4 +282,70 @@ fn samples_cover_every_schema_field() {
     all.remove("#/$defs/recurring-moment/properties/nodes");
     let unused: Vec<_> = all.difference(&used).collect();
     assert!(unused.is_empty(), "no sample uses {unused:?}");
+}
+
+mod slow {
+    use super::*;
+
+    #[test]
+    fn schema_and_parser_agree_on_mutated_samples() {
+        let schema = schema();
+        let mut reported_field_sets = BTreeSet::new();
+        let mut known_field_sets = BTreeSet::new();
+        collect_field_sets(&schema, &mut known_field_sets);
+        let (mut accepted, mut rejected) = (0, 0);
+        let parts = |(path, sample)| {
+            split_sample(sample).into_iter().map(move |(part, subtree)| (String::clone(&path), part, subtree))
+        };
+        for (path, value, subtree) in samples(&schema).into_iter().flat_map(parts) {
+            let errors = parse_with_diagnostics(&value.to_string(), "sample", None).err();
+            assert_eq!(errors, None, "{path}: the part with {subtree}");
+            for_each_mutation(&value, &subtree, |mutated, mutation| {
+                let errors = match parse_with_diagnostics(&mutated.to_string(), "sample", None) {
+                    Ok(scenario) => {
+                        // Any scenario that parses must be runnable.
+                        for variant in &scenario.variants {
+                            assert_eq!(
+                                scenario.environment(variant).validate(),
+                                Ok(()),
+                                "{path}: {mutation}"
+                            );
+                        }
+                        Vec::new()
+                    }
+                    Err(errors) => errors,
+                };
+                let schema_accepts = Validator::new(&schema).accepts(mutated);
+                if schema_accepts {
+                    let structural = errors.iter().find(|(_, structural)| *structural);
+                    assert!(
+                        structural.is_none(),
+                        "{path}: {mutation}\nthe parser reports {structural:?}, but the schema accepts it"
+                    );
+                } else {
+                    assert!(
+                        !errors.is_empty(),
+                        "{path}: {mutation}\nthe schema rejects what the parser accepts"
+                    );
+                }
+                *(if schema_accepts { &mut accepted } else { &mut rejected }) += 1;
+                reported_field_sets.extend(
+                    errors.iter().filter_map(|(error, _)| allowed_fields(&error.diagnostic.to_string())),
+                );
+            });
+        }
+        println!("the schema accepted {accepted} mutations and rejected {rejected}");
+        assert!(accepted > 200 / replacement_step() && rejected > 5_000 / replacement_step());
+        for fields in &reported_field_sets {
+            assert!(
+                known_field_sets.contains(fields),
+                "no object of the schema has exactly these fields: {fields:?}"
+            );
+        }
+        assert!(
+            reported_field_sets.len() > 30,
+            "too few distinct field sets were reported: {}",
+            reported_field_sets.len()
+        );
+    }
 }

@@ -101,15 +101,6 @@ fn assert_same(left: &Run, right: &Run) {
 }
 
 #[test]
-fn repeated_runs_are_identical() {
-    let first = run_untraced(1);
-    assert!(first.statistics.steps > 300 && first.statistics.lost() > 10 && first.statistics.duplicated > 0);
-    for _ in 1..1_000 {
-        assert_same(&first, &run_untraced(1));
-    }
-}
-
-#[test]
 #[allow(clippy::disallowed_methods)] // this test checks that threads do not affect runs
 fn concurrent_runs_match_sequential_runs() {
     let sequential: Vec<_> = (0..100).map(run_untraced).collect();
@@ -207,4 +198,19 @@ fn fingerprint_covers_timing() {
     slower.network.latency = constant(2);
     let rules = [(0, On::Boot, vec![Do::Send(1, "m")])];
     assert_ne!(run_rules(&cluster(2), &rules).0.fingerprint, run_rules(&slower, &rules).0.fingerprint);
+}
+
+mod slow {
+    use super::*;
+
+    #[test]
+    fn repeated_runs_are_identical() {
+        let first = run_untraced(1);
+        assert!(
+            first.statistics.steps > 300 && first.statistics.lost() > 10 && first.statistics.duplicated > 0
+        );
+        for _ in 1..1_000 {
+            assert_same(&first, &run_untraced(1));
+        }
+    }
 }

@@ -69,45 +69,6 @@ fn plan(kinds: Vec<FaultKind>) -> FaultPlan {
     }
 }
 
-#[test]
-fn every_kind_is_valid_for_every_cluster_size() {
-    for nodes in 1..=7 {
-        for entry in full_plan().entries {
-            let mut fault_count = 0;
-            for seed in 0..15 {
-                let mut env = cluster(nodes);
-                env.seed = seed;
-                env.faults =
-                    draw_faults(&FaultPlan { entries: vec![entry.clone()], ..full_plan() }, seed, nodes);
-                fault_count += env.faults.len();
-                if seed >= test_support::cases(3, 15) {
-                    continue;
-                }
-                let mut recorder = Recorder::default();
-                let run =
-                    simulate::<Broadcaster>(&env, &Traffic::default(), &mut recorder, Control::default());
-                Trace::new(recorder.events);
-                assert!(!run.step_limit_reached);
-            }
-            assert!(fault_count > 15, "{entry:?} for {nodes} nodes: {fault_count} faults");
-        }
-    }
-}
-
-#[test]
-fn all_kinds_can_be_combined() {
-    for seed in 0..100 {
-        let mut env = cluster(5);
-        env.seed = seed;
-        env.faults = draw_faults(&full_plan(), seed, 5);
-        let mut recorder = Recorder::default();
-        let run = simulate::<Broadcaster>(&env, &Traffic::default(), &mut recorder, Control::default());
-        let trace = Trace::new(recorder.events);
-        let in_flight = trace.messages.iter().filter(|message| message.end.is_none()).count() as u64;
-        assert_eq!(run.statistics.sent, run.statistics.delivered + run.statistics.lost() + in_flight);
-    }
-}
-
 fn node_set(group: &[Endpoint]) -> BTreeSet<u16> {
     let node = |endpoint: &Endpoint| match endpoint {
         Endpoint::Node(NodeId(node)) => *node,
@@ -194,32 +155,6 @@ fn clock_steps_and_drifts_stay_within_bounds() {
 }
 
 #[test]
-fn generation_terminates_with_extreme_parameters() {
-    let extreme = |mean_interval, mean_duration, until| FaultPlan {
-        entries: non_client_kinds()
-            .into_iter()
-            .map(|kind| recurring(kind, mean_interval, mean_duration))
-            .collect(),
-        from: VirtualTime::ZERO,
-        until,
-        max_down: Some(9),
-        max_crashed: u16::MAX,
-    };
-    let never = VirtualDuration(u64::MAX);
-    assert!(draw_faults(&extreme(never, never, at(1_000)), 1, 3).is_empty());
-    assert!(draw_faults(&extreme(ms(1), ms(1), VirtualTime::ZERO), 1, 3).is_empty());
-    let frequent =
-        draw_faults(&extreme(VirtualDuration::ZERO, VirtualDuration::ZERO, VirtualTime(1_000)), 1, 3);
-    assert!(frequent.len() > 1_000);
-    let long = draw_faults(&extreme(ms(100), ms(100), VirtualTime::MAX), 1, 3);
-    assert!(long.len() <= 100_000 && !long.is_empty());
-    let mut endless = extreme(VirtualDuration::ZERO, never, at(1_000));
-    endless.entries = vec![recurring(FaultKind::Lossy(Ratio::ONE), VirtualDuration::ZERO, never)];
-    let [only] = draw_faults(&endless, 1, 1).try_into().expect("one fault that never ends by itself");
-    assert_eq!(only.until, Some(at(1_000)));
-}
-
-#[test]
 fn client_faults_require_clients() {
     let kinds = [
         FaultKind::Split,
@@ -269,5 +204,74 @@ fn leader_crashes_respect_max_crashed() {
             let nodes: BTreeSet<_> = schedule.iter().flat_map(|fault| fault.fault.nodes()).collect();
             assert_eq!(nodes.len(), usize::from(max_crashed), "seed {seed}: {schedule:?}");
         }
+    }
+}
+
+mod slow {
+    use super::*;
+
+    #[test]
+    fn every_kind_is_valid_for_every_cluster_size() {
+        for nodes in 1..=7 {
+            for entry in full_plan().entries {
+                let mut fault_count = 0;
+                for seed in 0..15 {
+                    let mut env = cluster(nodes);
+                    env.seed = seed;
+                    env.faults =
+                        draw_faults(&FaultPlan { entries: vec![entry.clone()], ..full_plan() }, seed, nodes);
+                    fault_count += env.faults.len();
+                    if seed >= test_support::cases(3, 15) {
+                        continue;
+                    }
+                    let mut recorder = Recorder::default();
+                    let run =
+                        simulate::<Broadcaster>(&env, &Traffic::default(), &mut recorder, Control::default());
+                    Trace::new(recorder.events);
+                    assert!(!run.step_limit_reached);
+                }
+                assert!(fault_count > 15, "{entry:?} for {nodes} nodes: {fault_count} faults");
+            }
+        }
+    }
+
+    #[test]
+    fn all_kinds_can_be_combined() {
+        for seed in 0..100 {
+            let mut env = cluster(5);
+            env.seed = seed;
+            env.faults = draw_faults(&full_plan(), seed, 5);
+            let mut recorder = Recorder::default();
+            let run = simulate::<Broadcaster>(&env, &Traffic::default(), &mut recorder, Control::default());
+            let trace = Trace::new(recorder.events);
+            let in_flight = trace.messages.iter().filter(|message| message.end.is_none()).count() as u64;
+            assert_eq!(run.statistics.sent, run.statistics.delivered + run.statistics.lost() + in_flight);
+        }
+    }
+
+    #[test]
+    fn generation_terminates_with_extreme_parameters() {
+        let extreme = |mean_interval, mean_duration, until| FaultPlan {
+            entries: non_client_kinds()
+                .into_iter()
+                .map(|kind| recurring(kind, mean_interval, mean_duration))
+                .collect(),
+            from: VirtualTime::ZERO,
+            until,
+            max_down: Some(9),
+            max_crashed: u16::MAX,
+        };
+        let never = VirtualDuration(u64::MAX);
+        assert!(draw_faults(&extreme(never, never, at(1_000)), 1, 3).is_empty());
+        assert!(draw_faults(&extreme(ms(1), ms(1), VirtualTime::ZERO), 1, 3).is_empty());
+        let frequent =
+            draw_faults(&extreme(VirtualDuration::ZERO, VirtualDuration::ZERO, VirtualTime(1_000)), 1, 3);
+        assert!(frequent.len() > 1_000);
+        let long = draw_faults(&extreme(ms(100), ms(100), VirtualTime::MAX), 1, 3);
+        assert!(long.len() <= 100_000 && !long.is_empty());
+        let mut endless = extreme(VirtualDuration::ZERO, never, at(1_000));
+        endless.entries = vec![recurring(FaultKind::Lossy(Ratio::ONE), VirtualDuration::ZERO, never)];
+        let [only] = draw_faults(&endless, 1, 1).try_into().expect("one fault that never ends by itself");
+        assert_eq!(only.until, Some(at(1_000)));
     }
 }

@@ -278,29 +278,6 @@ fn message_to_self_bypasses_network() {
 }
 
 #[test]
-fn latencies_follow_distribution() {
-    let mut env = Environment { duration: ms(20_000), ..cluster(2) };
-    for (latency, p10, median, p90) in [
-        (uniform(10, 20), 11.0, 15.0, 19.0),
-        (Distribution::Exponential { mean: ms(10) }, 1.0536, 6.9315, 23.026),
-        (Distribution::LogNormal { median: ms(10), sigma: 0.5 }, 5.2688, 10.0, 18.980),
-        (Distribution::Pareto { minimum: ms(10), shape: 2.0 }, 10.541, 14.142, 31.623),
-    ] {
-        env.network = Link::reliable(latency.clone());
-        let (_, trace) = broadcast(&env, &Traffic { count: 10_000, ..Traffic::default() });
-        let mut times: Vec<f64> = trace
-            .link(n(1), n(0))
-            .map(|message| message.arrival().map_or(f64::MAX, |end| end.since(message.sent).as_millis_f64()))
-            .collect();
-        times.sort_by(f64::total_cmp);
-        for (index, expected) in [(1_000, p10), (5_000, median), (9_000, p90)] {
-            let actual: f64 = times[index];
-            assert!((actual / expected - 1.0).abs() < 0.06, "{latency:?}: {actual}, not {expected}");
-        }
-    }
-}
-
-#[test]
 fn each_directed_link_has_its_own_random_stream() {
     let mut env = Environment { duration: ms(500), ..cluster(3) };
     env.network = Link::reliable(Distribution::Uniform { low: VirtualDuration::ZERO, high: ms(50) });
@@ -361,4 +338,33 @@ fn bandwidth_limit_queues_messages_by_size() {
     let (_, trace) = run_rules(&env, &[]);
     let arrival = trace.link(c(0), n(0)).next().and_then(crate::common::trace::MessageRecord::arrival);
     assert!(arrival > Some(at(20)), "{arrival:?}");
+}
+
+mod slow {
+    use super::*;
+
+    #[test]
+    fn latencies_follow_distribution() {
+        let mut env = Environment { duration: ms(20_000), ..cluster(2) };
+        for (latency, p10, median, p90) in [
+            (uniform(10, 20), 11.0, 15.0, 19.0),
+            (Distribution::Exponential { mean: ms(10) }, 1.0536, 6.9315, 23.026),
+            (Distribution::LogNormal { median: ms(10), sigma: 0.5 }, 5.2688, 10.0, 18.980),
+            (Distribution::Pareto { minimum: ms(10), shape: 2.0 }, 10.541, 14.142, 31.623),
+        ] {
+            env.network = Link::reliable(latency.clone());
+            let (_, trace) = broadcast(&env, &Traffic { count: 10_000, ..Traffic::default() });
+            let mut times: Vec<f64> = trace
+                .link(n(1), n(0))
+                .map(|message| {
+                    message.arrival().map_or(f64::MAX, |end| end.since(message.sent).as_millis_f64())
+                })
+                .collect();
+            times.sort_by(f64::total_cmp);
+            for (index, expected) in [(1_000, p10), (5_000, median), (9_000, p90)] {
+                let actual: f64 = times[index];
+                assert!((actual / expected - 1.0).abs() < 0.06, "{latency:?}: {actual}, not {expected}");
+            }
+        }
+    }
 }

@@ -371,55 +371,59 @@ fn check_no_garbage_reads(run: &Run) {
     }
 }
 
-proptest! {
-    #![proptest_config(ProptestConfig { cases: test_support::cases(500, 1_500), failure_persistence: None, ..ProptestConfig::default() })]
+mod slow {
+    use super::*;
 
-    #[test]
-    fn runs_are_consistent_and_deterministic(env in any_environment()) {
-        let (run, events) = run_traced(&env);
-        let (rerun, rerun_events) = run_traced(&env);
-        prop_assert_eq!(&events, &rerun_events);
-        let untraced = simulate::<Store>(&env, &Settings::default(), &mut NoopObserver, Control::default());
-        for other in [&rerun, &untraced] {
-            prop_assert_eq!(run.fingerprint, other.fingerprint);
-            prop_assert_eq!(&run.history.records, &other.history.records);
-            prop_assert_eq!(run.statistics, other.statistics);
-            prop_assert_eq!(&run.rest, &other.rest);
+    proptest! {
+        #![proptest_config(ProptestConfig { cases: test_support::cases(500, 1_500), failure_persistence: None, ..ProptestConfig::default() })]
+
+        #[test]
+        fn runs_are_consistent_and_deterministic(env in any_environment()) {
+            let (run, events) = run_traced(&env);
+            let (rerun, rerun_events) = run_traced(&env);
+            prop_assert_eq!(&events, &rerun_events);
+            let untraced = simulate::<Store>(&env, &Settings::default(), &mut NoopObserver, Control::default());
+            for other in [&rerun, &untraced] {
+                prop_assert_eq!(run.fingerprint, other.fingerprint);
+                prop_assert_eq!(&run.history.records, &other.history.records);
+                prop_assert_eq!(run.statistics, other.statistics);
+                prop_assert_eq!(&run.rest, &other.rest);
+            }
+            check_invariants(&env, &run, &Trace::new(events));
+            check_no_garbage_reads(&run);
         }
-        check_invariants(&env, &run, &Trace::new(events));
-        check_no_garbage_reads(&run);
-    }
 
-    #[test]
-    fn removing_a_fault_preserves_earlier_events(env in any_environment(), choice in any::<prop::sample::Index>()) {
-        prop_assume!(!env.faults.is_empty());
-        let index = choice.index(env.faults.len());
-        let mut without = env.clone();
-        let removed = without.faults.remove(index);
-        let before = |events: Vec<Event>| -> Vec<(VirtualTime, String)> {
-            let is_not_fault = |event: &Event| !matches!(event.what, EventKind::FaultBegins { .. } | EventKind::FaultEnds { .. });
-            let early = events.into_iter().filter(|event| event.time < removed.at).filter(is_not_fault);
-            early.map(|event| (event.time, format!("{:?}", event.what))).collect()
-        };
-        let with_high_step_limit = |env: Environment| Environment { step_limit: 1_000_000, ..env };
-        prop_assert_eq!(before(run_traced(&with_high_step_limit(env)).1), before(run_traced(&with_high_step_limit(without)).1));
-    }
+        #[test]
+        fn removing_a_fault_preserves_earlier_events(env in any_environment(), choice in any::<prop::sample::Index>()) {
+            prop_assume!(!env.faults.is_empty());
+            let index = choice.index(env.faults.len());
+            let mut without = env.clone();
+            let removed = without.faults.remove(index);
+            let before = |events: Vec<Event>| -> Vec<(VirtualTime, String)> {
+                let is_not_fault = |event: &Event| !matches!(event.what, EventKind::FaultBegins { .. } | EventKind::FaultEnds { .. });
+                let early = events.into_iter().filter(|event| event.time < removed.at).filter(is_not_fault);
+                early.map(|event| (event.time, format!("{:?}", event.what))).collect()
+            };
+            let with_high_step_limit = |env: Environment| Environment { step_limit: 1_000_000, ..env };
+            prop_assert_eq!(before(run_traced(&with_high_step_limit(env)).1), before(run_traced(&with_high_step_limit(without)).1));
+        }
 
-    #[test]
-    fn cluster_recovers_from_generated_faults(seed in any::<u64>(), nodes in 1_u16..6, mean in 1_u64..60, max_down in 0_u16..6) {
-        let kinds = [
-            FaultKind::Split, FaultKind::Isolate, FaultKind::OneWay, FaultKind::Bridge, FaultKind::Crash(None),
-            FaultKind::Pause, FaultKind::ClockFreeze, FaultKind::ClockDrift(900_000), FaultKind::LyingSync,
-        ];
-        let planned = |kind| recurring(kind, ms(mean), ms(mean));
-        let plan = FaultPlan { entries: kinds.map(planned).to_vec(), from: at(0), until: at(190), max_down: Some(max_down), max_crashed: u16::MAX };
-        let faults = draw_faults(&plan, seed, nodes);
-        let probes = Some(FinalProbes { settle: ms(100), probe: (KEY, Operation::Read), within: ms(100) });
-        let env = Environment { seed, duration: ms(200), faults, recovery: probes, ..cluster(nodes) };
-        let (run, events) = run_traced(&env);
-        check_invariants(&env, &run, &Trace::new(events));
-        // After healing, the primary responds and the backups catch up.
-        let final_state = run.rest.expect("probes are enabled");
-        prop_assert!(final_state.progressed && final_state.converged);
+        #[test]
+        fn cluster_recovers_from_generated_faults(seed in any::<u64>(), nodes in 1_u16..6, mean in 1_u64..60, max_down in 0_u16..6) {
+            let kinds = [
+                FaultKind::Split, FaultKind::Isolate, FaultKind::OneWay, FaultKind::Bridge, FaultKind::Crash(None),
+                FaultKind::Pause, FaultKind::ClockFreeze, FaultKind::ClockDrift(900_000), FaultKind::LyingSync,
+            ];
+            let planned = |kind| recurring(kind, ms(mean), ms(mean));
+            let plan = FaultPlan { entries: kinds.map(planned).to_vec(), from: at(0), until: at(190), max_down: Some(max_down), max_crashed: u16::MAX };
+            let faults = draw_faults(&plan, seed, nodes);
+            let probes = Some(FinalProbes { settle: ms(100), probe: (KEY, Operation::Read), within: ms(100) });
+            let env = Environment { seed, duration: ms(200), faults, recovery: probes, ..cluster(nodes) };
+            let (run, events) = run_traced(&env);
+            check_invariants(&env, &run, &Trace::new(events));
+            // After healing, the primary responds and the backups catch up.
+            let final_state = run.rest.expect("probes are enabled");
+            prop_assert!(final_state.progressed && final_state.converged);
+        }
     }
 }

@@ -83,40 +83,6 @@ fn message_losses_are_independent() {
 }
 
 #[test]
-fn links_reorder_at_configured_rate() {
-    for (numerator, denominator) in [(0, 1), (1, 20), (1, 2), (1, 1)] {
-        let reorder = ratio(numerator, denominator);
-        let (_, trace) = broadcast(&long_env(5, Link { reorder, ..Link::reliable(constant(10)) }), &TRAFFIC);
-        let delayed =
-            trace.messages.iter().filter(|message| message.arrival() == Some(message.sent + ms(20)));
-        assert_rate(delayed.count() as u64, 40_000, f64::from(numerator) / f64::from(denominator), "delayed");
-    }
-}
-
-#[test]
-fn slow_link_and_reordering_delays_are_independent() {
-    // If the delays shared random samples, their sum would be spread evenly instead of concentrated around
-    // its mean.
-    let mut env = long_env(6, Link { reorder: Ratio::ONE, ..Link::reliable(uniform(0, 10)) });
-    let slow = || Fault::Slow { from: vec![n(0), n(1)], to: vec![n(0), n(1)], extra: uniform(0, 10) };
-    env.faults = vec![permanent(0, slow())];
-    let (_, trace) = broadcast(&env, &TRAFFIC);
-    let count_between = |trace: &crate::common::trace::Trace, low, high| {
-        let within = |message: &&MessageRecord| {
-            let latency = message.end.expect("delivered or lost").0.since(message.sent);
-            latency >= ms(low) && latency <= ms(high)
-        };
-        trace.messages.iter().filter(within).count() as u64
-    };
-    // The sum of three uniform numbers lies in the middle third of its range with probability 2/3 (Irwin-Hall).
-    assert_rate(count_between(&trace, 10, 20), 40_000, 2.0 / 3.0, "sum of three delays near its mean");
-    // For four, P(1.5 <= sum <= 2.5) = 115/192.
-    env.faults = vec![permanent(0, slow()), permanent(0, slow())];
-    let (_, trace) = broadcast(&env, &TRAFFIC);
-    assert_rate(count_between(&trace, 15, 25), 40_000, 115.0 / 192.0, "sum of four delays near its mean");
-}
-
-#[test]
 fn faults_raise_rates_and_never_lower_them() {
     let endpoints = || vec![n(0), n(1)];
     let lossy = |from, to, drop| fault(from, to, Fault::Lossy { from: endpoints(), to: endpoints(), drop });
@@ -147,4 +113,48 @@ fn client_links_drop_but_never_duplicate() {
     assert_eq!(run.statistics.duplicated, 0);
     assert_eq!(trace.link(c(0), n(0)).count(), 400);
     assert_rate(run.statistics.dropped, 400, 1.0 / 3.0, "losses");
+}
+
+mod slow {
+    use super::*;
+
+    #[test]
+    fn links_reorder_at_configured_rate() {
+        for (numerator, denominator) in [(0, 1), (1, 20), (1, 2), (1, 1)] {
+            let reorder = ratio(numerator, denominator);
+            let (_, trace) =
+                broadcast(&long_env(5, Link { reorder, ..Link::reliable(constant(10)) }), &TRAFFIC);
+            let delayed =
+                trace.messages.iter().filter(|message| message.arrival() == Some(message.sent + ms(20)));
+            assert_rate(
+                delayed.count() as u64,
+                40_000,
+                f64::from(numerator) / f64::from(denominator),
+                "delayed",
+            );
+        }
+    }
+
+    #[test]
+    fn slow_link_and_reordering_delays_are_independent() {
+        // If the delays shared random samples, their sum would be spread evenly instead of concentrated around
+        // its mean.
+        let mut env = long_env(6, Link { reorder: Ratio::ONE, ..Link::reliable(uniform(0, 10)) });
+        let slow = || Fault::Slow { from: vec![n(0), n(1)], to: vec![n(0), n(1)], extra: uniform(0, 10) };
+        env.faults = vec![permanent(0, slow())];
+        let (_, trace) = broadcast(&env, &TRAFFIC);
+        let count_between = |trace: &crate::common::trace::Trace, low, high| {
+            let within = |message: &&MessageRecord| {
+                let latency = message.end.expect("delivered or lost").0.since(message.sent);
+                latency >= ms(low) && latency <= ms(high)
+            };
+            trace.messages.iter().filter(within).count() as u64
+        };
+        // The sum of three uniform numbers lies in the middle third of its range with probability 2/3 (Irwin-Hall).
+        assert_rate(count_between(&trace, 10, 20), 40_000, 2.0 / 3.0, "sum of three delays near its mean");
+        // For four, P(1.5 <= sum <= 2.5) = 115/192.
+        env.faults = vec![permanent(0, slow()), permanent(0, slow())];
+        let (_, trace) = broadcast(&env, &TRAFFIC);
+        assert_rate(count_between(&trace, 15, 25), 40_000, 115.0 / 192.0, "sum of four delays near its mean");
+    }
 }

@@ -45,24 +45,6 @@ fn assert_deterministic(command: impl Fn() -> Command + Sync) {
 }
 
 #[test]
-fn rust_program_is_deterministic() {
-    assert_deterministic(rust);
-}
-
-#[test]
-fn python_program_is_deterministic() {
-    assert_deterministic(python);
-}
-
-/// Go randomizes map iteration order. Up to version 1.21, it seeds this without a system call.
-#[test]
-fn go_program_is_deterministic() {
-    let Some(program) = go() else { return };
-    assert_deterministic(|| Command::new(&program));
-    std::fs::remove_file(program).expect("the file exists");
-}
-
-#[test]
 fn time_does_not_advance_while_vfork_waits_for_cpu() {
     let children = cases(25, 200);
     let mut command = c_program("vforks");
@@ -91,4 +73,26 @@ fn full_output_pipe_does_not_switch_threads() {
     letters.iter_mut().for_each(Vec::dedup);
     letters.sort();
     assert_eq!(letters, [b"a", b"b"]);
+}
+
+mod slow {
+    use super::*;
+
+    #[test]
+    fn rust_program_is_deterministic() {
+        assert_deterministic(rust);
+    }
+
+    #[test]
+    fn python_program_is_deterministic() {
+        assert_deterministic(python);
+    }
+
+    /// Go randomizes map iteration order. Up to version 1.21, it seeds this without a system call.
+    #[test]
+    fn go_program_is_deterministic() {
+        let Some(program) = go() else { return };
+        assert_deterministic(|| Command::new(&program));
+        std::fs::remove_file(program).expect("the file exists");
+    }
 }

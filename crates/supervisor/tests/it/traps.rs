@@ -143,12 +143,6 @@ fn wall_clocks_agree_and_increase() {
     assert_output("clocks", &["alarm_is_wall 1", "increases 1", "exceeds_microsecond 1"]);
 }
 
-#[test]
-fn endless_retry_loop_is_killed() {
-    let Some(transcript) = run_case("retries") else { return };
-    assert_eq!(transcript.status, RunStatus::Restless(KillReason::Computes));
-}
-
 /// Counts the running processes whose command line contains `name`.
 fn count_processes(name: &str) -> usize {
     let listing = Command::new("ps").args(["-eo", "args"]).output().expect("`ps` runs").stdout;
@@ -196,18 +190,6 @@ fn drop_kills_wrapped_program() {
 }
 
 #[test]
-fn runaway_program_is_killed() {
-    for (name, reason) in
-        [("busy", KillReason::Computes), ("floods", KillReason::Writes), ("syscalls", KillReason::Calls)]
-    {
-        let Some(mut supervisor) = start(c_program(name), 1) else { return };
-        supervisor.set_cpu_limit(1);
-        assert_eq!(run_until(&mut supervisor, &[], 60_000).status, RunStatus::Restless(reason), "{name}");
-        assert_eq!(count_processes(&format!("traps {name}")), 0);
-    }
-}
-
-#[test]
 fn enforces_thread_limit() {
     let Some(mut supervisor) = start(c_program("threads"), 1) else { return };
     assert_eq!(run_until(&mut supervisor, &[], 1).texts(), ["stopped 1"]);
@@ -248,4 +230,26 @@ fn rejects_non_executable_file() {
         Ok(_) => panic!("a non-executable file was started"),
     }
     fs::remove_file(file).expect("the file exists");
+}
+
+mod slow {
+    use super::*;
+
+    #[test]
+    fn endless_retry_loop_is_killed() {
+        let Some(transcript) = run_case("retries") else { return };
+        assert_eq!(transcript.status, RunStatus::Restless(KillReason::Computes));
+    }
+
+    #[test]
+    fn runaway_program_is_killed() {
+        for (name, reason) in
+            [("busy", KillReason::Computes), ("floods", KillReason::Writes), ("syscalls", KillReason::Calls)]
+        {
+            let Some(mut supervisor) = start(c_program(name), 1) else { return };
+            supervisor.set_cpu_limit(1);
+            assert_eq!(run_until(&mut supervisor, &[], 60_000).status, RunStatus::Restless(reason), "{name}");
+            assert_eq!(count_processes(&format!("traps {name}")), 0);
+        }
+    }
 }

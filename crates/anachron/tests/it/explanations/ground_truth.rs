@@ -278,26 +278,6 @@ fn judge(report: &Report<'_>, deeds: &[(i64, NodeId, Deed)]) -> Vec<(String, Opt
 }
 
 #[test]
-fn no_statement_of_a_cause_contradicts_what_the_protocol_did() {
-    let (mut statements, mut errors) = (0, Vec::new());
-    for seed in 0..320 {
-        let random = &mut Random(seed);
-        let [log, commit_index, about, entries, term] = bits(seed);
-        let protocol = (random.design(), Reports { log, commit_index, about, entries, term });
-        for (clause, verdict) in with_run(&random.scenario().to_string(), protocol, judge) {
-            statements += 1;
-            if verdict != Some(true) {
-                errors
-                    .push(format!("seed {seed}, {}: {clause}", verdict.map_or("unknown form", |_| "false")));
-            }
-        }
-    }
-
-    assert!(errors.is_empty(), "{} of {statements} statements:\n{}", errors.len(), errors.join("\n"));
-    assert!(statements >= 500, "{statements} statements");
-}
-
-#[test]
 fn false_statements_are_noticed() {
     let value = Value::Integer(2);
     let deeds =
@@ -331,5 +311,31 @@ fn the_step_that_computed_a_relayed_result_is_shown() {
             !words.contains("from its own copy") && !words.contains("had not reached"),
             "{reports:?}\n{text}"
         );
+    }
+}
+
+mod slow {
+    use super::*;
+
+    #[test]
+    fn no_statement_of_a_cause_contradicts_what_the_protocol_did() {
+        let (mut statements, mut errors) = (0, Vec::new());
+        for seed in 0..320 {
+            let random = &mut Random(seed);
+            let [log, commit_index, about, entries, term] = bits(seed);
+            let protocol = (random.design(), Reports { log, commit_index, about, entries, term });
+            for (clause, verdict) in with_run(&random.scenario().to_string(), protocol, judge) {
+                statements += 1;
+                if verdict != Some(true) {
+                    errors.push(format!(
+                        "seed {seed}, {}: {clause}",
+                        verdict.map_or("unknown form", |_| "false")
+                    ));
+                }
+            }
+        }
+
+        assert!(errors.is_empty(), "{} of {statements} statements:\n{}", errors.len(), errors.join("\n"));
+        assert!(statements >= 500, "{statements} statements");
     }
 }

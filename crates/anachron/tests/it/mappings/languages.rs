@@ -345,59 +345,6 @@ fn transactions_with_a_status_do_not_pass_without_their_times() {
     assert!(error.to_string().contains("expected a field `f`"), "{error}");
 }
 
-#[test]
-fn no_guess_decides_the_verdict_on_a_serialized_history() {
-    let mut counts: BTreeMap<Answer, u64> = BTreeMap::new();
-    let mut violations = 0;
-    let mut changed_by_mapping = Vec::new();
-    let first = first_seed();
-    let seeds = if test_support::runs_all_cases() || first > 0 { SEEDS } else { SEEDS / 8 };
-    for seed in RARE_SEEDS.into_iter().filter(|_| first == 0).chain(first..first + seeds) {
-        let rng = &mut Rng(seed);
-        let (model, kinds) = choose(rng, &WORKLOADS);
-        let zero = if model == Model::Counter { json!(0) } else { choose(rng, &[json!(0), json!("")]) };
-        let serializer = Serializer::draw(rng, zero);
-        let calls = draw_calls(rng, model, kinds, &serializer);
-        if serializer.loses_answers(&calls) || serializer.hides_timeouts(&calls) {
-            continue;
-        }
-        // Reads alone do not show that an object is a counter.
-        let case = Case { text: serializer.write(&calls), model: (model == Model::Counter).then_some(model) };
-        let expected = naive_verdict(&calls, model);
-
-        let mut log = String::new();
-        let verdicts = case.follow(&[], &mut log);
-        let needs_option = case.checker(Naming::default()).check_str(&case.text).is_err();
-        let answer = match (verdicts.contains(&expected), needs_option) {
-            (true, false) => Answer::Right,
-            (true, true) => Answer::RightWithOption,
-            (false, true) => Answer::DeadEnd,
-            (false, false) => Answer::Wrong,
-        };
-        if needs_option && !case.mapping_keeps_result() {
-            changed_by_mapping.push(seed);
-        }
-        if answer >= Answer::DeadEnd {
-            println!(
-                "=== {answer:?}: seed {seed}, expected {expected:?}, {serializer:?}\n{}--\n{log}",
-                case.text
-            );
-        }
-        *counts.entry(answer).or_default() += 1;
-        violations += u64::from(expected == Verdict::Violation);
-    }
-
-    println!("{counts:?}, with {violations} violations");
-    assert!(counts.values().sum::<u64>() > seeds * 97 / 100, "{counts:?}");
-    assert!(!counts.contains_key(&Answer::Wrong), "{counts:?}");
-    assert!(!counts.contains_key(&Answer::DeadEnd), "{counts:?}");
-    assert!(
-        changed_by_mapping.is_empty(),
-        "the printed mapping changes the result of seeds {changed_by_mapping:?}"
-    );
-    assert!(counts[&Answer::Right] > seeds * 2 / 5 && violations > seeds / 5, "{counts:?}");
-}
-
 /// Adds a field to each record of JSON Lines or a table.
 fn with_field(text: &str, name: &str, values: &[&str]) -> String {
     let mut lines = text.lines();
@@ -412,58 +359,120 @@ fn with_field(text: &str, name: &str, values: &[&str]) -> String {
     lines.zip(values).fold(header, |text, (line, value)| format!("{text}{value},{line}\n"))
 }
 
-#[test]
-fn tables_with_the_same_keys_are_separate_objects() {
-    let mut failures = String::new();
-    let mut verdicts = Vec::new();
-    let seeds = test_support::cases(SEEDS / 30, SEEDS / 10);
-    for seed in first_seed()..first_seed() + seeds {
-        let rng = &mut Rng(seed);
-        let (model, kinds) = choose(rng, &WORKLOADS[..3]);
-        let zero = choose(rng, &[json!(0), json!("")]);
-        let serializer = Serializer::draw(rng, zero);
-        let tables = [(); 2].map(|()| draw_calls(rng, model, kinds, &serializer));
-        let [first, second] = tables.each_ref().map(|calls| naive_verdict(calls, model));
-        let is_numbered = rng.below(2) == 0;
-        let names: Vec<&str> = tables
-            .iter()
-            .zip(if is_numbered { ["42", "43"] } else { ["users", "orders"] })
-            .flat_map(|(calls, name)| vec![name; calls.len()])
-            .collect();
-        let later = tables[1].iter().map(|call| Call {
-            start: call.start + 400,
-            end: call.end + 400,
-            ..call.clone()
-        });
-        let calls: Vec<Call> = tables[0].iter().cloned().chain(later).collect();
-        if [first, second].contains(&Verdict::Empty)
-            || serializer.loses_answers(&calls)
-            || serializer.hides_timeouts(&calls)
-        {
-            continue;
-        }
-        let expected = if first == Verdict::Pass { second } else { first };
-        verdicts.push(expected);
+mod slow {
+    use super::*;
 
-        // A usual name is recognized, and any other can be declared.
-        let usual = (
-            choose(rng, &["table", "bucket", "tenantId", "db_name", if is_numbered { "db" } else { "ns" }]),
-            None,
-        );
-        let declared = choose(rng, &["shelf", "zone", "realm"]);
-        for (field, rule) in [usual, (declared, Some(format!("namespace={declared}")))] {
-            let case = Case { text: with_field(&serializer.write(&calls), field, &names), model: None };
+    #[test]
+    fn no_guess_decides_the_verdict_on_a_serialized_history() {
+        let mut counts: BTreeMap<Answer, u64> = BTreeMap::new();
+        let mut violations = 0;
+        let mut changed_by_mapping = Vec::new();
+        let first = first_seed();
+        let seeds = if test_support::runs_all_cases() || first > 0 { SEEDS } else { SEEDS / 8 };
+        for seed in RARE_SEEDS.into_iter().filter(|_| first == 0).chain(first..first + seeds) {
+            let rng = &mut Rng(seed);
+            let (model, kinds) = choose(rng, &WORKLOADS);
+            let zero = if model == Model::Counter { json!(0) } else { choose(rng, &[json!(0), json!("")]) };
+            let serializer = Serializer::draw(rng, zero);
+            let calls = draw_calls(rng, model, kinds, &serializer);
+            if serializer.loses_answers(&calls) || serializer.hides_timeouts(&calls) {
+                continue;
+            }
+            // Reads alone do not show that an object is a counter.
+            let case =
+                Case { text: serializer.write(&calls), model: (model == Model::Counter).then_some(model) };
+            let expected = naive_verdict(&calls, model);
+
             let mut log = String::new();
-            if !case.follow(rule.as_slice(), &mut log).contains(&expected) {
-                writeln!(failures, "=== seed {seed}, expected {expected:?}\n{}--\n{log}", case.text).unwrap();
+            let verdicts = case.follow(&[], &mut log);
+            let needs_option = case.checker(Naming::default()).check_str(&case.text).is_err();
+            let answer = match (verdicts.contains(&expected), needs_option) {
+                (true, false) => Answer::Right,
+                (true, true) => Answer::RightWithOption,
+                (false, true) => Answer::DeadEnd,
+                (false, false) => Answer::Wrong,
+            };
+            if needs_option && !case.mapping_keeps_result() {
+                changed_by_mapping.push(seed);
+            }
+            if answer >= Answer::DeadEnd {
+                println!(
+                    "=== {answer:?}: seed {seed}, expected {expected:?}, {serializer:?}\n{}--\n{log}",
+                    case.text
+                );
+            }
+            *counts.entry(answer).or_default() += 1;
+            violations += u64::from(expected == Verdict::Violation);
+        }
+
+        println!("{counts:?}, with {violations} violations");
+        assert!(counts.values().sum::<u64>() > seeds * 97 / 100, "{counts:?}");
+        assert!(!counts.contains_key(&Answer::Wrong), "{counts:?}");
+        assert!(!counts.contains_key(&Answer::DeadEnd), "{counts:?}");
+        assert!(
+            changed_by_mapping.is_empty(),
+            "the printed mapping changes the result of seeds {changed_by_mapping:?}"
+        );
+        assert!(counts[&Answer::Right] > seeds * 2 / 5 && violations > seeds / 5, "{counts:?}");
+    }
+
+    #[test]
+    fn tables_with_the_same_keys_are_separate_objects() {
+        let mut failures = String::new();
+        let mut verdicts = Vec::new();
+        let seeds = test_support::cases(SEEDS / 30, SEEDS / 10);
+        for seed in first_seed()..first_seed() + seeds {
+            let rng = &mut Rng(seed);
+            let (model, kinds) = choose(rng, &WORKLOADS[..3]);
+            let zero = choose(rng, &[json!(0), json!("")]);
+            let serializer = Serializer::draw(rng, zero);
+            let tables = [(); 2].map(|()| draw_calls(rng, model, kinds, &serializer));
+            let [first, second] = tables.each_ref().map(|calls| naive_verdict(calls, model));
+            let is_numbered = rng.below(2) == 0;
+            let names: Vec<&str> = tables
+                .iter()
+                .zip(if is_numbered { ["42", "43"] } else { ["users", "orders"] })
+                .flat_map(|(calls, name)| vec![name; calls.len()])
+                .collect();
+            let later = tables[1].iter().map(|call| Call {
+                start: call.start + 400,
+                end: call.end + 400,
+                ..call.clone()
+            });
+            let calls: Vec<Call> = tables[0].iter().cloned().chain(later).collect();
+            if [first, second].contains(&Verdict::Empty)
+                || serializer.loses_answers(&calls)
+                || serializer.hides_timeouts(&calls)
+            {
+                continue;
+            }
+            let expected = if first == Verdict::Pass { second } else { first };
+            verdicts.push(expected);
+
+            // A usual name is recognized, and any other can be declared.
+            let usual = (
+                choose(
+                    rng,
+                    &["table", "bucket", "tenantId", "db_name", if is_numbered { "db" } else { "ns" }],
+                ),
+                None,
+            );
+            let declared = choose(rng, &["shelf", "zone", "realm"]);
+            for (field, rule) in [usual, (declared, Some(format!("namespace={declared}")))] {
+                let case = Case { text: with_field(&serializer.write(&calls), field, &names), model: None };
+                let mut log = String::new();
+                if !case.follow(rule.as_slice(), &mut log).contains(&expected) {
+                    writeln!(failures, "=== seed {seed}, expected {expected:?}\n{}--\n{log}", case.text)
+                        .unwrap();
+                }
             }
         }
-    }
-    assert!(failures.is_empty(), "{failures}");
-    for verdict in [Verdict::Pass, Verdict::Violation] {
-        assert!(
-            verdicts.iter().filter(|&&other| other == verdict).count() as u64 > seeds / 10,
-            "{verdicts:?}"
-        );
+        assert!(failures.is_empty(), "{failures}");
+        for verdict in [Verdict::Pass, Verdict::Violation] {
+            assert!(
+                verdicts.iter().filter(|&&other| other == verdict).count() as u64 > seeds / 10,
+                "{verdicts:?}"
+            );
+        }
     }
 }

@@ -219,41 +219,6 @@ fn a_store_that_was_not_empty_is_an_error() {
     assert!(check(&history[2..]).unwrap_err().to_string().contains("empty store"));
 }
 
-/// Half of the 60 writes of a partition take effect, and only the entries that remain are ever read.
-#[test]
-fn a_burst_of_unknown_writes_is_decided() {
-    for seed in 0..4 {
-        let mut rng = TestRng::new(seed);
-        let mut store = BTreeMap::from([("a", ("1".to_owned(), 2, 1))]);
-        let mut revision = 2;
-        let mut requests = Vec::new();
-        for number in 2..62 {
-            let key = rng.choose(&["a", "b", "c", "d", "e", "f", "g", "h"]);
-            let takes_effect = rng.permille(500);
-            if rng.permille(300) {
-                let step = json!({"Type": "delete-operation", "Delete": {"Key": key}});
-                requests.push((json!({"Type": "txn", "Txn": {"OperationsOnSuccess": [step]}}), timeout()));
-                revision += i64::from(takes_effect && store.remove(key).is_some());
-            } else {
-                requests.push((put(key, &number.to_string(), 0), timeout()));
-                if takes_effect {
-                    revision += 1;
-                    let version = store.get(key).map_or(0, |old| old.2) + 1;
-                    store.insert(key, (number.to_string(), revision, version));
-                }
-            }
-        }
-        let entries: Vec<Json> = store
-            .iter()
-            .map(|(key, (value, modified, version))| entry(key, value, *modified, *version))
-            .collect();
-        requests.push((list(0), rows(&entries, revision)));
-        assert_verdict(&history(&requests), Verdict::Pass);
-        requests.push((list(0), rows(&entries, revision - 1)));
-        assert_verdict(&history(&requests), Verdict::Violation);
-    }
-}
-
 /// The revision of a store, and the value, last change and version of each key.
 type Snapshot = (i64, BTreeMap<&'static str, (String, i64, i64)>);
 
@@ -275,39 +240,79 @@ fn reachable(state: Snapshot, updates: &[(&'static str, Option<String>)], found:
     found.push(state);
 }
 
-#[test]
-fn bursts_of_unknown_writes_agree_with_brute_force() {
-    let mut verdicts = [0, 0];
-    let seeds = cases(150).max(30);
-    for seed in 0..seeds {
-        let mut rng = TestRng::new(seed);
-        let updates: Vec<_> = (2..8)
-            .map(|value| (rng.choose(&["a", "b", "c"]), rng.permille(700).then(|| value.to_string())))
-            .collect();
-        let mut legal = Vec::new();
-        reachable((2, BTreeMap::from([("a", ("1".to_owned(), 2, 1))])), &updates, &mut legal);
-        let (mut revision, mut store) = legal[rng.index(legal.len())].clone();
-        match (rng.below(4), store.values_mut().next()) {
-            (0, Some(entry)) => entry.1 += 1,
-            (1, Some(entry)) => entry.2 += 1,
-            (2, _) => revision += 1,
-            _ => {}
-        }
-        let request = |(key, value): &(&str, Option<String>)| match value {
-            Some(value) => put(key, value, 0),
-            None => {
-                json!({"Type": "txn", "Txn": {"OperationsOnSuccess": [{"Type": "delete-operation", "Delete": {"Key": key}}]}})
+mod slow {
+    use super::*;
+
+    /// Half of the 60 writes of a partition take effect, and only the entries that remain are ever read.
+    #[test]
+    fn a_burst_of_unknown_writes_is_decided() {
+        for seed in 0..4 {
+            let mut rng = TestRng::new(seed);
+            let mut store = BTreeMap::from([("a", ("1".to_owned(), 2, 1))]);
+            let mut revision = 2;
+            let mut requests = Vec::new();
+            for number in 2..62 {
+                let key = rng.choose(&["a", "b", "c", "d", "e", "f", "g", "h"]);
+                let takes_effect = rng.permille(500);
+                if rng.permille(300) {
+                    let step = json!({"Type": "delete-operation", "Delete": {"Key": key}});
+                    requests
+                        .push((json!({"Type": "txn", "Txn": {"OperationsOnSuccess": [step]}}), timeout()));
+                    revision += i64::from(takes_effect && store.remove(key).is_some());
+                } else {
+                    requests.push((put(key, &number.to_string(), 0), timeout()));
+                    if takes_effect {
+                        revision += 1;
+                        let version = store.get(key).map_or(0, |old| old.2) + 1;
+                        store.insert(key, (number.to_string(), revision, version));
+                    }
+                }
             }
-        };
-        let mut requests: Vec<_> = updates.iter().map(|update| (request(update), timeout())).collect();
-        let entries: Vec<Json> = store
-            .iter()
-            .map(|(key, (value, modified, version))| entry(key, value, *modified, *version))
-            .collect();
-        requests.push((list(0), rows(&entries, revision)));
-        let is_legal = legal.contains(&(revision, store));
-        assert_verdict(&history(&requests), if is_legal { Verdict::Pass } else { Verdict::Violation });
-        verdicts[usize::from(is_legal)] += 1;
+            let entries: Vec<Json> = store
+                .iter()
+                .map(|(key, (value, modified, version))| entry(key, value, *modified, *version))
+                .collect();
+            requests.push((list(0), rows(&entries, revision)));
+            assert_verdict(&history(&requests), Verdict::Pass);
+            requests.push((list(0), rows(&entries, revision - 1)));
+            assert_verdict(&history(&requests), Verdict::Violation);
+        }
     }
-    assert!(verdicts.iter().all(|&count| count >= seeds / 10), "{verdicts:?}");
+
+    #[test]
+    fn bursts_of_unknown_writes_agree_with_brute_force() {
+        let mut verdicts = [0, 0];
+        let seeds = cases(150).max(30);
+        for seed in 0..seeds {
+            let mut rng = TestRng::new(seed);
+            let updates: Vec<_> = (2..8)
+                .map(|value| (rng.choose(&["a", "b", "c"]), rng.permille(700).then(|| value.to_string())))
+                .collect();
+            let mut legal = Vec::new();
+            reachable((2, BTreeMap::from([("a", ("1".to_owned(), 2, 1))])), &updates, &mut legal);
+            let (mut revision, mut store) = legal[rng.index(legal.len())].clone();
+            match (rng.below(4), store.values_mut().next()) {
+                (0, Some(entry)) => entry.1 += 1,
+                (1, Some(entry)) => entry.2 += 1,
+                (2, _) => revision += 1,
+                _ => {}
+            }
+            let request = |(key, value): &(&str, Option<String>)| match value {
+                Some(value) => put(key, value, 0),
+                None => {
+                    json!({"Type": "txn", "Txn": {"OperationsOnSuccess": [{"Type": "delete-operation", "Delete": {"Key": key}}]}})
+                }
+            };
+            let mut requests: Vec<_> = updates.iter().map(|update| (request(update), timeout())).collect();
+            let entries: Vec<Json> = store
+                .iter()
+                .map(|(key, (value, modified, version))| entry(key, value, *modified, *version))
+                .collect();
+            requests.push((list(0), rows(&entries, revision)));
+            let is_legal = legal.contains(&(revision, store));
+            assert_verdict(&history(&requests), if is_legal { Verdict::Pass } else { Verdict::Violation });
+            verdicts[usize::from(is_legal)] += 1;
+        }
+        assert!(verdicts.iter().all(|&count| count >= seeds / 10), "{verdicts:?}");
+    }
 }

@@ -208,67 +208,6 @@ fn round_count(default: u64) -> u64 {
 }
 
 #[test]
-fn random_operations_agree_with_brute_force() {
-    let rounds = round_count(40_000);
-    for discipline in Discipline::ALL {
-        let mut tally = Tally::default();
-        let mut rng = TestRng::new(20_250_922);
-        for _ in 0..rounds {
-            let events = random_events(&mut rng, 9);
-            compare_with_brute_force(discipline, &events, &mut tally);
-        }
-        println!("{discipline:?}: {tally:?}");
-        assert!(
-            tally.linearizable > rounds / 10 && tally.contradictions > rounds / 10,
-            "{discipline:?}: {tally:?}"
-        );
-        assert!(
-            tally.undecided < rounds / 100 && tally.not_minimal < rounds / 1000,
-            "{discipline:?}: {tally:?}"
-        );
-        assert!(tally.three_or_more_values > rounds / 1000, "{discipline:?}: {tally:?}");
-    }
-}
-
-#[test]
-fn small_workloads_agree_with_brute_force() {
-    let rounds = round_count(20_000);
-    for discipline in Discipline::ALL {
-        let mut tally = Tally::default();
-        for seed in 0..rounds {
-            let mut rng = TestRng::new(seed);
-            let mut events = generate(&Workload {
-                discipline,
-                operations: 4 + rng.index(8),
-                concurrency: rng.choose(&[2, 3, 5]),
-                insert_permille: rng.choose(&[400, 500, 700]),
-                unknown_permille: rng.choose(&[0, 0, 200]),
-                seed,
-            });
-            let corruption = rng.choose(&[
-                None,
-                Some(Corruption::Swapped),
-                Some(Corruption::Lost),
-                Some(Corruption::Empty),
-            ]);
-            let injected = corruption.is_some_and(|corruption| corrupt(&mut events, corruption, seed));
-            if !injected {
-                assert!(
-                    brute_force(discipline, &events),
-                    "generated history is not linearizable: {events:#?}"
-                );
-            }
-            compare_with_brute_force(discipline, &events, &mut tally);
-        }
-        println!("{discipline:?}: {tally:?}");
-        assert!(
-            tally.linearizable > rounds / 4 && tally.contradictions > rounds / 20,
-            "{discipline:?}: {tally:?}"
-        );
-    }
-}
-
-#[test]
 fn duplicates_agree_with_brute_force() {
     let rounds = round_count(20_000);
     let algorithms: [(Discipline, RemovalOrder, CheckFn); 3] = [
@@ -414,37 +353,102 @@ fn large_workloads_are_linearizable() {
     }
 }
 
-#[test]
-fn injected_violations_have_small_contradictions() {
-    for discipline in Discipline::ALL {
-        for corruption in [Corruption::Swapped, Corruption::Lost, Corruption::Empty] {
-            let mut violations = 0;
-            for seed in 0..40 {
-                let (events, collection, verdict) =
-                    check_large_workload(discipline, 0, Some(corruption), seed);
-                match verdict {
-                    Some(CollectionVerdict::Clash(contradiction)) => {
-                        violations += 1;
-                        let operations = events_of(&events, &collection, &contradiction);
-                        assert!(
-                            operations.len() <= 16,
-                            "{discipline:?} {corruption:?} {seed}: {operations:#?}"
-                        );
-                        assert!(
-                            !brute_force(discipline, &operations),
-                            "{discipline:?} {corruption:?} {seed}"
-                        );
-                    }
-                    Some(CollectionVerdict::Order(order)) => {
-                        assert_linearization(discipline, &events, &order);
-                    }
-                    None => panic!("undecided, although no remove is pending"),
-                }
+mod slow {
+    use super::*;
+
+    #[test]
+    fn random_operations_agree_with_brute_force() {
+        let rounds = round_count(40_000);
+        for discipline in Discipline::ALL {
+            let mut tally = Tally::default();
+            let mut rng = TestRng::new(20_250_922);
+            for _ in 0..rounds {
+                let events = random_events(&mut rng, 9);
+                compare_with_brute_force(discipline, &events, &mut tally);
             }
+            println!("{discipline:?}: {tally:?}");
             assert!(
-                violations >= 10,
-                "{discipline:?} {corruption:?}: only {violations} of 40 are violations"
+                tally.linearizable > rounds / 10 && tally.contradictions > rounds / 10,
+                "{discipline:?}: {tally:?}"
             );
+            assert!(
+                tally.undecided < rounds / 100 && tally.not_minimal < rounds / 1000,
+                "{discipline:?}: {tally:?}"
+            );
+            assert!(tally.three_or_more_values > rounds / 1000, "{discipline:?}: {tally:?}");
+        }
+    }
+
+    #[test]
+    fn small_workloads_agree_with_brute_force() {
+        let rounds = round_count(20_000);
+        for discipline in Discipline::ALL {
+            let mut tally = Tally::default();
+            for seed in 0..rounds {
+                let mut rng = TestRng::new(seed);
+                let mut events = generate(&Workload {
+                    discipline,
+                    operations: 4 + rng.index(8),
+                    concurrency: rng.choose(&[2, 3, 5]),
+                    insert_permille: rng.choose(&[400, 500, 700]),
+                    unknown_permille: rng.choose(&[0, 0, 200]),
+                    seed,
+                });
+                let corruption = rng.choose(&[
+                    None,
+                    Some(Corruption::Swapped),
+                    Some(Corruption::Lost),
+                    Some(Corruption::Empty),
+                ]);
+                let injected = corruption.is_some_and(|corruption| corrupt(&mut events, corruption, seed));
+                if !injected {
+                    assert!(
+                        brute_force(discipline, &events),
+                        "generated history is not linearizable: {events:#?}"
+                    );
+                }
+                compare_with_brute_force(discipline, &events, &mut tally);
+            }
+            println!("{discipline:?}: {tally:?}");
+            assert!(
+                tally.linearizable > rounds / 4 && tally.contradictions > rounds / 20,
+                "{discipline:?}: {tally:?}"
+            );
+        }
+    }
+
+    #[test]
+    fn injected_violations_have_small_contradictions() {
+        for discipline in Discipline::ALL {
+            for corruption in [Corruption::Swapped, Corruption::Lost, Corruption::Empty] {
+                let mut violations = 0;
+                for seed in 0..40 {
+                    let (events, collection, verdict) =
+                        check_large_workload(discipline, 0, Some(corruption), seed);
+                    match verdict {
+                        Some(CollectionVerdict::Clash(contradiction)) => {
+                            violations += 1;
+                            let operations = events_of(&events, &collection, &contradiction);
+                            assert!(
+                                operations.len() <= 16,
+                                "{discipline:?} {corruption:?} {seed}: {operations:#?}"
+                            );
+                            assert!(
+                                !brute_force(discipline, &operations),
+                                "{discipline:?} {corruption:?} {seed}"
+                            );
+                        }
+                        Some(CollectionVerdict::Order(order)) => {
+                            assert_linearization(discipline, &events, &order);
+                        }
+                        None => panic!("undecided, although no remove is pending"),
+                    }
+                }
+                assert!(
+                    violations >= 10,
+                    "{discipline:?} {corruption:?}: only {violations} of 40 are violations"
+                );
+            }
         }
     }
 }

@@ -223,28 +223,32 @@ mod tests {
         })
     }
 
-    /// The exhaustive search is itself compared with the definition, in `tests/levels`.
-    #[test]
-    fn agrees_with_the_exhaustive_search() {
-        let mut rng = TestRng::new(3);
-        for model in [Model::KeyValue, Model::List, Model::CasRegister] {
-            let options = CheckOptions::new(model).initial(testing::initial(model));
-            let (mut held, mut violated) = (0, 0);
-            for _ in 0..testing::cases(20_000) {
-                let history = near_miss(model, &mut rng);
-                let objects = partition(&history, &options).expect("operations of the model");
-                let Some(result) = check(&history, &objects, &mut Budget::default()) else { continue };
+    mod slow {
+        use super::*;
 
-                let expected = Search::new(&history, &objects, None).run(&mut Budget::default());
-                assert_eq!(result.state(), expected.state(), "{result:?}\n{}", format_history(&history));
-                if let LevelResult::Holds(Evidence::Order(order)) = &result {
-                    let is_valid = is_legal(&history, &options, order) && keeps_sessions(&history, order);
-                    assert!(is_valid, "{order:?}\n{}", format_history(&history));
+        /// The exhaustive search is itself compared with the definition, in `tests/levels`.
+        #[test]
+        fn agrees_with_the_exhaustive_search() {
+            let mut rng = TestRng::new(3);
+            for model in [Model::KeyValue, Model::List, Model::CasRegister] {
+                let options = CheckOptions::new(model).initial(testing::initial(model));
+                let (mut held, mut violated) = (0, 0);
+                for _ in 0..testing::cases(20_000) {
+                    let history = near_miss(model, &mut rng);
+                    let objects = partition(&history, &options).expect("operations of the model");
+                    let Some(result) = check(&history, &objects, &mut Budget::default()) else { continue };
+
+                    let expected = Search::new(&history, &objects, None).run(&mut Budget::default());
+                    assert_eq!(result.state(), expected.state(), "{result:?}\n{}", format_history(&history));
+                    if let LevelResult::Holds(Evidence::Order(order)) = &result {
+                        let is_valid = is_legal(&history, &options, order) && keeps_sessions(&history, order);
+                        assert!(is_valid, "{order:?}\n{}", format_history(&history));
+                    }
+                    held += usize::from(result.state() == State::Holds);
+                    violated += usize::from(result.state() == State::Violated);
                 }
-                held += usize::from(result.state() == State::Holds);
-                violated += usize::from(result.state() == State::Violated);
+                assert!(held > 50 && violated > 20, "{model}: {held} hold and {violated} do not");
             }
-            assert!(held > 50 && violated > 20, "{model}: {held} hold and {violated} do not");
         }
     }
 }

@@ -108,36 +108,6 @@ fn add_peeks(history: &mut History, permille: u64, rng: &mut TestRng) {
     }
 }
 
-#[test]
-fn queues_with_peeks_agree_with_the_naive_search() {
-    let mut rng = TestRng::new(8);
-    let mut verdicts = [0; 2];
-    for case in 0..testing::cases(30_000) {
-        let mut history = if case % 3 == 0 {
-            testing::random_history(Model::Queue, &mut rng)
-        } else {
-            near_miss(Model::Queue, &mut rng)
-        };
-        for _ in 0..2 {
-            add_peeks(&mut history, 400, &mut rng);
-        }
-        if !history.records.iter().any(|record| record.operation == Operation::Peek && record.end.is_some()) {
-            continue;
-        }
-
-        let Some(result) = run(&history, Model::Queue, &mut Budget::default()) else { continue };
-        let passes = matches!(result, SearchResult::Linearizable(_));
-        // `run` has verified a linearization, so only a violation needs confirming.
-        if !passes {
-            assert!(matches!(result, SearchResult::NotLinearizable { .. }), "{result:?}");
-            let order = naive::linearization(&history, &CheckOptions::new(Model::Queue));
-            assert_eq!(order, None, "{}", testing::format_history(&history));
-        }
-        verdicts[usize::from(passes)] += 1;
-    }
-    assert!(verdicts.iter().all(|&count| count > 500), "{verdicts:?}");
-}
-
 /// Generates the history of an account with deposits and withdrawals of up to 100, whose updates return no result.
 fn account(shape: &Shape) -> History {
     let mut history = generate(shape, 1000);
@@ -157,76 +127,6 @@ fn account(shape: &Shape) -> History {
         }
     }
     history
-}
-
-#[test]
-fn accounts_agree_with_the_naive_search() {
-    let mut verdicts = [0; 2];
-    for seed in 0..testing::cases(3_000) {
-        let shape = Shape {
-            model: Model::Counter,
-            operations: 14,
-            concurrency: 8,
-            values: 5,
-            keys: 1,
-            unknown_permille: 150,
-            seed,
-        };
-        let mut history = account(&shape);
-        let mut counts = history.records.iter_mut().filter_map(|record| match &mut record.outcome {
-            Outcome::Ok(Reply::Value(Value::Integer(count))) => Some(count),
-            _ => None,
-        });
-        if let Some(count) = counts.next_back() {
-            *count += i64::from(seed % 2 == 0);
-        }
-
-        let result =
-            run(&history, Model::Counter, &mut Budget::default()).expect("the count cannot overflow");
-        let passes = naive::linearization(&history, &CheckOptions::new(Model::Counter)).is_some();
-        assert_eq!(matches!(result, SearchResult::NotLinearizable { .. }), !passes, "{shape:?}");
-        assert_eq!(matches!(result, SearchResult::Linearizable(_)), passes, "{shape:?}");
-        verdicts[usize::from(passes)] += 1;
-    }
-    assert!(verdicts.iter().all(|&count| count > 20), "{verdicts:?}");
-}
-
-#[test]
-fn a_busy_account_is_linearized_in_few_steps() {
-    for seed in 0..3 {
-        let shape = Shape {
-            model: Model::Counter,
-            operations: 400,
-            concurrency: 12,
-            values: 5,
-            keys: 1,
-            unknown_permille: 50,
-            seed,
-        };
-        let result = run(&account(&shape), Model::Counter, &mut Budget::default().configurations(400_000));
-        assert!(matches!(result, Some(SearchResult::Linearizable(_))), "{shape:?}");
-    }
-}
-
-/// These histories are wide enough to overflow the beam, so a pass that discards the only linearization must
-/// not count as exact.
-#[test]
-fn never_rejects_a_linearizable_history() {
-    for model in MODELS {
-        for seed in 0..testing::cases(200) {
-            let shape = Shape {
-                model,
-                operations: 120,
-                concurrency: 12,
-                values: 2 + seed % 7,
-                keys: 1,
-                unknown_permille: seed % 3 * 30,
-                seed,
-            };
-            let result = run(&generate(&shape, 900), model, &mut Budget::default().configurations(10_000));
-            assert!(!matches!(result, Some(SearchResult::NotLinearizable { .. })), "{shape:?}");
-        }
-    }
 }
 
 #[test]
@@ -271,4 +171,114 @@ fn declines_a_counter_that_could_overflow() {
         record.outcome = Outcome::Ok(Reply::Value(Value::Integer(i64::MAX)));
     }
     assert_eq!(run(&history, Model::Counter, &mut Budget::default()), None);
+}
+
+mod slow {
+    use super::*;
+
+    #[test]
+    fn queues_with_peeks_agree_with_the_naive_search() {
+        let mut rng = TestRng::new(8);
+        let mut verdicts = [0; 2];
+        for case in 0..testing::cases(30_000) {
+            let mut history = if case % 3 == 0 {
+                testing::random_history(Model::Queue, &mut rng)
+            } else {
+                near_miss(Model::Queue, &mut rng)
+            };
+            for _ in 0..2 {
+                add_peeks(&mut history, 400, &mut rng);
+            }
+            if !history
+                .records
+                .iter()
+                .any(|record| record.operation == Operation::Peek && record.end.is_some())
+            {
+                continue;
+            }
+
+            let Some(result) = run(&history, Model::Queue, &mut Budget::default()) else { continue };
+            let passes = matches!(result, SearchResult::Linearizable(_));
+            // `run` has verified a linearization, so only a violation needs confirming.
+            if !passes {
+                assert!(matches!(result, SearchResult::NotLinearizable { .. }), "{result:?}");
+                let order = naive::linearization(&history, &CheckOptions::new(Model::Queue));
+                assert_eq!(order, None, "{}", testing::format_history(&history));
+            }
+            verdicts[usize::from(passes)] += 1;
+        }
+        assert!(verdicts.iter().all(|&count| count > 500), "{verdicts:?}");
+    }
+
+    #[test]
+    fn accounts_agree_with_the_naive_search() {
+        let mut verdicts = [0; 2];
+        for seed in 0..testing::cases(3_000) {
+            let shape = Shape {
+                model: Model::Counter,
+                operations: 14,
+                concurrency: 8,
+                values: 5,
+                keys: 1,
+                unknown_permille: 150,
+                seed,
+            };
+            let mut history = account(&shape);
+            let mut counts = history.records.iter_mut().filter_map(|record| match &mut record.outcome {
+                Outcome::Ok(Reply::Value(Value::Integer(count))) => Some(count),
+                _ => None,
+            });
+            if let Some(count) = counts.next_back() {
+                *count += i64::from(seed % 2 == 0);
+            }
+
+            let result =
+                run(&history, Model::Counter, &mut Budget::default()).expect("the count cannot overflow");
+            let passes = naive::linearization(&history, &CheckOptions::new(Model::Counter)).is_some();
+            assert_eq!(matches!(result, SearchResult::NotLinearizable { .. }), !passes, "{shape:?}");
+            assert_eq!(matches!(result, SearchResult::Linearizable(_)), passes, "{shape:?}");
+            verdicts[usize::from(passes)] += 1;
+        }
+        assert!(verdicts.iter().all(|&count| count > 20), "{verdicts:?}");
+    }
+
+    #[test]
+    fn a_busy_account_is_linearized_in_few_steps() {
+        for seed in 0..3 {
+            let shape = Shape {
+                model: Model::Counter,
+                operations: 400,
+                concurrency: 12,
+                values: 5,
+                keys: 1,
+                unknown_permille: 50,
+                seed,
+            };
+            let result =
+                run(&account(&shape), Model::Counter, &mut Budget::default().configurations(400_000));
+            assert!(matches!(result, Some(SearchResult::Linearizable(_))), "{shape:?}");
+        }
+    }
+
+    /// These histories are wide enough to overflow the beam, so a pass that discards the only linearization must
+    /// not count as exact.
+    #[test]
+    fn never_rejects_a_linearizable_history() {
+        for model in MODELS {
+            for seed in 0..testing::cases(200) {
+                let shape = Shape {
+                    model,
+                    operations: 120,
+                    concurrency: 12,
+                    values: 2 + seed % 7,
+                    keys: 1,
+                    unknown_permille: seed % 3 * 30,
+                    seed,
+                };
+                let result =
+                    run(&generate(&shape, 900), model, &mut Budget::default().configurations(10_000));
+                assert!(!matches!(result, Some(SearchResult::NotLinearizable { .. })), "{shape:?}");
+            }
+        }
+    }
 }

@@ -29,31 +29,35 @@ fn runs() -> u64 {
     std::env::var("ABD_RUNS").map_or(300, |text| text.parse().expect("ABD_RUNS is a number"))
 }
 
-#[test]
-fn is_linearizable() {
-    let (mut completed, runs) = (0, runs());
-    for seed in 0..runs {
-        let nodes = [3, 5][usize::from(seed % 2 == 1)];
-        let (violation, count) = run(nodes, InjectedBugs::NONE, seed);
-        assert_eq!(violation, None, "seed {seed}, {nodes} nodes");
-        completed += count;
-    }
-    assert!(
-        completed as u64 > runs * 10,
-        "only {completed} operations completed: the fault rates are too high"
-    );
-}
+mod slow {
+    use super::*;
 
-#[test]
-fn injected_bugs_are_detected() {
-    // This bug needs a crash immediately after a response. The `experiment` crate tests it by crashing after
-    // every response.
-    let is_detectable = |bug: &&InjectedBug| **bug != InjectedBug::FoundBeforeSync;
-    for &bug in InjectedBug::ALL.iter().filter(is_detectable) {
-        let bugs = InjectedBugs::NONE.with(bug);
-        // Half of five nodes rounds up to a majority, so this bug needs an even cluster size.
-        let nodes = if bug == InjectedBug::HalfIsMajority { 4 } else { 5 };
-        let failing_seed = (0..2000).find(|seed| run(nodes, bugs, *seed).0.is_some());
-        assert!(failing_seed.is_some(), "{} was not detected", bug.name());
+    #[test]
+    fn is_linearizable() {
+        let (mut completed, runs) = (0, runs());
+        for seed in 0..runs {
+            let nodes = [3, 5][usize::from(seed % 2 == 1)];
+            let (violation, count) = run(nodes, InjectedBugs::NONE, seed);
+            assert_eq!(violation, None, "seed {seed}, {nodes} nodes");
+            completed += count;
+        }
+        assert!(
+            completed as u64 > runs * 10,
+            "only {completed} operations completed: the fault rates are too high"
+        );
+    }
+
+    #[test]
+    fn injected_bugs_are_detected() {
+        // This bug needs a crash immediately after a response. The `experiment` crate tests it by crashing after
+        // every response.
+        let is_detectable = |bug: &&InjectedBug| **bug != InjectedBug::FoundBeforeSync;
+        for &bug in InjectedBug::ALL.iter().filter(is_detectable) {
+            let bugs = InjectedBugs::NONE.with(bug);
+            // Half of five nodes rounds up to a majority, so this bug needs an even cluster size.
+            let nodes = if bug == InjectedBug::HalfIsMajority { 4 } else { 5 };
+            let failing_seed = (0..2000).find(|seed| run(nodes, bugs, *seed).0.is_some());
+            assert!(failing_seed.is_some(), "{} was not detected", bug.name());
+        }
     }
 }

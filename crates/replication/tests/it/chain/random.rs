@@ -75,16 +75,6 @@ fn assert_correct(reads: Reads) {
 }
 
 #[test]
-fn tail_reads_are_linearizable() {
-    assert_correct(Reads::Tail);
-}
-
-#[test]
-fn apportioned_queries_are_linearizable() {
-    assert_correct(Reads::Apportioned);
-}
-
-#[test]
 fn injected_bugs_are_detected() {
     for &bug in InjectedBug::ALL {
         let reads = if bug == InjectedBug::DirtyRead { Reads::Apportioned } else { Reads::Tail };
@@ -97,5 +87,19 @@ fn injected_bugs_are_detected() {
         });
         let (seed, error) = failure.unwrap_or_else(|| panic!("{} was not detected", bug.name()));
         println!("{:32} seed {seed}, {error}", bug.name());
+    }
+}
+
+mod slow {
+    use super::*;
+
+    #[test]
+    fn tail_reads_are_linearizable() {
+        assert_correct(Reads::Tail);
+    }
+
+    #[test]
+    fn apportioned_queries_are_linearizable() {
+        assert_correct(Reads::Apportioned);
     }
 }

@@ -146,38 +146,6 @@ fn confirmed_reads(bugs: InjectedBugs) -> Config {
     Config { reads: Reads::Confirmed, weakenings: bugs, ..Config::default() }
 }
 
-#[test]
-fn confirmed_reads_are_linearizable() {
-    let (mut completed, mut epochs, mut versions, runs) = (0, 0, 0, runs());
-    for seed in 0..runs {
-        let result = run(confirmed_reads(InjectedBugs::NONE), seed);
-        assert_eq!(result.invariants, Ok(()), "seed {seed}");
-        assert_eq!(result.anomaly, None, "seed {seed}");
-        completed += result.completed;
-        epochs += result.epochs;
-        versions += result.versions;
-    }
-    println!("{runs} seeds: {completed} operations completed in {epochs} epochs, {versions} configurations");
-    assert!(
-        completed > 10 * runs && epochs > 2 * runs && versions > 4 * runs,
-        "{completed} responses in {epochs} epochs are too few"
-    );
-}
-
-/// With Kafka-style reads, no committed entry is lost, but reads can be stale.
-#[test]
-fn unconfirmed_reads_can_be_stale() {
-    for reads in [Reads::Leader, Reads::Any] {
-        let config = Config { reads, ..Config::default() };
-        for seed in 0..runs() {
-            assert_eq!(run(config.clone(), seed).invariants, Ok(()), "{reads:?}, seed {seed}");
-        }
-        let stale = (0..4000).find_map(|seed| Some((seed, run(config.clone(), seed).anomaly?)));
-        let (seed, error) = stale.unwrap_or_else(|| panic!("no stale read under {reads:?}"));
-        println!("{reads:?}: seed {seed}, {error}");
-    }
-}
-
 /// Kafka acknowledges writes before syncing them (KIP-966), so a crash can lose an acknowledged write.
 #[test]
 fn ack_before_sync_can_lose_writes() {
@@ -197,5 +165,43 @@ fn injected_bugs_are_detected() {
         });
         let (seed, error) = failure.unwrap_or_else(|| panic!("{} was not detected", bug.name()));
         println!("{:34} seed {seed}, {error}", bug.name());
+    }
+}
+
+mod slow {
+    use super::*;
+
+    #[test]
+    fn confirmed_reads_are_linearizable() {
+        let (mut completed, mut epochs, mut versions, runs) = (0, 0, 0, runs());
+        for seed in 0..runs {
+            let result = run(confirmed_reads(InjectedBugs::NONE), seed);
+            assert_eq!(result.invariants, Ok(()), "seed {seed}");
+            assert_eq!(result.anomaly, None, "seed {seed}");
+            completed += result.completed;
+            epochs += result.epochs;
+            versions += result.versions;
+        }
+        println!(
+            "{runs} seeds: {completed} operations completed in {epochs} epochs, {versions} configurations"
+        );
+        assert!(
+            completed > 10 * runs && epochs > 2 * runs && versions > 4 * runs,
+            "{completed} responses in {epochs} epochs are too few"
+        );
+    }
+
+    /// With Kafka-style reads, no committed entry is lost, but reads can be stale.
+    #[test]
+    fn unconfirmed_reads_can_be_stale() {
+        for reads in [Reads::Leader, Reads::Any] {
+            let config = Config { reads, ..Config::default() };
+            for seed in 0..runs() {
+                assert_eq!(run(config.clone(), seed).invariants, Ok(()), "{reads:?}, seed {seed}");
+            }
+            let stale = (0..4000).find_map(|seed| Some((seed, run(config.clone(), seed).anomaly?)));
+            let (seed, error) = stale.unwrap_or_else(|| panic!("no stale read under {reads:?}"));
+            println!("{reads:?}: seed {seed}, {error}");
+        }
     }
 }

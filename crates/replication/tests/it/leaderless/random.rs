@@ -47,44 +47,11 @@ fn assert_no_violation<V: Versioning>(config: &Config) {
 }
 
 #[test]
-fn siblings_converge_without_lost_writes() {
-    assert_no_violation::<VectorVersions>(&with_gossip());
-    assert_no_violation::<DottedVersions>(&with_gossip());
-    assert_no_violation::<VectorVersions>(&Config { actors: Actors::Clients, ..with_gossip() });
-    assert_no_violation::<DottedVersions>(&Config { anti_entropy: AntiEntropy::Everything, ..with_gossip() });
-}
-
-#[test]
-fn converges_with_hints_and_read_repair() {
-    let hint_after = Some(VirtualDuration::millis(10));
-    let repair = Config { read_repair: ReadRepair::Blocking, write_quorum: 2, ..with_gossip() };
-    assert_no_violation::<DottedVersions>(&Config { hint_after, ..repair });
-}
-
-#[test]
 fn dropping_siblings_loses_writes() {
     let bugs = InjectedBugs::NONE.with(InjectedBug::ConcurrentDropped);
     let config = Config { weakenings: bugs, ..with_gossip() };
     let violation = (0..100).find_map(|seed| run::<DottedVersions>(&config, 3, seed));
     assert!(violation.is_some_and(|violation| violation.contains("was lost")));
-}
-
-/// With last-writer-wins, replicas converge but lose acknowledged writes that no later write had seen.
-#[test]
-fn last_writer_wins_converges_but_loses_writes() {
-    fn count_lossy_runs<V: Versioning>() -> usize {
-        let mut lost = 0;
-        for seed in 0..runs() {
-            if let Some(violation) = run::<V>(&with_gossip(), 3, seed) {
-                assert!(violation.contains("was lost"), "seed {seed}: {violation}");
-                lost += 1;
-            }
-        }
-        lost
-    }
-    assert!(count_lossy_runs::<LastWriterWins<anachron_replication::common::LamportClock>>() > 0);
-    assert!(count_lossy_runs::<LastWriterWins<HybridClock>>() > 0);
-    assert!(count_lossy_runs::<LastWriterWins<WallClock>>() > 0);
 }
 
 /// Without anti-entropy, a dropped message can leave two replicas permanently diverged.
@@ -93,4 +60,44 @@ fn diverges_without_gossip() {
     let config = Config { gossip_interval: None, ..with_gossip() };
     let violations = (0..200).filter_map(|seed| run::<DottedVersions>(&config, 3, seed)).collect::<Vec<_>>();
     assert!(violations.iter().any(|violation| violation.contains("divergence")), "{violations:?}");
+}
+
+mod slow {
+    use super::*;
+
+    #[test]
+    fn siblings_converge_without_lost_writes() {
+        assert_no_violation::<VectorVersions>(&with_gossip());
+        assert_no_violation::<DottedVersions>(&with_gossip());
+        assert_no_violation::<VectorVersions>(&Config { actors: Actors::Clients, ..with_gossip() });
+        assert_no_violation::<DottedVersions>(&Config {
+            anti_entropy: AntiEntropy::Everything,
+            ..with_gossip()
+        });
+    }
+
+    #[test]
+    fn converges_with_hints_and_read_repair() {
+        let hint_after = Some(VirtualDuration::millis(10));
+        let repair = Config { read_repair: ReadRepair::Blocking, write_quorum: 2, ..with_gossip() };
+        assert_no_violation::<DottedVersions>(&Config { hint_after, ..repair });
+    }
+
+    /// With last-writer-wins, replicas converge but lose acknowledged writes that no later write had seen.
+    #[test]
+    fn last_writer_wins_converges_but_loses_writes() {
+        fn count_lossy_runs<V: Versioning>() -> usize {
+            let mut lost = 0;
+            for seed in 0..runs() {
+                if let Some(violation) = run::<V>(&with_gossip(), 3, seed) {
+                    assert!(violation.contains("was lost"), "seed {seed}: {violation}");
+                    lost += 1;
+                }
+            }
+            lost
+        }
+        assert!(count_lossy_runs::<LastWriterWins<anachron_replication::common::LamportClock>>() > 0);
+        assert!(count_lossy_runs::<LastWriterWins<HybridClock>>() > 0);
+        assert!(count_lossy_runs::<LastWriterWins<WallClock>>() > 0);
+    }
 }

@@ -204,35 +204,40 @@ fn node_uses_new_actor_id_after_disk_loss() {
     outputs.assert_contents("n2", &["x=[new, v3]", "x=v3"]);
 }
 
-/// Chapter 4 of the course: version vectors take O(n) space and timestamps O(1). The table must match the sizes
-/// that the nodes report.
-#[test]
-fn metadata_size_table_matches_course_and_nodes() {
-    let text = table(&ClusterSize::GROWING);
-    let chapter = include_str!("../../../../../docs/course/4-version-vectors-and-lamport-clocks.md");
-    assert!(chapter.contains(&text), "the chapter does not contain this table:\n{text}");
-    let cells = |line: &str| line.split_whitespace().map(str::to_owned).collect::<Vec<_>>();
-    let rows: Vec<Vec<String>> = text.lines().skip(2).map(cells).collect();
-    assert_eq!(rows[1], ["2", "3", "2", "7", "5", "6", "7", "10"]);
-    assert_eq!(rows[7][3], "301", "100 entries of three bytes each, plus the length");
+mod slow {
+    use super::*;
 
-    // Three nodes write x in turn, three times each.
-    let mut script = "autosync on\nboot all\n".to_owned();
-    for round in 0..3 {
-        for node in 1..=3 {
-            writeln!(script, "request n{node} c{node}#{} write x {round}{node}\ndeliver all", round + 1)
-                .expect("writing to a string");
+    /// Chapter 4 of the course: version vectors take O(n) space and timestamps O(1). The table must match the sizes
+    /// that the nodes report.
+    #[test]
+    fn metadata_size_table_matches_course_and_nodes() {
+        let text = table(&ClusterSize::GROWING);
+        let chapter = include_str!("../../../../../docs/course/4-version-vectors-and-lamport-clocks.md");
+        assert!(chapter.contains(&text), "the chapter does not contain this table:\n{text}");
+        let cells = |line: &str| line.split_whitespace().map(str::to_owned).collect::<Vec<_>>();
+        let rows: Vec<Vec<String>> = text.lines().skip(2).map(cells).collect();
+        assert_eq!(rows[1], ["2", "3", "2", "7", "5", "6", "7", "10"]);
+        assert_eq!(rows[7][3], "301", "100 entries of three bytes each, plus the length");
+
+        // Three nodes write x in turn, three times each.
+        let mut script = "autosync on\nboot all\n".to_owned();
+        for round in 0..3 {
+            for node in 1..=3 {
+                writeln!(script, "request n{node} c{node}#{} write x {round}{node}\ndeliver all", round + 1)
+                    .expect("writing to a string");
+            }
         }
+        let last_size = |output: String| {
+            let line =
+                output.lines().rfind(|line| line.contains("notes: writes")).expect("a note").to_owned();
+            line.split_once('(').and_then(|(_, rest)| rest.split_once(' ')).expect("a number").0.to_owned()
+        };
+        let config = Config::default();
+        let run = Driver::<Leaderless<VectorVersions>>::new(config.clone(), 3, 1).run(&script);
+        assert_eq!(last_size(run.expect("valid script")), rows[2][3]);
+        let run = Driver::<Leaderless<DottedVersions>>::new(config.clone(), 3, 1).run(&script);
+        assert_eq!(last_size(run.expect("valid script")), rows[2][7]);
+        let run = Driver::<Leaderless>::new(config, 3, 1).run(&script);
+        assert_eq!(last_size(run.expect("valid script")), rows[2][2]);
     }
-    let last_size = |output: String| {
-        let line = output.lines().rfind(|line| line.contains("notes: writes")).expect("a note").to_owned();
-        line.split_once('(').and_then(|(_, rest)| rest.split_once(' ')).expect("a number").0.to_owned()
-    };
-    let config = Config::default();
-    let run = Driver::<Leaderless<VectorVersions>>::new(config.clone(), 3, 1).run(&script);
-    assert_eq!(last_size(run.expect("valid script")), rows[2][3]);
-    let run = Driver::<Leaderless<DottedVersions>>::new(config.clone(), 3, 1).run(&script);
-    assert_eq!(last_size(run.expect("valid script")), rows[2][7]);
-    let run = Driver::<Leaderless>::new(config, 3, 1).run(&script);
-    assert_eq!(last_size(run.expect("valid script")), rows[2][2]);
 }

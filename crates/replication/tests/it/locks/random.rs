@@ -166,59 +166,6 @@ fn is_late_write(error: &str) -> bool {
 }
 
 #[test]
-fn leases_are_exclusive_and_resource_is_linearizable() {
-    assert_no_violation("over Raft", runs(), |seed| run_over_raft(seed, &settings()));
-    assert_no_violation("over Multi-Paxos", runs(), |seed| {
-        run::<MultiPaxos, true>(seed, &settings(), multi_paxos::Config::default(), Some(SKEWED))
-    });
-    assert_no_violation("over Viewstamped Replication", runs(), |seed| {
-        run_over_viewstamped(seed, &settings())
-    });
-    let reduced_runs = runs() / 4;
-    assert_no_violation("over a sequencer", reduced_runs, |seed| {
-        run::<TotalOrder<Sequencer>, true>(seed, &settings(), total_order::Config::default(), None)
-    });
-    assert_no_violation("over Lamport timestamps", reduced_runs, |seed| {
-        run::<TotalOrder<Lamport1978>, true>(seed, &settings(), total_order::Config::default(), None)
-    });
-}
-
-#[test]
-fn expiring_leases_are_safe() {
-    for seed in 0..3 * runs() {
-        assert_eq!(safety_violation(run_over_raft(seed, &expiring_leases())), None, "seed {seed}");
-    }
-}
-
-#[test]
-fn redlock_is_exclusive_under_its_assumptions() {
-    // Two kinds of failure end a run early without violating Redlock's guarantee. First, a delayed write can
-    // reach the unfenced resource, and clients then observe an anomaly. Second, a client can starve:
-    // competing workers may each win a minority repeatedly, and the locks of a failed attempt remain until
-    // they expire.
-    for (label, restart) in [("persisted locks", Restart::Persisted), ("delayed restart", Restart::Delayed)] {
-        let (mut finished, mut late_writes, mut starved) = (0, 0, 0);
-        for seed in 0..runs() {
-            let Err(error) = run_over_redlock_instances::<true>(seed, &redlock(), restart, None) else {
-                finished += 1;
-                continue;
-            };
-            match () {
-                () if is_late_write(&error) => late_writes += 1,
-                () if error.contains("clients are still waiting") => starved += 1,
-                () => panic!("{label}, seed {seed}: {error}"),
-            }
-        }
-        println!(
-            "Redlock, {label}: {} runs, {finished} finished, {late_writes} with a late write, {starved} with a starved \
-             client",
-            runs()
-        );
-        assert!(2 * finished > runs(), "{finished} of {} runs finished", runs());
-    }
-}
-
-#[test]
 fn redlock_fails_outside_its_assumptions() {
     let assert_two_holders = |label: &str, run: &dyn Fn(u64) -> RunResult<LockMonitor<true>>| {
         assert_detected(label, |seed| run(seed).err().filter(|error| error.contains("Mutual exclusion")));
@@ -243,33 +190,92 @@ fn redlock_fails_outside_its_assumptions() {
     });
 }
 
-#[test]
-fn injected_lease_bugs_are_detected() {
-    use InjectedBug::{DeleteAny, ElapsedIgnored, FenceInMemory, LeaseFromAnswer, ReadUnfenced};
-    use InjectedBug::{TakeoverUnwatched, TokenReused, WallClockExpiry};
-    for &bug in InjectedBug::ALL {
-        let buggy = with_bug(bug);
-        match bug {
-            FenceInMemory | ReadUnfenced | LeaseFromAnswer => {
-                let expiring = Settings { weakenings: buggy.weakenings, ..expiring_leases() };
-                assert_detected(bug.name(), |seed| safety_violation(run_over_raft(seed, &expiring)));
-            }
-            TokenReused | WallClockExpiry | TakeoverUnwatched => {
-                assert_detected(bug.name(), |seed| safety_violation(run_over_raft(seed, &buggy)));
-            }
-            // These bugs apply to Redlock and are tested above.
-            ElapsedIgnored | DeleteAny => {}
-        }
-    }
-    let unfenced = Settings { checks_token: false, ..settings() };
-    assert_detected("no fencing: leases", |seed| late_write_anomaly(run_over_raft(seed, &unfenced)));
-}
-
 /// The seed printed by a failing test must reproduce the failure.
 #[test]
 fn runs_are_deterministic() {
     let unfenced = Settings { checks_token: false, ..settings() };
     for seed in 0..20 {
         assert_eq!(run_over_raft(seed, &unfenced).err(), run_over_raft(seed, &unfenced).err());
+    }
+}
+
+mod slow {
+    use super::*;
+
+    #[test]
+    fn leases_are_exclusive_and_resource_is_linearizable() {
+        assert_no_violation("over Raft", runs(), |seed| run_over_raft(seed, &settings()));
+        assert_no_violation("over Multi-Paxos", runs(), |seed| {
+            run::<MultiPaxos, true>(seed, &settings(), multi_paxos::Config::default(), Some(SKEWED))
+        });
+        assert_no_violation("over Viewstamped Replication", runs(), |seed| {
+            run_over_viewstamped(seed, &settings())
+        });
+        let reduced_runs = runs() / 4;
+        assert_no_violation("over a sequencer", reduced_runs, |seed| {
+            run::<TotalOrder<Sequencer>, true>(seed, &settings(), total_order::Config::default(), None)
+        });
+        assert_no_violation("over Lamport timestamps", reduced_runs, |seed| {
+            run::<TotalOrder<Lamport1978>, true>(seed, &settings(), total_order::Config::default(), None)
+        });
+    }
+
+    #[test]
+    fn expiring_leases_are_safe() {
+        for seed in 0..3 * runs() {
+            assert_eq!(safety_violation(run_over_raft(seed, &expiring_leases())), None, "seed {seed}");
+        }
+    }
+
+    #[test]
+    fn redlock_is_exclusive_under_its_assumptions() {
+        // Two kinds of failure end a run early without violating Redlock's guarantee. First, a delayed write can
+        // reach the unfenced resource, and clients then observe an anomaly. Second, a client can starve:
+        // competing workers may each win a minority repeatedly, and the locks of a failed attempt remain until
+        // they expire.
+        for (label, restart) in
+            [("persisted locks", Restart::Persisted), ("delayed restart", Restart::Delayed)]
+        {
+            let (mut finished, mut late_writes, mut starved) = (0, 0, 0);
+            for seed in 0..runs() {
+                let Err(error) = run_over_redlock_instances::<true>(seed, &redlock(), restart, None) else {
+                    finished += 1;
+                    continue;
+                };
+                match () {
+                    () if is_late_write(&error) => late_writes += 1,
+                    () if error.contains("clients are still waiting") => starved += 1,
+                    () => panic!("{label}, seed {seed}: {error}"),
+                }
+            }
+            println!(
+                "Redlock, {label}: {} runs, {finished} finished, {late_writes} with a late write, {starved} with a starved \
+             client",
+                runs()
+            );
+            assert!(2 * finished > runs(), "{finished} of {} runs finished", runs());
+        }
+    }
+
+    #[test]
+    fn injected_lease_bugs_are_detected() {
+        use InjectedBug::{DeleteAny, ElapsedIgnored, FenceInMemory, LeaseFromAnswer, ReadUnfenced};
+        use InjectedBug::{TakeoverUnwatched, TokenReused, WallClockExpiry};
+        for &bug in InjectedBug::ALL {
+            let buggy = with_bug(bug);
+            match bug {
+                FenceInMemory | ReadUnfenced | LeaseFromAnswer => {
+                    let expiring = Settings { weakenings: buggy.weakenings, ..expiring_leases() };
+                    assert_detected(bug.name(), |seed| safety_violation(run_over_raft(seed, &expiring)));
+                }
+                TokenReused | WallClockExpiry | TakeoverUnwatched => {
+                    assert_detected(bug.name(), |seed| safety_violation(run_over_raft(seed, &buggy)));
+                }
+                // These bugs apply to Redlock and are tested above.
+                ElapsedIgnored | DeleteAny => {}
+            }
+        }
+        let unfenced = Settings { checks_token: false, ..settings() };
+        assert_detected("no fencing: leases", |seed| late_write_anomaly(run_over_raft(seed, &unfenced)));
     }
 }

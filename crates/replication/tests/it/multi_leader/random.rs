@@ -45,46 +45,6 @@ fn test_cases() -> Vec<(Config, u16)> {
 }
 
 #[test]
-fn siblings_converge_without_lost_writes() {
-    let cases = test_cases();
-    for seed in 0..runs() {
-        let (config, nodes) = &cases[usize::try_from(seed).expect("the seed fits in usize") % cases.len()];
-        assert_eq!(
-            run::<VectorVersions>(config, *nodes, seed),
-            None,
-            "seed {seed}, {nodes} leaders, {config:?}"
-        );
-        assert_eq!(
-            run::<DottedVersions>(config, *nodes, seed),
-            None,
-            "seed {seed}, {nodes} leaders, {config:?}"
-        );
-    }
-}
-
-#[test]
-fn last_writer_wins_converges_but_loses_writes() {
-    fn count_lossy_runs<V: Versioning>() -> usize {
-        let cases = test_cases();
-        let mut lost = 0;
-        for seed in 0..runs() {
-            let (config, nodes) =
-                &cases[usize::try_from(seed).expect("the seed fits in usize") % cases.len()];
-            if let Some(violation) = run::<V>(config, *nodes, seed) {
-                assert!(
-                    violation.contains("was lost"),
-                    "seed {seed}, {nodes} leaders, {config:?}: {violation}"
-                );
-                lost += 1;
-            }
-        }
-        lost
-    }
-    assert!(count_lossy_runs::<LastWriterWins<LamportClock>>() > 0);
-    assert!(count_lossy_runs::<LastWriterWins<HybridClock>>() > 0);
-}
-
-#[test]
 fn unresolved_conflicts_cause_divergence() {
     let diverges = |config: &Config| {
         (0..200)
@@ -95,4 +55,49 @@ fn unresolved_conflicts_cause_divergence() {
     assert!(diverges(&Config { conflicts: Conflicts::LastApplied, ..Config::default() }));
     let bugs = InjectedBugs::NONE.with(InjectedBug::NoTagTiebreak);
     assert!(diverges(&Config { weakenings: bugs, ..Config::default() }));
+}
+
+mod slow {
+    use super::*;
+
+    #[test]
+    fn siblings_converge_without_lost_writes() {
+        let cases = test_cases();
+        for seed in 0..runs() {
+            let (config, nodes) =
+                &cases[usize::try_from(seed).expect("the seed fits in usize") % cases.len()];
+            assert_eq!(
+                run::<VectorVersions>(config, *nodes, seed),
+                None,
+                "seed {seed}, {nodes} leaders, {config:?}"
+            );
+            assert_eq!(
+                run::<DottedVersions>(config, *nodes, seed),
+                None,
+                "seed {seed}, {nodes} leaders, {config:?}"
+            );
+        }
+    }
+
+    #[test]
+    fn last_writer_wins_converges_but_loses_writes() {
+        fn count_lossy_runs<V: Versioning>() -> usize {
+            let cases = test_cases();
+            let mut lost = 0;
+            for seed in 0..runs() {
+                let (config, nodes) =
+                    &cases[usize::try_from(seed).expect("the seed fits in usize") % cases.len()];
+                if let Some(violation) = run::<V>(config, *nodes, seed) {
+                    assert!(
+                        violation.contains("was lost"),
+                        "seed {seed}, {nodes} leaders, {config:?}: {violation}"
+                    );
+                    lost += 1;
+                }
+            }
+            lost
+        }
+        assert!(count_lossy_runs::<LastWriterWins<LamportClock>>() > 0);
+        assert!(count_lossy_runs::<LastWriterWins<HybridClock>>() > 0);
+    }
 }

@@ -36,50 +36,54 @@ fn bug_from_env() -> Option<InjectedBug> {
     Some(InjectedBug::from_name(&name).expect("PAXOS_BUG names an injected bug"))
 }
 
-#[test]
-fn is_safe_and_live_after_healing() {
-    let runs: u64 = parse_env("PAXOS_RUNS").unwrap_or(3_000);
-    let (mut operations, mut boots, mut chosen, mut leaders, mut gaps) = (0, 0, 0, 0, 0);
-    for seed in 0..runs {
-        let (summary, monitor) = run(seed, InjectedBugs::NONE).unwrap_or_else(|error| {
-            // Repeat the run to print its steps.
-            let _ = new_cluster(seed, InjectedBugs::NONE).verbose().run(STEPS);
-            panic!("seed {seed}: {error} (common/cluster.rs, {STEPS} steps)")
-        });
-        operations += summary.operations;
-        boots += summary.boots;
-        chosen += monitor.chosen();
-        leaders += monitor.ballots_with_leader();
-        gaps += monitor.gaps_filled;
-    }
-    println!(
-        "{runs} runs: {leaders} ballots with a leader, {chosen} slots chosen, {gaps} of them no-ops in gaps, {operations} \
-         operations completed, {boots} boots"
-    );
-    // Guard against a vacuous pass.
-    let runs = usize::try_from(runs).expect("the number of runs fits in usize");
-    assert!(leaders > 3 * runs && chosen > 8 * runs && operations > 5 * runs && gaps > runs / 50);
-}
-
-#[test]
-fn injected_bugs_are_detected() {
-    let mut missed = Vec::new();
-    let only = bug_from_env();
-    for &bug in InjectedBug::ALL.iter().filter(|bug| only.is_none_or(|only| only == **bug)) {
-        let bugs = InjectedBugs::NONE.with(bug);
-        match (0..SEEDS_MAX).find_map(|seed| Some((seed, run(seed, bugs).err()?))) {
-            Some((seed, error)) => println!("{:30} seed {seed:5}, {error}", bug.name()),
-            None => missed.push(bug.name()),
-        }
-    }
-    assert!(missed.is_empty(), "not detected in {SEEDS_MAX} runs: {}", missed.join(", "));
-}
-
 /// The seed printed by a failing test must reproduce the failure.
 #[test]
 fn runs_are_deterministic() {
     let bugs = InjectedBugs::NONE.with(InjectedBug::OwnValue);
     for seed in 0..20 {
         assert_eq!(run(seed, bugs).err(), run(seed, bugs).err());
+    }
+}
+
+mod slow {
+    use super::*;
+
+    #[test]
+    fn is_safe_and_live_after_healing() {
+        let runs: u64 = parse_env("PAXOS_RUNS").unwrap_or(3_000);
+        let (mut operations, mut boots, mut chosen, mut leaders, mut gaps) = (0, 0, 0, 0, 0);
+        for seed in 0..runs {
+            let (summary, monitor) = run(seed, InjectedBugs::NONE).unwrap_or_else(|error| {
+                // Repeat the run to print its steps.
+                let _ = new_cluster(seed, InjectedBugs::NONE).verbose().run(STEPS);
+                panic!("seed {seed}: {error} (common/cluster.rs, {STEPS} steps)")
+            });
+            operations += summary.operations;
+            boots += summary.boots;
+            chosen += monitor.chosen();
+            leaders += monitor.ballots_with_leader();
+            gaps += monitor.gaps_filled;
+        }
+        println!(
+            "{runs} runs: {leaders} ballots with a leader, {chosen} slots chosen, {gaps} of them no-ops in gaps, {operations} \
+         operations completed, {boots} boots"
+        );
+        // Guard against a vacuous pass.
+        let runs = usize::try_from(runs).expect("the number of runs fits in usize");
+        assert!(leaders > 3 * runs && chosen > 8 * runs && operations > 5 * runs && gaps > runs / 50);
+    }
+
+    #[test]
+    fn injected_bugs_are_detected() {
+        let mut missed = Vec::new();
+        let only = bug_from_env();
+        for &bug in InjectedBug::ALL.iter().filter(|bug| only.is_none_or(|only| only == **bug)) {
+            let bugs = InjectedBugs::NONE.with(bug);
+            match (0..SEEDS_MAX).find_map(|seed| Some((seed, run(seed, bugs).err()?))) {
+                Some((seed, error)) => println!("{:30} seed {seed:5}, {error}", bug.name()),
+                None => missed.push(bug.name()),
+            }
+        }
+        assert!(missed.is_empty(), "not detected in {SEEDS_MAX} runs: {}", missed.join(", "));
     }
 }

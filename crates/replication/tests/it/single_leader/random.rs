@@ -104,21 +104,6 @@ fn assert_logs_match(cluster: &RandomDriver<SingleLeader>) {
     }
 }
 
-#[test]
-fn majority_quorums_preserve_observed_writes() {
-    let (mut writes, mut epochs) = (0, 0);
-    for seed in 0..200 {
-        let (lost, observed, max_epoch) = run(InjectedBugs::NONE, seed);
-        assert_eq!(lost, None, "seed {seed}");
-        writes += observed;
-        epochs += max_epoch;
-    }
-    assert!(
-        writes > 200 * 5 && epochs > 200 * 3,
-        "{writes} writes, {epochs} epochs: the fault rates are too high"
-    );
-}
-
 /// DDIA §5: eventual consistency. Acknowledged writes may be lost, but the replicas converge.
 #[test]
 fn asynchronous_replicas_converge() {
@@ -179,5 +164,24 @@ fn injected_bugs_are_detected() {
         };
         let failing_seed = (0..2000).find(fails);
         assert!(failing_seed.is_some(), "{} was not detected", bug.name());
+    }
+}
+
+mod slow {
+    use super::*;
+
+    #[test]
+    fn majority_quorums_preserve_observed_writes() {
+        let (mut writes, mut epochs) = (0, 0);
+        for seed in 0..200 {
+            let (lost, observed, max_epoch) = run(InjectedBugs::NONE, seed);
+            assert_eq!(lost, None, "seed {seed}");
+            writes += observed;
+            epochs += max_epoch;
+        }
+        assert!(
+            writes > 200 * 5 && epochs > 200 * 3,
+            "{writes} writes, {epochs} epochs: the fault rates are too high"
+        );
     }
 }

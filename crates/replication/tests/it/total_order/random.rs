@@ -118,43 +118,13 @@ fn assert_only_sequential<B: Broadcast<Payload = Request>>() {
 }
 
 #[test]
-fn sequencer_broadcast_reads_are_linearizable() {
-    assert_linearizable::<Sequencer>();
-}
-
-#[test]
-fn lamport_broadcast_reads_are_linearizable() {
-    assert_linearizable::<Lamport1978>();
-}
-
-#[test]
 fn raft_broadcast_reads_are_linearizable() {
     assert_linearizable::<Consensus<Raft>>();
 }
 
 #[test]
-fn multi_paxos_broadcast_reads_are_linearizable() {
-    assert_linearizable::<Consensus<MultiPaxos>>();
-}
-
-#[test]
 fn raft_local_reads_are_only_sequential() {
     assert_only_sequential::<Consensus<Raft>>();
-}
-
-#[test]
-fn multi_paxos_local_reads_are_only_sequential() {
-    assert_only_sequential::<Consensus<MultiPaxos>>();
-}
-
-#[test]
-fn sequencer_local_reads_are_only_sequential() {
-    assert_only_sequential::<Sequencer>();
-}
-
-#[test]
-fn lamport_local_reads_are_only_sequential() {
-    assert_only_sequential::<Lamport1978>();
 }
 
 fn assert_detected<B: Broadcast<Payload = Request>>(bug: InjectedBug) {
@@ -167,21 +137,57 @@ fn assert_detected<B: Broadcast<Payload = Request>>(bug: InjectedBug) {
     println!("{:32} seed {seed}, {error}", bug.name());
 }
 
-#[test]
-fn injected_bugs_are_detected() {
-    for &bug in InjectedBug::ALL {
-        match bug {
-            InjectedBug::DeliverBeforeStable => {
-                assert_detected::<Sequencer>(bug);
-                assert_detected::<Consensus<Raft>>(bug);
-            }
-            InjectedBug::NoTransfer | InjectedBug::LongestOrder => assert_detected::<Sequencer>(bug),
-            InjectedBug::NoFifo | InjectedBug::MajorityAcknowledges => assert_detected::<Lamport1978>(bug),
-            InjectedBug::NoDedup => {
-                assert_detected::<Sequencer>(bug);
-                assert_detected::<Lamport1978>(bug);
-                assert_detected::<Consensus<Raft>>(bug);
-                assert_detected::<Consensus<MultiPaxos>>(bug);
+mod slow {
+    use super::*;
+
+    #[test]
+    fn sequencer_broadcast_reads_are_linearizable() {
+        assert_linearizable::<Sequencer>();
+    }
+
+    #[test]
+    fn lamport_broadcast_reads_are_linearizable() {
+        assert_linearizable::<Lamport1978>();
+    }
+
+    #[test]
+    fn multi_paxos_broadcast_reads_are_linearizable() {
+        assert_linearizable::<Consensus<MultiPaxos>>();
+    }
+
+    #[test]
+    fn multi_paxos_local_reads_are_only_sequential() {
+        assert_only_sequential::<Consensus<MultiPaxos>>();
+    }
+
+    #[test]
+    fn sequencer_local_reads_are_only_sequential() {
+        assert_only_sequential::<Sequencer>();
+    }
+
+    #[test]
+    fn lamport_local_reads_are_only_sequential() {
+        assert_only_sequential::<Lamport1978>();
+    }
+
+    #[test]
+    fn injected_bugs_are_detected() {
+        for &bug in InjectedBug::ALL {
+            match bug {
+                InjectedBug::DeliverBeforeStable => {
+                    assert_detected::<Sequencer>(bug);
+                    assert_detected::<Consensus<Raft>>(bug);
+                }
+                InjectedBug::NoTransfer | InjectedBug::LongestOrder => assert_detected::<Sequencer>(bug),
+                InjectedBug::NoFifo | InjectedBug::MajorityAcknowledges => {
+                    assert_detected::<Lamport1978>(bug)
+                }
+                InjectedBug::NoDedup => {
+                    assert_detected::<Sequencer>(bug);
+                    assert_detected::<Lamport1978>(bug);
+                    assert_detected::<Consensus<Raft>>(bug);
+                    assert_detected::<Consensus<MultiPaxos>>(bug);
+                }
             }
         }
     }

@@ -41,32 +41,6 @@ fn bug_from_env() -> Option<InjectedBug> {
 }
 
 #[test]
-fn is_safe_and_live_after_healing() {
-    let runs: u64 = parse_env("VR_RUNS").unwrap_or(3_000);
-    let (mut operations, mut committed, mut views, mut recoveries, mut boots) = (0, 0, 0, 0, 0);
-    for seed in 0..runs {
-        let (summary, monitor) = run(seed, InjectedBugs::NONE).unwrap_or_else(|error| {
-            // Repeat the run to print its steps.
-            let _ = new_cluster(seed, InjectedBugs::NONE).verbose().run(STEPS);
-            panic!("seed {seed}: {error} (common/cluster.rs, {STEPS} steps)")
-        });
-        operations += summary.operations;
-        boots += summary.boots;
-        committed += monitor.committed();
-        views += monitor.views();
-        // Exclude the first boot of each node. There are at most five.
-        recoveries += monitor.activations.saturating_sub(5);
-    }
-    println!(
-        "{runs} runs: {views} views with a primary, {committed} operations committed, {operations} completed, {boots} boots, \
-         {recoveries} recoveries"
-    );
-    // Guard against a vacuous pass.
-    let runs = usize::try_from(runs).expect("the number of runs fits in usize");
-    assert!(views > 2 * runs && committed > 6 * runs && operations > 5 * runs && recoveries > runs);
-}
-
-#[test]
 fn injected_bugs_are_detected() {
     let mut missed = Vec::new();
     let only = bug_from_env();
@@ -86,5 +60,35 @@ fn runs_are_deterministic() {
     let bugs = InjectedBugs::NONE.with(InjectedBug::NoDedup);
     for seed in 0..20 {
         assert_eq!(run(seed, bugs).err(), run(seed, bugs).err());
+    }
+}
+
+mod slow {
+    use super::*;
+
+    #[test]
+    fn is_safe_and_live_after_healing() {
+        let runs: u64 = parse_env("VR_RUNS").unwrap_or(3_000);
+        let (mut operations, mut committed, mut views, mut recoveries, mut boots) = (0, 0, 0, 0, 0);
+        for seed in 0..runs {
+            let (summary, monitor) = run(seed, InjectedBugs::NONE).unwrap_or_else(|error| {
+                // Repeat the run to print its steps.
+                let _ = new_cluster(seed, InjectedBugs::NONE).verbose().run(STEPS);
+                panic!("seed {seed}: {error} (common/cluster.rs, {STEPS} steps)")
+            });
+            operations += summary.operations;
+            boots += summary.boots;
+            committed += monitor.committed();
+            views += monitor.views();
+            // Exclude the first boot of each node. There are at most five.
+            recoveries += monitor.activations.saturating_sub(5);
+        }
+        println!(
+            "{runs} runs: {views} views with a primary, {committed} operations committed, {operations} completed, {boots} boots, \
+         {recoveries} recoveries"
+        );
+        // Guard against a vacuous pass.
+        let runs = usize::try_from(runs).expect("the number of runs fits in usize");
+        assert!(views > 2 * runs && committed > 6 * runs && operations > 5 * runs && recoveries > runs);
     }
 }
