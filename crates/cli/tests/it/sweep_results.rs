@@ -2,13 +2,14 @@
 //! or interruption.
 
 use std::fs;
-use std::process::Command;
+use std::io::{BufRead as _, BufReader};
+use std::process::{Child, Command};
 use std::time::{Duration, Instant};
 
 use anachron_experiment::metrics::{MetricDoc, built_in_metrics};
 
-use crate::harness::{TestDir, anachron, report_skip};
-use crate::signals::{interrupt, spawn_piped, wait_for_exit};
+use crate::harness::{TestDir, anachron, cases, report_skip};
+use crate::signals::{interrupt, send_signal, shell_exit_code, spawn_piped};
 
 /// A scenario in which the variant `weak` has stale reads for some seeds and the variant `sound` has none.
 const SCENARIO: &str = include_str!("../../../experiment/tests/data/rough.json");
@@ -29,7 +30,10 @@ fn output_is_identical_across_threads_and_shards() {
         ("csv", "--every-run"),
     ] {
         let dir = fixture();
-        let sweep = format!("sweep rough.json --seeds 12..24 --vary cluster.nodes=3,4 {options}");
+        let sweep = format!(
+            "sweep rough.json --seeds {} --vary cluster.nodes=3,4 {options}",
+            cases("13..19", "12..24")
+        );
         let unsharded =
             dir.anachron(&format!("{sweep} --threads 1 --out one.{extension}")).run().assert_code(1);
         dir.anachron(&format!("{sweep} --threads 2 --out two.{extension}")).run().assert_code(1);
@@ -309,14 +313,31 @@ fn strip_checksum(text: &str) -> String {
     format!("{before}}}\n")
 }
 
-/// Waits until shortly after the file gets its first checkpoint.
-fn wait_for_checkpoint(dir: &TestDir, name: &str) {
+/// Starts a sweep, and returns once it has printed a run of `seed` or a later one. The sweep cannot get far beyond that run,
+/// because it blocks when the pipe of its output is full.
+fn start_until_seed(dir: &TestDir, sweep: &str, seed: u64) -> Child {
+    let mut child = spawn_piped(dir.anachron(&format!("{sweep} --threads 1 --output jsonl")).into_command());
+    let lines = BufReader::new(child.stdout.as_mut().expect("stdout is piped")).lines();
+    let mut records = lines.map(|line| line.expect("UTF-8").parse::<serde_json::Value>().expect("JSON"));
+    assert!(
+        records.any(|record| record["kind"] == "seed" && record["seed"].as_u64() >= Some(seed)),
+        "{sweep}"
+    );
+    child
+}
+
+/// Pauses a sweep until its first checkpoint is due, and waits until shortly after the file gets it.
+fn wait_for_checkpoint(dir: &TestDir, sweep: &Child, name: &str) {
+    send_signal(sweep, "STOP");
+    std::thread::sleep(Duration::from_secs(1));
+    send_signal(sweep, "CONT");
+
     let start = Instant::now();
     while !fs::read_to_string(dir.path().join(name)).is_ok_and(|text| text.contains("\"checkpoint\"")) {
         assert!(start.elapsed() < Duration::from_mins(1), "{name} has no checkpoint");
-        std::thread::sleep(Duration::from_millis(20));
+        std::thread::sleep(Duration::from_millis(2));
     }
-    std::thread::sleep(Duration::from_millis(100));
+    std::thread::sleep(Duration::from_millis(50));
 }
 
 #[test]
@@ -325,41 +346,38 @@ fn resumed_sweep_matches_uninterrupted_sweep() {
     for (extension, options, state_file) in
         [("jsonl", "", "cut.jsonl"), ("csv", "--every-run", "cut.csv.state")]
     {
-        // The sweep is stopped twice, so it must take several seconds even on a fast machine.
-        let sweep = format!("sweep rough.json --seeds 0..1800 {options}");
+        // The sweep is stopped twice, so its output must fill a pipe more than twice.
+        let sweep = format!("sweep rough.json --seeds 0..{} {options}", cases(300, 1_800));
         let (complete, partial) = (format!("whole.{extension}"), format!("cut.{extension}"));
-        dir.anachron(&format!("{sweep} --out {complete}")).run().assert_code(1);
-        let mut child =
-            spawn_piped(dir.anachron(&format!("{sweep} --threads 1 --out {partial}")).into_command());
-        wait_for_checkpoint(&dir, state_file);
+        let uninterrupted = dir.anachron(&format!("{sweep} --out {complete}")).run().assert_code(1);
+        let mut child = start_until_seed(&dir, &format!("{sweep} --out {partial}"), 20);
+        wait_for_checkpoint(&dir, &child, state_file);
         child.kill().expect("the child can be killed");
         child.wait().expect("the process exits");
         assert_ne!(dir.read(&complete), dir.read(&partial));
         // Starting again without `--resume` would discard the partial results.
         dir.anachron(&format!("{sweep} --out {partial}")).run().assert_code(2).assert_stderr_has("--resume");
         // An interrupt writes a summary and an `end` record that is marked incomplete.
-        let child = spawn_piped(
-            dir.anachron(&format!("sweep rough.json --resume {partial} --threads 1")).into_command(),
-        );
-        // The file grows once its seeds have been confirmed.
-        let length = || fs::metadata(dir.path().join(&partial)).expect("the file").len();
-        let (start, before) = (Instant::now(), length());
-        while length() <= before {
-            assert!(start.elapsed() < Duration::from_mins(1), "{partial} does not grow");
-            std::thread::sleep(Duration::from_millis(20));
-        }
+        let child = start_until_seed(&dir, &format!("sweep rough.json --resume {partial}"), 40);
         interrupt(&child);
-        assert_eq!(wait_for_exit(child).0, Some(130));
+        assert_eq!(shell_exit_code(child.wait_with_output().expect("the process exits").status), Some(130));
         let last = dir.read(state_file).lines().last().map(str::to_owned).expect("an end record");
         assert!(last.contains(r#""kind":"end","complete":false"#), "{last}");
         let resumed = dir.anachron(&format!("sweep rough.json --resume {partial}")).run().assert_code(1);
         assert_eq!(dir.read(&complete), dir.read(&partial));
-        // Resuming a complete sweep runs nothing.
-        let again = dir.anachron(&format!("sweep rough.json --resume {partial}")).run().assert_code(1);
-        assert_eq!(again.stdout, resumed.stdout);
-        dir.anachron(&format!("sweep rough.json --resume {partial} -v"))
-            .run()
-            .assert_stderr_has("0 runs in ");
+        assert_eq!(resumed.stdout, uninterrupted.stdout);
+
+        // Resuming a complete sweep runs nothing, so it prints the example only with `-v`.
+        let reopen = |arguments: &str| {
+            dir.anachron(&format!("sweep rough.json --resume {arguments}")).run().assert_code(1)
+        };
+        let (table, rest) = resumed.stdout.split_once("Example: ").expect("an example");
+        let (example, replay) = rest.split_once("Replay: ").expect("a replay command");
+        let again = reopen(&partial).stdout;
+        assert!(again.starts_with(table) && again.ends_with(replay) && !again.contains(example), "{again}");
+        assert_eq!(again, reopen(&complete).stdout);
+        reopen(&format!("{partial} -v")).assert_stdout_has(example).assert_stderr_has("0 runs in ");
+        assert_eq!(dir.read(&complete), dir.read(&partial));
     }
 }
 
