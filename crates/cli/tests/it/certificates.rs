@@ -3,7 +3,7 @@
 use std::process::Command;
 
 use crate::check::hard_history;
-use crate::harness::{TestDir, assert_golden};
+use crate::harness::{TestDir, assert_golden, cases};
 
 const STALE: &str = r#"{"client":0,"key":"x","f":"write","arg":1,"call":0,"return":10}
 {"client":0,"key":"x","f":"write","arg":2,"call":20,"return":30}
@@ -110,10 +110,14 @@ fn initial_value_must_match_model() {
 fn out_of_memory_is_undecided() {
     let dir = TestDir::new();
     dir.write("hard.jsonl", hard_history());
-    let output = dir.anachron("check hard.jsonl --memory 50MB --budget 1h").run().assert_code(3);
+    crate::memory_limits::write_highly_concurrent_history(&dir);
+    // The search of the queue gives up much sooner.
+    let file = cases("wide.jsonl", "hard.jsonl");
+    let arguments = format!("check {file} --memory {}MB --budget 1h", cases(10, 50));
+    let output = dir.anachron(&arguments).run().assert_code(3);
     output.assert_stdout_has("stopped by the memory limit");
-    for (megabytes, arguments) in [(330, ""), (130, "--memory 8GB")] {
-        let arguments = format!("check hard.jsonl --levels --budget 1h {arguments}");
+    for (megabytes, arguments) in [(cases(40, 330), ""), (cases(30, 130), "--memory 8GB")] {
+        let arguments = format!("check {file} --levels --budget 1h {arguments}");
         let output =
             crate::memory_limits::with_ulimit(megabytes, &dir, &arguments).output().expect("sh runs");
         let stdout = String::from_utf8_lossy(&output.stdout);

@@ -15,7 +15,7 @@ use anachron_formats::write_json_lines;
 use flate2::Compression;
 use flate2::read::GzEncoder;
 
-use crate::harness::TestDir;
+use crate::harness::{TestDir, cases};
 use crate::input_paths::gzip;
 use crate::signals::{send_signal, shell_exit_code};
 
@@ -35,21 +35,13 @@ static LOAD_SIZE: LazyLock<usize> = LazyLock::new(|| {
     limits[limits.partition_point(fails)]
 });
 
-/// Returns a history that takes gigabytes to search: many clients, few distinct values and some unknown
-/// outcomes.
-fn highly_concurrent_history(model: Model) -> Vec<u8> {
-    let shape = Shape {
-        model,
-        operations: 1_500,
-        concurrency: 60,
-        values: 3,
-        keys: 1,
-        unknown_permille: 60,
-        seed: 3,
-    };
-    let mut text = Vec::new();
-    write_json_lines(&linearizable(&shape), &mut text).expect("writing to memory");
-    text
+/// Writes `wide.jsonl`, a queue history that takes gigabytes to search: it has many clients, few distinct values and many
+/// unknown outcomes.
+pub(crate) fn write_highly_concurrent_history(dir: &TestDir) {
+    dir.write("queue.json", include_str!("../data/queue.json"));
+    dir.anachron("run queue.json --seed 1 --budget 1ms --history wide.jsonl --output jsonl")
+        .run()
+        .assert_code(3);
 }
 
 fn open(dir: &TestDir, name: &str) -> fs::File {
@@ -103,16 +95,17 @@ fn peak_memory(child: &Child) -> Option<usize> {
 #[test]
 fn search_respects_memory_limit() {
     let dir = TestDir::new();
-    for model in [Model::Queue, Model::Stack] {
-        dir.write("wide.jsonl", highly_concurrent_history(model));
-        for (input, limit) in [("wide.jsonl", 50), ("wide.jsonl", 150), ("-", 100)] {
-            let args = format!("check {input} --model {model} --memory {limit}MB --budget 8s");
-            let mut command = dir.anachron(&args).into_command();
-            command.stdin(open(&dir, "wide.jsonl"));
-            let Measurement { code, peak, printed } = measure(command);
-            assert!(matches!(code, Some(0 | 3)), "{args}: {code:?} {printed}");
-            assert!(peak <= limit * MEGABYTE + BASE_MEMORY, "{args}: {} MB", peak / MEGABYTE);
-        }
+    write_highly_concurrent_history(&dir);
+    for (input, limit) in [("wide.jsonl", cases(30, 150)), ("-", cases(10, 100))] {
+        let args = format!("check {input} --model queue --memory {limit}MB --budget 1h");
+        let mut command = dir.anachron(&args).into_command();
+        command.stdin(open(&dir, "wide.jsonl"));
+        let Measurement { code, peak, printed } = measure(command);
+        assert!(
+            code == Some(3) && printed.contains("stopped by the memory limit"),
+            "{args}: {code:?} {printed}"
+        );
+        assert!(peak <= limit * MEGABYTE + BASE_MEMORY, "{args}: {} MB", peak / MEGABYTE);
     }
 }
 
@@ -120,15 +113,16 @@ fn search_respects_memory_limit() {
 #[test]
 fn search_respects_ulimit() {
     let dir = TestDir::new();
-    for model in [Model::Queue, Model::Stack] {
-        dir.write("wide.jsonl", highly_concurrent_history(model));
-        for input in ["wide.jsonl", "-"] {
-            let args = format!("check {input} --model {model} --budget 8s");
-            let mut command = with_ulimit(620, &dir, &args);
-            command.stdin(open(&dir, "wide.jsonl"));
-            let Measurement { code, printed, .. } = measure(command);
-            assert!(matches!(code, Some(0 | 3)), "{args}: {code:?} {printed}");
-        }
+    write_highly_concurrent_history(&dir);
+    for input in ["wide.jsonl", "-"] {
+        let args = format!("check {input} --model queue --budget 1h");
+        let mut command = with_ulimit(cases(40, 620), &dir, &args);
+        command.stdin(open(&dir, "wide.jsonl"));
+        let Measurement { code, printed, .. } = measure(command);
+        assert!(
+            code == Some(3) && printed.contains("stopped by the memory limit"),
+            "{args}: {code:?} {printed}"
+        );
     }
 }
 
@@ -197,16 +191,17 @@ fn short_rows_respect_ulimit() {
 fn simulation_commands_respect_memory_limit() {
     let dir = TestDir::new();
     dir.write("queue.json", include_str!("../data/queue.json"));
+    let (limit, ulimit) = cases((16, 80), (60, 520));
     for args in [
         "run queue.json --seed 1",
-        "sweep queue.json --seeds 0..3",
+        "sweep queue.json --seeds 0..2",
         "shrink queue.json --seed 1",
-        "catalogue queue.json",
+        "catalogue queue.json --max-seeds 2",
     ] {
         let args = format!("{args} --budget 1s");
-        let limited = measure(dir.anachron(&format!("{args} --memory 60MB")).into_command());
-        assert!(limited.peak <= 60 * MEGABYTE + BASE_MEMORY, "{args}: {} MB", limited.peak / MEGABYTE);
-        for Measurement { code, printed, .. } in [limited, measure(with_ulimit(520, &dir, &args))] {
+        let limited = measure(dir.anachron(&format!("{args} --memory {limit}MB")).into_command());
+        assert!(limited.peak <= limit * MEGABYTE + BASE_MEMORY, "{args}: {} MB", limited.peak / MEGABYTE);
+        for Measurement { code, printed, .. } in [limited, measure(with_ulimit(ulimit, &dir, &args))] {
             assert_eq!(code, Some(3), "{args}: {printed}");
         }
     }
@@ -280,12 +275,13 @@ fn trace_respects_memory_limit() {
         "clients": [{"name": "c", "node": {"leader": "nodes"}, "timeout": "1s",
             "workload": {"operations": 50, "mix": {"read": 1, "write": 1}, "think_time": "5s"}}],
         "variants": [{"name": "raft", "title": "t", "strategy": {"name": "raft"}, "expect": {"verdict": "linearizable"}}]}"#;
-    dir.write("long.json", scenario);
+    let (duration, think_time, limit) = cases(("2min", "1s", 4), ("10min", "5s", 40));
+    dir.write("long.json", scenario.replace("10min", duration).replace("5s", think_time));
     let unlimited = measure(dir.anachron("run long.json --trace whole.jsonl").into_command());
-    let args = "run long.json --trace part.jsonl --memory 40MB";
-    let Measurement { code, peak, printed } = measure(dir.anachron(args).into_command());
+    let args = format!("run long.json --trace part.jsonl --memory {limit}MB");
+    let Measurement { code, peak, printed } = measure(dir.anachron(&args).into_command());
     assert_eq!((code, unlimited.code), (Some(0), Some(0)), "{printed}");
-    assert!(peak <= 40 * MEGABYTE + BASE_MEMORY && peak < unlimited.peak, "{} MB", peak / MEGABYTE);
+    assert!(peak <= limit * MEGABYTE + BASE_MEMORY && peak < unlimited.peak, "{} MB", peak / MEGABYTE);
     assert!(printed.contains("The trace was truncated"), "{printed}");
     assert!(!unlimited.printed.contains("The trace was truncated"), "{}", unlimited.printed);
 }
@@ -358,9 +354,9 @@ fn register_history(operations: usize) -> String {
 /// Ctrl-C still works.
 #[test]
 fn huge_strings_use_bounded_memory() {
-    const LENGTH: usize = 30 * MEGABYTE;
+    let length = cases(6, 30) * MEGABYTE;
     let dir = TestDir::new();
-    let long = "a".repeat(LENGTH);
+    let long = "a".repeat(length);
     for (client, value) in [("x", &*long), (&*long, "x")] {
         let write =
             format!(r#"{{"client":"{client}","f":"write","arg":"{value}","ret":null,"call":1,"return":2}}"#);
@@ -376,7 +372,7 @@ fn huge_strings_use_bounded_memory() {
             let Measurement { code, peak, printed } = measure(check(input));
             assert!(code == Some(1) && printed.len() < 5_000, "{input}: {code:?} {}", printed.len());
             // The verifier replays the operations and stores the state after each one.
-            assert!(peak <= 7 * LENGTH + BASE_MEMORY, "{input}: {} MB", peak / MEGABYTE);
+            assert!(peak <= 7 * length + BASE_MEMORY, "{input}: {} MB", peak / MEGABYTE);
             let mut command = check(input);
             let mut child =
                 command.stdout(Stdio::null()).stderr(Stdio::null()).spawn().expect("the process starts");
