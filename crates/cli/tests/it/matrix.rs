@@ -1,7 +1,8 @@
 //! `anachron matrix`: the checked-in reports are up to date, and the commands in them reproduce the stated
 //! results.
 //!
-//! `UPDATE_EXPECT=1 cargo test -p anachron-cli matrix` rewrites `reports/catalogue.md` and `reports/strategy-matrix.svg`.
+//! `UPDATE_EXPECT=1 ANACHRON_ALL_CASES=1 cargo test --release -p anachron-cli matrix` rewrites `reports/catalogue.md` and
+//! `reports/strategy-matrix.svg`. Without `ANACHRON_ALL_CASES`, only their first seeds run, and they are never rewritten.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -9,32 +10,84 @@ use std::path::{Path, PathBuf};
 
 use serde_json::Value as Json;
 
-use crate::harness::{TestDir, anachron, assert_golden};
+use crate::harness::{TestDir, anachron, assert_golden, cases};
 
 fn report_path(name: &str) -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("../../reports").join(name)
 }
 
+/// The number of seeds in the checked-in reports.
+const ALL_SEEDS: u64 = 400;
+
+/// Returns whether a cell of a report shows a violation that the first `seeds` seeds cannot find.
+fn shows_later_seed(cell: &str, seeds: u64) -> bool {
+    let words: Vec<&str> = cell.split(|c: char| !c.is_ascii_alphanumeric()).collect();
+    let is_later = |pair: &[&str]| pair[0] == "seed" && pair[1].parse().is_ok_and(|seed: u64| seed >= seeds);
+    (cell.contains('✗') || cell.contains("run matrix-")) && words.windows(2).any(is_later)
+}
+
+/// Compares a report of fewer seeds with the checked-in one, apart from the cells that later seeds decide.
+fn assert_agrees_with_report(name: &str, sample: &str, seeds: u64) {
+    let cells = |report: &str| -> Vec<String> {
+        let report = report.replace(&format!(" --seeds {seeds}"), "");
+        let separator = if name == "catalogue.md" { " | " } else { "<a " };
+        report.split(separator).map(str::to_owned).collect()
+    };
+    let scaled = |cell: &str| cell.replace(&ALL_SEEDS.to_string(), &seeds.to_string());
+    let expected = cells(&fs::read_to_string(report_path(name)).expect("a report"));
+    let actual = cells(sample);
+
+    let hint = format!("reports/{name} is outdated; rewrite it with UPDATE_EXPECT=1 ANACHRON_ALL_CASES=1");
+    let mut compared = 0;
+    for (expected, actual) in expected.iter().zip(&actual) {
+        if !shows_later_seed(expected, seeds) {
+            assert_eq!(scaled(expected), scaled(actual), "{hint}");
+            compared += 1;
+        }
+    }
+    assert_eq!(expected.len(), actual.len(), "{hint}");
+    assert!(compared * 4 >= expected.len() * 3, "only {compared} cells of {name} were compared");
+}
+
 #[test]
 fn reports_are_up_to_date() {
     let dir = TestDir::new();
+    let seeds = cases(5, ALL_SEEDS);
+    let flag = cases(format!("--seeds {seeds}"), String::new());
     // Exit code 0 means that every mode's results match its guarantees.
-    let output = dir.anachron("matrix --report . --output jsonl").run().assert_code(0);
+    let output = dir.anachron(&format!("matrix {flag} --report . --output jsonl")).run().assert_code(0);
     for name in ["catalogue.md", "strategy-matrix.svg"] {
         let actual = dir.read(name);
-        expect_test::expect_file![report_path(name)].assert_eq(&actual);
+        if seeds == ALL_SEEDS {
+            expect_test::expect_file![report_path(name)].assert_eq(&actual);
+        } else {
+            assert_agrees_with_report(name, &actual, seeds);
+        }
     }
+
     let mut modes: BTreeMap<String, Vec<Json>> = BTreeMap::new();
     for cell in output.json_objects() {
         modes.entry(cell["mode"].as_str().expect("a mode").to_owned()).or_default().push(cell);
     }
     assert!(modes.len() > 30, "every mode of every strategy has a row");
+    let rows = command_rows();
     for (mode, cells) in modes {
         assert_eq!(cells.len(), 12, "{mode}");
-        // A mode that does not guarantee linearizability must be seen to violate it. Otherwise the faults are
-        // too mild.
         let linearizable = &cells[0];
-        assert_eq!(linearizable["promised"] == true, linearizable["answer"] == "holds", "{mode}");
+        if linearizable["promised"] == true {
+            assert_eq!(linearizable["answer"], "holds", "{mode}");
+            continue;
+        }
+
+        // A mode that does not guarantee linearizability must be seen to violate it. Otherwise the faults are
+        // too mild. The report names the seed, which may be beyond the sample.
+        let replay = format!(" --variant {mode} --seed ");
+        let row =
+            rows.iter().find(|(cells, command)| cells[0] == "linearizable" && command.contains(&replay));
+        let (_, command) = row.unwrap_or_else(|| panic!("no run of {mode} violates linearizability"));
+        anachron(&format!("{command} --output jsonl"))
+            .run()
+            .assert_stdout_has(r#""verdict":"not-linearizable""#);
     }
 }
 
