@@ -247,16 +247,13 @@ fn site_reports_bad_destination_and_interrupt() {
     assert!(!dir.path().join("public").exists());
 }
 
-/// Entries that are not scenarios are ignored. An invalid scenario is reported before anything is written.
+/// An invalid scenario is reported before anything is written.
 #[test]
-fn site_loads_scenarios_from_directory() {
+fn site_rejects_invalid_scenario_directories() {
     let dir = TestDir::new();
     fs::create_dir_all(dir.path().join("class/old.json")).expect("a directory");
     dir.anachron("new class/stale --schema").run().assert_code(0);
     dir.write("class/notes.txt", "for the lecture");
-    dir.anachron("site public --course none --scenarios class").run().assert_code(0);
-    assert!(dir.read("public/index.html").contains("stories/stale.html"));
-    assert!(dir.read("public/frames/stale.html").contains("class=\"run\""));
     let scenario = dir.read("class/stale.json");
     for (id, message) in [
         ("index", "the scenario ID `index` is reserved by the site"),

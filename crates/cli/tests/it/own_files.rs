@@ -222,10 +222,13 @@ fn directory_keeps_edited_and_foreign_files() {
 #[test]
 fn site_keeps_a_foreign_index_and_includes_every_scenario() {
     let dir = TestDir::new();
-    for directory in ["public", "class"] {
+    for directory in ["public", "class", "class/old.json"] {
         fs::create_dir(dir.path().join(directory)).expect("a directory");
     }
     dir.anachron("new class/commented.jsonc").run().assert_code(0);
+    // Entries that are not scenarios are ignored.
+    dir.anachron("new class/stale --schema").run().assert_code(0);
+    dir.write("class/notes.txt", "for the lecture");
     dir.write("class/script.steps", "A writes X=1\nB reads X\n").write("public/index.html", "mine");
     let site = || dir.anachron("site public --course none --scenarios class").run();
     site().assert_code(2).assert_stderr_has("index.html");
@@ -235,6 +238,8 @@ fn site_keeps_a_foreign_index_and_includes_every_scenario() {
         .expect("the file exists");
     site().assert_code(0).assert_stdout_has("--bind 127.0.0.1");
     assert_eq!(dir.read("public/CNAME"), "mine");
+    assert!(dir.read("public/index.html").contains("stories/stale.html"));
+    assert!(dir.read("public/frames/stale.html").contains("class=\"run\""));
     assert!(dir.read("public/stories/commented.html").contains("commented.json"));
     assert!(dir.read("public/stories/script.html").contains("script.steps"));
     dir.anachron("run public/scenarios/script.steps").run().assert_code(0);
