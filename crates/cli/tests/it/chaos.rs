@@ -17,7 +17,7 @@ use anachron_strategies::mode::Retries;
 use anachron_strategies::modes_in;
 use serde_json::{Value as Json, json};
 
-use crate::harness::{TestDir, anachron, runs_all_cases, saved_case};
+use crate::harness::{TestDir, anachron, cases, runs_all_cases, saved_case};
 
 fn source(strategy: &str, edit: impl FnOnce(&mut Flags)) -> Source {
     let mut flags = Flags::default();
@@ -117,7 +117,7 @@ fn every_case_keeps_its_guarantee_and_can_be_saved() {
 
 #[test]
 fn no_mode_raises_a_false_alarm() {
-    let seeds = if runs_all_cases() { 200 } else { 20 };
+    let seeds = cases(10, 200);
     anachron(&format!("campaign --chaos --seed-count {seeds}")).run().assert_code(0);
 }
 
@@ -376,7 +376,7 @@ fn a_mode_gets_the_same_runs_and_findings_under_another_name() {
         let runners = [(entry, mode), (&renamed, &renamed_mode)]
             .map(|(entry, mode)| Runner::new(entry, mode, bug, Generator::Chaos).unwrap());
 
-        let count = if runs_all_cases() { 40 } else { 4 };
+        let count = cases(2, 40);
         for seed in index * count..(index + 1) * count {
             let [original, copy] = runners.each_ref().map(|runner| {
                 let case = runner.generated_case(seed).unwrap();

@@ -4,7 +4,7 @@ use anachron::scenarios::CATALOGUE;
 use anachron_scenario::{Claims, Document, Scenario, Variant};
 use serde_json::{Value as Json, json};
 
-use crate::harness::{TestDir, anachron};
+use crate::harness::{TestDir, anachron, cases};
 
 /// The end of the title of a variant that passes its run although it is not a fix.
 const PARTIAL_FIX: &str = "; not linearizable in general";
@@ -163,7 +163,10 @@ fn passing_variants_are_claimed_as_fixes_or_titled_as_partial() {
 
 #[test]
 fn built_in_claims_hold() {
-    let output = anachron("catalogue --claims --max-seeds 20 --output jsonl").run().assert_code(0);
+    // Without `--claims`, the limit also shortens model checking. Scenarios that are not named would get only two seeds.
+    let ids: Vec<&str> = CATALOGUE.iter().map(|built_in| built_in.id).collect();
+    let options = cases(format!("{} --max-seeds 8", ids.join(" ")), "--claims --max-seeds 20".to_owned());
+    let output = anachron(&format!("catalogue {options} --output jsonl")).run().assert_code(0);
     let holding = output.json_objects().into_iter().filter(|object| object["result"] == "holds");
     let claimed: usize = catalogue().map(|(_, claims)| claims.fixes.len() + claims.causes.len()).sum();
     assert_eq!(holding.count(), claimed);

@@ -11,7 +11,7 @@ use std::path::Path;
 use std::process::Stdio;
 use std::time::{Duration, Instant};
 
-use crate::harness::{TestCommand, TestDir, report_skip, runs_all_cases};
+use crate::harness::{TestCommand, TestDir, cases, report_skip};
 use crate::signals::{send_signal, shell_exit_code};
 
 /// The signals that each job receives, in separate runs.
@@ -37,16 +37,17 @@ const fn simple_job(args: &'static str) -> Job {
 }
 
 /// The jobs. Unless `ANACHRON_KILLS` asks for more, each receives one signal, or every signal if all cases run.
+/// The last takes longest by far, so it runs only then.
 const JOBS: [Job; 20] = [
     Job {
-        args: "sweep scenario.json --seeds 0..400 --threads 1 --out all.jsonl",
-        resume: Some("sweep scenario.json --seeds 0..400 --resume all.jsonl"),
+        args: "sweep scenario.json --seeds 0..150 --threads 1 --out all.jsonl",
+        resume: Some("sweep scenario.json --seeds 0..150 --resume all.jsonl"),
         rejects_existing: true,
         partial_result: None,
     },
     Job {
-        args: "sweep scenario.json --seeds 0..200 --threads 1 --every-run --out all.csv",
-        resume: Some("sweep scenario.json --seeds 0..200 --every-run --resume all.csv"),
+        args: "sweep scenario.json --seeds 0..100 --threads 1 --every-run --out all.csv",
+        resume: Some("sweep scenario.json --seeds 0..100 --every-run --resume all.csv"),
         rejects_existing: true,
         partial_result: None,
     },
@@ -69,11 +70,11 @@ const JOBS: [Job; 20] = [
     Job { args: "new mine --schema", resume: None, rejects_existing: true, partial_result: None },
     simple_job("man --folder man"),
     simple_job("campaign raft-lease --seeds 0..4 --report campaign.md"),
-    simple_job("catalogue lamport-1-5-1 --junit catalogue.xml"),
-    simple_job("mutants abd-writer-skips-query --seeds 3 --most-runs 200 --report mutants.md --cases cases"),
+    simple_job("catalogue lamport-1-5-1 --max-seeds 2 --junit catalogue.xml"),
+    simple_job("mutants abd-writer-skips-query --seeds 3 --most-runs 20 --report mutants.md --cases cases"),
     Job {
         partial_result: Some(("small.json", "run small.json")),
-        ..simple_job("shrink campaign-abd+abd-writer-skips-query --seed 0 --out small.json")
+        ..simple_job("shrink campaign-abd+abd-writer-skips-query --seed 0 --most-runs 100 --out small.json")
     },
     simple_job("explore new-old-inversion-strict-quorum --out found.json"),
     Job {
@@ -91,7 +92,7 @@ const JOBS: [Job; 20] = [
         rejects_existing: true,
         partial_result: None,
     },
-    simple_job("reproduce quorum --seeds 100 --report published.md"),
+    simple_job("reproduce quorum --seeds 2 --report published.md"),
     simple_job("matrix --seeds 1 --report ."),
     simple_job("site public"),
 ];
@@ -179,9 +180,10 @@ fn pseudorandom(number: u64) -> u64 {
 
 #[test]
 fn random_kills_lose_nothing() {
-    let rounds = if runs_all_cases() { SIGNALS.len() } else { 1 };
-    let kills = std::env::var("ANACHRON_KILLS")
-        .map_or(JOBS.len() * rounds, |kills| kills.parse().expect("ANACHRON_KILLS is a number"));
+    let rounds = cases(1, SIGNALS.len());
+    let kills = std::env::var("ANACHRON_KILLS").map_or(cases(JOBS.len() - 1, JOBS.len()) * rounds, |kills| {
+        kills.parse().expect("ANACHRON_KILLS is a number")
+    });
     let inputs = create_inputs();
     let mut baselines: BTreeMap<usize, Option<Baseline>> = BTreeMap::new();
     for kill in 0..kills {

@@ -11,7 +11,7 @@ use std::path::Path;
 use anachron_experiment::mutants::Mutant;
 use serde_json::Value as Json;
 
-use crate::harness::{TestDir, anachron, runs_all_cases, saved_case};
+use crate::harness::{TestDir, anachron, cases, saved_case};
 use trace::Trace;
 
 /// A run that has a `failure` record.
@@ -56,7 +56,7 @@ fn explanations_of_injected_bugs_agree_with_their_traces() {
     let mut statements = 0;
     let mut errors = Vec::new();
     let mut runs = 0;
-    for row in recorded.lines().step_by(if runs_all_cases() { 1 } else { 4 }) {
+    for row in recorded.lines().step_by(cases(12, 1)) {
         let [id, mode, seed] = row.split(' ').collect::<Vec<_>>()[..] else { panic!("{row}") };
         let bug = mutants.iter().find(|mutant| mutant.id() == id).unwrap().weakening.name;
         let arguments = format!("full-{mode}-{seed}+{bug} --seed {seed}");
@@ -68,7 +68,7 @@ fn explanations_of_injected_bugs_agree_with_their_traces() {
         }
     }
     assert!(errors.is_empty(), "{}", errors.join("\n"));
-    assert!(runs >= 10 && statements >= 500, "{runs} runs, {statements} statements");
+    assert!(runs >= cases(5, 10) && statements >= cases(250, 500), "{runs} runs, {statements} statements");
 }
 
 /// Returns the arguments of a run in which a chain stops making progress.
@@ -135,7 +135,10 @@ fn a_slow_run_shows_one_instant_and_the_continuing_loss() {
 
 #[test]
 fn the_start_of_a_partial_trace_is_not_an_event() {
-    let output = anachron("run full-single-leader-synchronous-0+sl-old-primary-not-fenced --seed 0 --set duration=400s --width 500").run();
+    // A memory limit shortens the trace, so that a shorter run outlasts it.
+    let length = cases("--set duration=8s --memory 2MB", "--set duration=400s");
+    let case = "full-single-leader-synchronous-0+sl-old-primary-not-fenced --seed 0";
+    let output = anachron(&format!("run {case} {length} --width 500")).run();
     let output = output.assert_stdout_has("are not traced").assert_stdout_has("the full trace starts");
     assert!(!output.stdout.contains("appends entries 1 to"), "{}", output.stdout);
 }

@@ -1,6 +1,6 @@
 //! Hostile input can neither inject terminal control sequences nor flood the output.
 
-use crate::harness::{TestDir, anachron, report_skip};
+use crate::harness::{TestDir, anachron, cases, report_skip};
 
 /// JSON escapes for a clear-screen sequence, a bell, a line feed, a carriage return, a C1 control and a
 /// right-to-left override.
@@ -137,7 +137,7 @@ fn deep_expression_is_refused_with_its_limit() {
 
 #[test]
 fn huge_value_is_truncated() {
-    let value = "y".repeat(10 << 20);
+    let value = "y".repeat(cases(1, 10) << 20);
     let history = format!(
         "{{\"client\":0,\"key\":\"x\",\"f\":\"write\",\"arg\":1,\"call\":0,\"return\":1}}\n\
          {{\"client\":1,\"key\":\"x\",\"f\":\"read\",\"ret\":\"{value}\",\"call\":2,\"return\":3}}\n"

@@ -37,7 +37,7 @@ use std::sync::atomic::Ordering;
 use draw::{Journey, Step};
 use laws::Ending;
 
-use crate::harness::{TestDir, anachron, runs_all_cases};
+use crate::harness::{TestDir, anachron, cases};
 
 fn selected_seeds() -> Option<Range<u64>> {
     let text = std::env::var("ANACHRON_JOURNEYS").ok()?;
@@ -47,7 +47,7 @@ fn selected_seeds() -> Option<Range<u64>> {
 
 #[test]
 fn random_journeys_break_no_law() {
-    let seeds = selected_seeds().unwrap_or(if runs_all_cases() { 0..2_000 } else { 0..12 });
+    let seeds = selected_seeds().unwrap_or(0..cases(8, 2_000));
     let total = seeds.end - seeds.start;
     let remaining = Mutex::new(seeds);
     let endings = Mutex::new(BTreeMap::<&str, u64>::new());
@@ -121,9 +121,12 @@ fn a_shrunk_case_keeps_the_obligation_that_it_breaks() {
 
 #[test]
 fn saved_cases_of_every_generator_keep_their_result_when_moved() {
-    for generator in ["--generator classic", "--generator swarm", "--generator full", "--chaos=3"] {
+    // Saving a case takes seconds. The sample of `verdicts::saved_cases` has the other generators.
+    let generators = ["--generator classic", "--chaos=3", "--generator swarm", "--generator full"];
+    for generator in cases(&generators[..2], &generators) {
         let search = format!(
-            "campaign abd --inject-bug abd-writer-skips-query {generator} --seeds 0..6 --cases cases"
+            "campaign abd --inject-bug abd-writer-skips-query {generator} --seeds 0..{} --cases cases",
+            cases(2, 6)
         );
         let output = TestDir::new().anachron(&search).run().assert_code(1);
         assert!(output.stderr.contains("cases/"), "{search} saves no case: {}", output.stderr);

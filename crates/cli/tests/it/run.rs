@@ -3,7 +3,7 @@
 use anachron_experiment::ENGINE;
 use anachron_scenario::strip_comments;
 
-use crate::harness::{TestDir, TestOutput, anachron, assert_golden};
+use crate::harness::{TestDir, TestOutput, anachron, assert_golden, cases};
 
 const SCENARIO: &str = "lost-acked-write-on-failover";
 
@@ -250,8 +250,10 @@ fn header_shows_the_seed() {
 
 #[test]
 fn check_agrees_with_run_on_every_saved_history() {
-    for (scenario, variants) in list_scenarios(false) {
-        for variant in &variants {
+    for (index, (scenario, variants)) in list_scenarios(false).into_iter().enumerate() {
+        // The sample has one variant of each scenario.
+        let sample = &variants[index % variants.len()..][..1];
+        for variant in cases(sample, &variants) {
             let dir = TestDir::new();
             let options = "--history seen.jsonl --expect linearizable";
             let run = dir.anachron(&format!("run {scenario} --variant {variant} {options}")).run();
@@ -419,7 +421,7 @@ fn run_without_successful_operations_is_not_a_pass() {
     }
 }
 
-/// Returns the deposed-leader scenario, delayed by 100 seconds in which only heartbeats are sent.
+/// Returns the deposed-leader scenario, delayed by a long time in which only heartbeats are sent.
 fn delayed_scenario() -> String {
     let delay = |time: &mut serde_json::Value| {
         let millis = time.as_str().and_then(|time| time.strip_suffix("ms")?.parse::<u64>().ok());

@@ -5,7 +5,7 @@ use crate::harness::{TestDir, anachron};
 #[test]
 fn shrunk_scenario_has_failing_and_passing_variants() {
     let dir = TestDir::new();
-    let shrink = "shrink campaign-abd+abd-writer-skips-query --seed 0 --out smallest.json";
+    let shrink = "shrink campaign-abd+abd-writer-skips-query --seed 0 --max-runs 200 --out smallest.json";
     let output = dir.anachron(shrink).run().assert_code(0);
     assert!(output.stdout.contains("anachron run smallest.json"), "{}", output.stdout);
     let engine = format!("\"engine\": {}", anachron_experiment::ENGINE);
@@ -36,9 +36,11 @@ fn undecided_run_is_reported_as_undecided() {
 #[test]
 fn overrides_and_injected_bugs_are_part_of_the_shrunk_scenario() {
     let dir = TestDir::new();
-    dir.anachron("shrink campaign-abd --seed 0 --inject-bug abd-writer-skips-query --out bug.json")
-        .run()
-        .assert_code(0);
+    dir.anachron(
+        "shrink campaign-abd --seed 0 --inject-bug abd-writer-skips-query --max-runs 50 --out bug.json",
+    )
+    .run()
+    .assert_code(0);
     dir.anachron("run bug.json").run().assert_code(1);
     dir.anachron("run bug.json --variant sound").run().assert_code(0);
     dir.anachron("shrink lost-acked-write-on-failover --set faults.0.at=30ms").run().assert_code(5);

@@ -13,7 +13,7 @@ mod sequences;
 mod survival;
 mod tables;
 
-use crate::harness::{TestDir, anachron, assert_golden};
+use crate::harness::{TestDir, anachron, assert_golden, cases};
 
 const SCENARIO: &str = "lost-acked-write-on-failover";
 
@@ -90,7 +90,10 @@ fn prints_replay_command() {
 fn output_is_independent_of_thread_count() {
     for format in ["human", "jsonl"] {
         let stdouts = ["1", "2", "7"].map(|threads| {
-            let args = format!("sweep {SCENARIO} --seeds 0..300 --threads {threads} --output {format}");
+            let args = format!(
+                "sweep {SCENARIO} --seeds 0..{} --threads {threads} --output {format}",
+                cases(60, 300)
+            );
             anachron(&args).run().assert_code(1).stdout
         });
         assert_eq!(stdouts[0], stdouts[1]);

@@ -2,7 +2,7 @@
 
 use anachron::scenarios::{CATALOGUE, INJECTED_BUGS};
 
-use crate::harness::{TestDir, TestOutput, anachron, runs_all_cases};
+use crate::harness::{TestDir, TestOutput, anachron, cases};
 
 const FAILOVER: &str = "run lost-acked-write-on-failover";
 
@@ -39,7 +39,7 @@ fn follow(id: &str, variant: &str, options: &str) -> usize {
 #[test]
 fn every_suggestion_and_replay_command_of_the_catalogue_works() {
     let mut unadvised = Vec::new();
-    let interval = if runs_all_cases() { 1 } else { 5 };
+    let interval = cases(12, 1);
     for built_in in CATALOGUE.iter().step_by(interval) {
         let scenario = built_in.scenario().expect("a valid scenario");
         let counts: Vec<usize> =

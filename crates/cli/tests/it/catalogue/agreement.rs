@@ -4,15 +4,17 @@ use anachron::scenarios::Source;
 use serde_json::{Value as Json, json};
 
 use crate::explore::two_writes;
-use crate::harness::{TestDir, runs_all_cases};
+use crate::harness::{TestDir, cases};
 
 #[track_caller]
 fn assert_exit_code(scenario: &Json, code: i32) {
     let dir = TestDir::new();
     dir.write("s.json", scenario.to_string());
     let seed = scenario["variants"][0]["seed"].as_u64().unwrap_or(1);
-    let catalogue = if runs_all_cases() { "catalogue" } else { "catalogue --max-seeds 5" };
-    for command in ["run", &format!("sweep --seeds {seed}..{}", seed + 1), catalogue] {
+    let catalogue = cases("catalogue --max-seeds 5", "catalogue");
+    // After a pass, the text of `run` takes a search for nearby failures.
+    let run = cases("run --output jsonl", "run");
+    for command in [run, &format!("sweep --seeds {seed}..{}", seed + 1), catalogue] {
         dir.anachron(&format!("{command} s.json")).run().assert_code(code);
     }
 }

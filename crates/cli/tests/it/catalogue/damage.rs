@@ -1,6 +1,6 @@
 //! The law of a baseline: every edit that changes what is tested is a difference, and no other edit is.
 //!
-//! Each seed takes one scenario, writes its baseline, and tries every edit that applies to it, at a random place.
+//! Each seed takes one scenario, writes its baseline, and tries the edits that apply to it, each at a random place.
 
 mod edits;
 mod projects;
@@ -13,7 +13,7 @@ use std::path::{Path, PathBuf};
 use serde_json::Value as Json;
 
 use super::random::Random;
-use crate::harness::{TestDir, TestOutput, runs_all_cases};
+use crate::harness::{TestDir, TestOutput, cases};
 use edits::{DAMAGE, Edit, File, HARMLESS};
 
 const COMMAND: &str = "catalogue anomalies --max-seeds 1 --baseline anomalies/baseline.txt";
@@ -48,7 +48,7 @@ fn subjects() -> Vec<File> {
     for directory in ["", "weakenings", "steps"] {
         let mut paths = shipped_files(directory);
         random.shuffle(&mut paths);
-        paths.truncate(if runs_all_cases() { 10 } else { 4 });
+        paths.truncate(cases(4, 10));
         files.extend(paths.iter().map(|path| File {
             name: path.file_name().expect("a name").to_string_lossy().into_owned(),
             text: fs::read_to_string(path).expect("a readable scenario"),
@@ -85,7 +85,11 @@ fn assert_edits(edits: &[(&'static str, Edit)], is_right: fn(i32, &[Json]) -> bo
         let mut random = Random(seed);
         run_with(&dir, subject, "--update-baseline --threads 1").assert_code(0);
 
-        for &(name, edit) in edits {
+        for (&(name, edit), index) in edits.iter().zip(0_u64..) {
+            // An edit that has been tried skips some subjects, and its neighbours skip others.
+            if tallies[name].tried > 0 && !(seed + index).is_multiple_of(cases(4, 1)) {
+                continue;
+            }
             let Some(edited) = edit(subject.clone(), &mut random) else { continue };
             let output = run_with(&dir, &edited, "--output jsonl --threads 3");
             let summary = output.json_objects().pop().expect("a summary");

@@ -11,7 +11,7 @@ use anachron_scenario::canonical_json;
 use serde_json::{Value as Json, json};
 
 use super::random::Random;
-use crate::harness::{TestDir, runs_all_cases};
+use crate::harness::{TestDir, cases};
 
 const NOTHING_TO_CHECK: i32 = 5;
 const RUN_FAILURE: i32 = 6;
@@ -56,7 +56,7 @@ fn commands_agree_on_every_injected_bug() {
     let dir = TestDir::new();
     let mut runs_by_code: BTreeMap<i32, usize> = BTreeMap::new();
     let mut disagreements = Vec::new();
-    let stride = if runs_all_cases() { 1 } else { 6 };
+    let stride = cases(10, 1);
     for (bug, scenario) in scenarios_with_bugs(stride) {
         dir.write("s.json", scenario.to_string());
         let seed = scenario["variants"][0]["seed"].as_u64().unwrap_or(1);

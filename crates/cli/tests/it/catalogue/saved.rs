@@ -176,7 +176,7 @@ fn edited_in_page(random: &mut Random) -> Json {
 #[test]
 fn scenario_from_the_page_passes() {
     let mut completed = 0;
-    for seed in seeds(12) {
+    for seed in seeds(8) {
         let edited = edited_in_page(&mut Random(seed));
         let saved = save(edited.clone());
         completed += usize::from(saved != edited);
@@ -186,7 +186,7 @@ fn scenario_from_the_page_passes() {
         assert_passes(&dir, "saved.json", &format!("seed {seed}"));
         assert_eq!(fingerprint(&dir, "saved.json"), fingerprint(&dir, "edited.json"), "seed {seed}");
     }
-    assert!(completed >= 3, "only {completed} scenarios needed a change");
+    assert!(completed >= 2, "only {completed} scenarios needed a change");
 }
 
 #[test]

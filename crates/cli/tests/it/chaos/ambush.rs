@@ -9,7 +9,7 @@ use anachron_experiment::check::Limits;
 use anachron_vocabulary::OperatorCommand;
 use serde_json::Value as Json;
 
-use crate::harness::{TestDir, anachron, runs_all_cases};
+use crate::harness::{TestDir, anachron, cases};
 use crate::plain_register;
 
 /// Returns whether a trace shows that a node did what a label says, at that instant.
@@ -38,10 +38,15 @@ fn has_cue(trace: &[Json], at: u64, cue: &str) -> bool {
 
 #[test]
 fn each_fault_of_an_ambush_follows_its_cue_in_the_trace() {
-    let seeds = if runs_all_cases() { 100 } else { 8 };
+    let seeds = cases(8, 100);
     let mut cues: BTreeMap<String, u64> = BTreeMap::new();
     for mode in ["raft-log", "leaderless-majorities", "chain", "viewstamped"] {
-        for seed in 0..seeds {
+        let (entry, found) = find(mode).unwrap();
+        let runner = Runner::new(entry, found, None, Generator::Chaos).unwrap();
+        let is_ambush = |&seed: &u64| {
+            runner.case(seed).scenario.faults.iter().any(|fault| fault.label.contains(" after "))
+        };
+        for seed in (0..seeds).filter(is_ambush) {
             let dir = TestDir::new();
             dir.anachron(&format!("run chaos-{mode}-{seed} --trace t.jsonl --output jsonl"))
                 .run()
@@ -176,7 +181,9 @@ fn a_failing_ambush_replays_from_a_file_and_shrinks() {
     for name in ["case.json", &case.name()] {
         dir.anachron(&format!("run {name} --expect-run {fingerprint}")).run().assert_code(1);
     }
-    dir.anachron("shrink case.json --out small.json").run().assert_code(0);
+    dir.anachron(&format!("shrink case.json --out small.json {}", cases("--max-runs 150", "")))
+        .run()
+        .assert_code(0);
     let small: Json = serde_json::from_str(&dir.read("small.json")).unwrap();
     assert!(small["faults"].as_array().is_none_or(|faults| faults.len() <= 4), "{small}");
     dir.anachron("catalogue small.json --strict").run().assert_code(0);

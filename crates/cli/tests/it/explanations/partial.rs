@@ -7,6 +7,7 @@ use serde_json::Value as Json;
 
 use super::Explained;
 use super::trace::{Trace, number, text};
+use crate::harness::cases;
 use crate::plain_register;
 
 /// The phrases with which a cause says that something did not happen. Only summaries that name every request could prove them.
@@ -51,8 +52,11 @@ fn has_answered(trace: &Trace, node: &str, at: u64) -> bool {
 #[test]
 fn explanations_agree_with_the_trace_if_optional_methods_say_little() {
     let mut statements = 0;
-    for (strategy, shows_values) in [("silent", false), ("silent", true), ("terse", false), ("terse", true)] {
-        for bug in ["ignores-last-answer", "confirms-early", "loses-timer"] {
+    let protocols = [("silent", false), ("silent", true), ("terse", true), ("terse", false)];
+    let bugs = ["ignores-last-answer", "confirms-early", "loses-timer"];
+    for (index, (strategy, shows_values)) in protocols.into_iter().enumerate() {
+        // In the sample, each bug meets both strategies, once with values and once without.
+        for bug in bugs.into_iter().skip(cases(index % 2, 0)).step_by(cases(2, 1)) {
             let mut failing =
                 (0..400).filter_map(|seed| Some((seed, failing_run(strategy, bug, shows_values, seed)?)));
             let (seed, (records, file)) = failing.next().unwrap_or_else(|| panic!("{bug} is not found"));
@@ -78,5 +82,5 @@ fn explanations_agree_with_the_trace_if_optional_methods_say_little() {
             }
         }
     }
-    assert!(statements >= 300, "{statements} statements");
+    assert!(statements >= cases(150, 300), "{statements} statements");
 }

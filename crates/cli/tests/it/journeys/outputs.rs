@@ -14,7 +14,7 @@ use super::draw::{Random, with_options};
 use super::laws::{Breach, ensure};
 use super::options::options_of;
 use super::shell::{Output, Shell, records, standard_executable};
-use crate::harness::runs_all_cases;
+use crate::harness::cases;
 
 const PAGE_REMARKS: &str = "the page's list of remarks";
 
@@ -310,7 +310,7 @@ const PROVOCATIONS: &[&str] = &[
     "run --strategy raft --faults clock-drift",
     "run paxos-own-value",
     "catalogue timed.json lossy.json",
-    "catalogue lamport-1-5-1",
+    "catalogue lamport-1-5-1 --max-seeds 2",
     "check stale.jsonl truncated.jsonl tie.jsonl ignored.jsonl",
     "test -w lin-kv --time-limit 1 --node-count 1 --nemesis partition --no-store --logging-json --bin python3 --arg single.py --arg lin-kv",
 ];
@@ -335,8 +335,7 @@ fn every_output_of_a_command_says_the_same() {
     }
     shell.dir.write("missing-anomaly.steps", "A writes X=1\nexpect stale-read");
     let mut random = Random::new(7);
-    let drawn: Vec<String> =
-        (0..if runs_all_cases() { 300 } else { 8 }).map(|_| draw_command(&mut random)).collect();
+    let drawn: Vec<String> = (0..cases(3, 300)).map(|_| draw_command(&mut random)).collect();
     let provocations = PROVOCATIONS.iter().copied().filter(|command| {
         cfg!(all(target_os = "linux", target_arch = "x86_64")) || !command.contains("--bin")
     });

@@ -10,7 +10,7 @@ use anachron_formats::write_json_lines;
 use anachron_history::{History, Record, Timestamp};
 use anachron_vocabulary::{ClientId, Key};
 
-use crate::harness::{TestDir, report_skip, runs_all_cases};
+use crate::harness::{TestDir, cases, report_skip, runs_all_cases};
 
 const MAX_GROWTH: u64 = 15;
 /// With few operations on each key, a scan of the history for each key outweighs everything else.
@@ -145,13 +145,16 @@ fn work_is_linear_for_every_model() {
 #[test]
 fn work_is_linear_for_every_flag() {
     let Some(mut meter) = Meter::new() else { return };
-    for fails in [false, true] {
+    // A failing history also has passing keys.
+    for &fails in cases(&[true][..], &[false, true]) {
         meter.measure_model(Model::Register, fails, "--initial any", &[0, fails.into()]);
     }
     let levels = Guarantee::standard().filter(|level| level.applies_to(Model::Register));
     for level in levels.filter(|level| runs_all_cases() || level.name() == "regular") {
         let flags = format!("--expect {level}");
-        meter.measure_model(Model::Register, false, &flags, &[0]);
+        if runs_all_cases() {
+            meter.measure_model(Model::Register, false, &flags, &[0]);
+        }
         if matches!(level.name(), "linearizable" | "regular" | "safe" | "k-atomic") {
             meter.measure_model(Model::Register, true, &flags, &[0, 1]);
         }
@@ -162,7 +165,8 @@ fn work_is_linear_for_every_flag() {
 #[test]
 fn work_is_linear_for_a_drawing() {
     let Some(mut meter) = Meter::new() else { return };
-    for (last, code) in [("|-Wx0-|", 0), ("|-Rx1-|", 1)] {
+    let endings = [("|-Rx1-|", 1), ("|-Wx0-|", 0)];
+    for &(last, code) in cases(&endings[..1], &endings) {
         meter.measure("drawing", "", &[code], |scale| {
             let spans = (1..200 * scale).fold(String::new(), |line, value| line + &format!("|-Wx{value}-"));
             format!("C1: {spans}| {last}\n").into_bytes()

@@ -1,7 +1,7 @@
 //! `explore` tries a script in every order.
 
 use super::{assert_has, shipped};
-use crate::harness::{TestDir, anachron};
+use crate::harness::{TestDir, anachron, runs_all_cases};
 
 #[test]
 fn every_script_of_the_lecture_holds_under_its_fix() {
@@ -12,10 +12,9 @@ fn every_script_of_the_lecture_holds_under_its_fix() {
 
     for name in names {
         let text = shipped(name);
-        let fix = text
-            .lines()
-            .find_map(|line| line.strip_prefix("expect linearizable under "))
-            .expect("a stated fix");
+        let mut fixes = text.lines().filter_map(|line| line.strip_prefix("expect linearizable under "));
+        // Total order broadcast has more states than all the other fixes together, so the sample takes the script's next fix.
+        let fix = fixes.find(|&fix| runs_all_cases() || fix != "total-order").expect("a stated fix");
         let output = anachron(&format!("explore {name} --variant {fix}")).run();
         assert_has(&output.assert_code(0), "no violation in any order of");
     }

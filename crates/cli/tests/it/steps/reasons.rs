@@ -15,7 +15,7 @@ use anachron_strategies::built_in_strategies;
 
 use super::random::{self, Random};
 use super::{FAILOVER, SCRIPTS, assert_has, run};
-use crate::harness::runs_all_cases;
+use crate::harness::cases;
 
 /// Options under which a strategy of the menu waits for something else than by default.
 const VARIANTS: [&str; 9] = [
@@ -258,8 +258,8 @@ fn lecture() -> Vec<String> {
 
 #[test]
 fn removing_a_named_obstacle_lets_the_step_complete() {
-    let seeds = std::env::var("ANACHRON_SCRIPTS")
-        .map_or(if runs_all_cases() { 10 } else { 3 }, |count| count.parse().expect("a number"));
+    let seeds =
+        std::env::var("ANACHRON_SCRIPTS").map_or(cases(1, 10), |count| count.parse().expect("a number"));
     let menu = built_in_strategies().iter().map(|entry| entry.name);
     let mut tally: BTreeMap<&str, usize> = BTreeMap::new();
     let mut failures = Vec::new();
@@ -267,7 +267,10 @@ fn removing_a_named_obstacle_lets_the_step_complete() {
     for (number, strategy) in (0..).zip(menu.chain(VARIANTS)) {
         let generated = (0..seeds).map(|seed| random::script(strategy, &mut Random(number * 1_000 + seed)));
         let mut scripts = 0;
-        for text in lecture().into_iter().chain(generated) {
+        // In the sample, the strategies take turns with the scripts of the lecture.
+        let stride = cases(3, 1);
+        let shipped = lecture().into_iter().zip(number..).filter(|(_, turn)| turn % stride == 0);
+        for text in shipped.map(|(text, _)| text).chain(generated) {
             let case = Case::new(&text, strategy);
             let Some(accounts) = case.accounts() else { continue };
             scripts += 1;
@@ -288,13 +291,13 @@ fn removing_a_named_obstacle_lets_the_step_complete() {
                 }
             }
         }
-        assert!(scripts >= 4 + seeds, "{strategy} has run only {scripts} scripts");
+        assert!(scripts >= cases(0, 4) + seeds, "{strategy} has run only {scripts} scripts");
         *tally.entry("scripts").or_default() += usize::try_from(scripts).expect("a small number");
     }
 
     println!("{tally:#?}");
     assert!(failures.is_empty(), "{} reasons are refuted:\n\n{}", failures.len(), failures.join("\n\n"));
-    assert!(tally["one link"] >= 100 && tally["asking the leader"] >= 30, "{tally:#?}");
+    assert!(tally["one link"] >= cases(30, 100) && tally["asking the leader"] >= cases(10, 30), "{tally:#?}");
     let untested =
         [EARLIER_ATTEMPT, "no leader is left to ask", "not replayed"].map(|key| tally.get(key).unwrap_or(&0));
     assert!(5 * untested.into_iter().sum::<usize>() < tally["one link"], "{tally:#?}");

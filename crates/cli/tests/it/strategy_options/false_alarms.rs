@@ -5,7 +5,7 @@ use anachron_scenario::{Change, parse_duration};
 use anachron_strategies::{OptionType, modes_in};
 use serde_json::{Value as Json, json};
 
-use crate::harness::{anachron, runs_all_cases, saved_case};
+use crate::harness::{anachron, cases, saved_case};
 
 /// A seeded SplitMix64 generator.
 struct Random(u64);
@@ -92,14 +92,14 @@ fn no_single_option_value_gives_a_false_alarm() {
             configurations.extend(values.iter().map(|value| format!("{}{}", entry.name, set(option, value))));
         }
     }
-    let (step, seeds) = if runs_all_cases() { (1, 100) } else { (7, 6) };
+    let (step, seeds) = cases((7, 3), (1, 100));
     let sample: Vec<String> = configurations.into_iter().step_by(step).collect();
     assert!(assert_no_false_alarm(&sample, sample.len(), seeds) >= 280 / step);
 }
 
 #[test]
 fn no_combination_of_options_gives_a_false_alarm() {
-    let (count, seeds) = if runs_all_cases() { (2_000, 40) } else { (40, 10) };
+    let (count, seeds) = cases((30, 5), (2_000, 40));
     let modes: Vec<_> = modes_in(built_in_strategies()).collect();
     let random = &mut Random(0);
     let draw = || {
@@ -121,7 +121,7 @@ fn no_combination_of_options_gives_a_false_alarm() {
 /// Fallback replicas and purges each need several options at once, which independent draws rarely give them.
 #[test]
 fn no_combination_with_fallbacks_or_purges_gives_a_false_alarm() {
-    let (count, seeds) = if runs_all_cases() { (400, 40) } else { (16, 10) };
+    let (count, seeds) = cases((16, 5), (400, 40));
     let random = &mut Random(1);
     let mut configurations = Vec::new();
     for _ in 0..count {

@@ -16,7 +16,7 @@ use anachron_strategies as strategy;
 use anachron_strategies::OptionType;
 use anachron_strategies::mode::Cluster;
 
-use crate::harness::{TestDir, runs_all_cases};
+use crate::harness::{TestDir, cases, runs_all_cases};
 
 static NEVER: AtomicBool = AtomicBool::new(false);
 
@@ -104,7 +104,7 @@ fn a_script_is_the_same() {
 
 #[test]
 fn a_shrunk_scenario_is_the_same() {
-    let max_runs = if runs_all_cases() { 3_000 } else { 60 };
+    let max_runs = cases(20, 3_000);
     let texts = assert_same_text(|entry, table| {
         let source = faulty(entry, table);
         let fails =

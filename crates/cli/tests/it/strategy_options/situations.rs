@@ -4,7 +4,7 @@ use anachron::strategy::{StrategyEntry, built_in_strategies};
 use anachron_strategies::modes_in;
 
 use super::false_alarms::{set, values};
-use crate::harness::{anachron, runs_all_cases};
+use crate::harness::{anachron, cases};
 
 /// Returns the exit code of a command, and its output on one line.
 fn run(command: &str) -> (i32, String) {
@@ -46,7 +46,7 @@ fn every_situation_is_reached_or_named() {
         }
     }
 
-    let (step, seeds) = if runs_all_cases() { (1, 20) } else { (7, 3) };
+    let (step, seeds) = cases((13, 3), (1, 20));
     let mut totals = [0, 0];
     for (index, (entry, arguments)) in searches.iter().enumerate().step_by(step) {
         let first = index * seeds;

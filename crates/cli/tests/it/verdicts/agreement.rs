@@ -10,7 +10,7 @@ use anachron_strategies::modes_in;
 use serde_json::{Value as Json, json};
 
 use super::record;
-use crate::harness::{TestDir, TestOutput, runs_all_cases};
+use crate::harness::{TestDir, TestOutput, cases};
 
 /// A scenario whose first variant and its seed are the run to compare.
 struct Case {
@@ -309,7 +309,7 @@ fn compare_commands(case: &Case) -> Vec<String> {
 
 #[test]
 fn every_command_reports_the_same_findings() {
-    let generated = if runs_all_cases() { 500 } else { 15 };
+    let generated = cases(4, 500);
     let mut seen: BTreeMap<String, u64> = BTreeMap::new();
     let mut disagreements = 0;
     for case in rare_cases().into_iter().chain((0..generated).map(generate)) {

@@ -7,11 +7,11 @@ use anachron::Scenario;
 use serde_json::{Value as Json, json};
 
 use super::record;
-use crate::harness::TestDir;
+use crate::harness::{TestDir, cases};
 
-/// The options that select each generator. The last one draws runs around a user's own values.
+/// The options that select each generator. The one with `--nodes` draws runs around a user's own values.
 const GENERATORS: [&str; 5] =
-    ["--generator full", "--generator swarm", "--generator classic", "--chaos=3", "--chaos=3 --nodes 3"];
+    ["--generator full", "--generator swarm", "--chaos=3 --nodes 3", "--generator classic", "--chaos=3"];
 
 /// An ordinary ID, and one of each form from which an earlier release derived checks.
 const IDS: [&str; 7] = [
@@ -72,7 +72,9 @@ fn check_case(dir: &TestDir, file: &str, seed: usize) {
 #[test]
 fn only_its_contents_decide_the_result_of_a_case_from_any_generator() {
     let mut checked = 0;
-    for generator in GENERATORS {
+    // Saving a case takes seconds. The sample of the journeys has the other generators.
+    let generators = cases(&GENERATORS[..3], &GENERATORS);
+    for generator in generators {
         let dir = TestDir::new();
         let search =
             "campaign abd --inject-bug abd-writer-skips-query --seeds 0..40 --fail-fast --cases cases";
@@ -82,7 +84,7 @@ fn only_its_contents_decide_the_result_of_a_case_from_any_generator() {
             checked += 1;
         }
     }
-    assert_eq!(checked, GENERATORS.len());
+    assert_eq!(checked, generators.len());
 }
 
 #[test]

@@ -8,10 +8,13 @@ use std::fs;
 use std::process::Command;
 
 use super::super::random::Random;
-use crate::harness::{TestDir, TestOutput, report_skip};
+use crate::harness::{TestDir, TestOutput, cases, report_skip};
 
 const DIRECTORIES: [&str; 3] = ["a", "a/b", "c"];
-const SEEDS: u64 = 20;
+
+fn seeds() -> u64 {
+    cases(8, 20)
+}
 
 /// The value that each script writes, by path. Scripts with different values test different things.
 type Project = BTreeMap<String, usize>;
@@ -94,8 +97,8 @@ fn reported(output: &TestOutput) -> (i32, Differences) {
 fn assert_law(case: impl Fn(&TestDir, &mut Random) -> Result<(), String>) {
     let check =
         |seed| case(&TestDir::new(), &mut Random(seed)).err().map(|error| format!("seed {seed}: {error}"));
-    let wrong: Vec<String> = (0..SEEDS).filter_map(check).collect();
-    assert!(wrong.is_empty(), "{} of {SEEDS} wrong: {wrong:#?}", wrong.len());
+    let wrong: Vec<String> = (0..seeds()).filter_map(check).collect();
+    assert!(wrong.is_empty(), "{} of {} wrong: {wrong:#?}", wrong.len(), seeds());
 }
 
 fn require<T: PartialEq + std::fmt::Debug>(what: &str, found: &T, expected: &T) -> Result<(), String> {
@@ -197,7 +200,7 @@ fn merge_of_two_branches_is_clean_or_is_repaired_without_loss() {
         catalogue(dir, "c --update-baseline").assert_code(0);
         require("file", &dir.read("baseline.txt"), &intact)
     });
-    assert!(conflicts.get() >= 5, "only {} merges had a conflict", conflicts.get());
+    assert!(conflicts.get() >= cases(2, 5), "only {} merges had a conflict", conflicts.get());
 }
 
 #[test]

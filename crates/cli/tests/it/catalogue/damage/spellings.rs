@@ -3,9 +3,7 @@
 //! Each seed draws a script from a table of meanings, and writes it twice with spellings drawn from the grammar of steps.
 
 use super::super::random::Random;
-use crate::harness::TestDir;
-
-const SEEDS: u64 = 40;
+use crate::harness::{TestDir, cases};
 
 /// Each row has the spellings of one sequence of steps. No two rows mean the same, and each leaves the cluster healthy.
 const MEANINGS: &[&[&str]] = &[
@@ -61,7 +59,8 @@ fn spell(meanings: &[usize], random: &mut Random) -> String {
 #[test]
 fn only_another_meaning_of_a_step_is_a_difference() {
     let mut wrong = Vec::new();
-    for seed in 0..SEEDS {
+    let seeds = cases(16, 40);
+    for seed in 0..seeds {
         let dir = TestDir::new();
         let mut random = Random(seed);
         let mut meanings: Vec<usize> = (0..MEANINGS.len()).collect();
@@ -80,7 +79,7 @@ fn only_another_meaning_of_a_step_is_a_difference() {
             }
         }
     }
-    assert!(wrong.is_empty(), "{} of {} wrong:\n{}", wrong.len(), 2 * SEEDS, wrong.join("\n"));
+    assert!(wrong.is_empty(), "{} of {} wrong:\n{}", wrong.len(), 2 * seeds, wrong.join("\n"));
 }
 
 #[test]
