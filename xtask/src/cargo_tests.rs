@@ -53,6 +53,12 @@ pub(crate) fn run_doctests(root: &Path) -> Result<(), String> {
 
 /// Regenerates the golden files by running `cargo test` with `extra_args`.
 pub(crate) fn bless(root: &Path, extra_args: &[&str]) -> Result<(), String> {
+    if extra_args.is_empty() {
+        // A sample of the seeds cannot write the reports of `matrix`.
+        let mut matrix = test_workspace(root);
+        matrix.env("UPDATE_EXPECT", "1").env(ALL_CASES_VAR, "1");
+        run_command(matrix.args(["--tests", "reports_are_up_to_date"]))?;
+    }
     run_command(test_workspace(root).env("UPDATE_EXPECT", "1").args(extra_args))
 }
 
