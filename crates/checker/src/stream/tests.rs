@@ -389,7 +389,7 @@ mod slow {
                 let expected = batch_verdict(&history, &options) == VerdictKind::Linearizable;
                 match run_by_operation(&history, &options, &mut rng) {
                     Ok(actual) => {
-                        assert_eq!(actual, expected, "{model}\n{}", testing::format_history(&history))
+                        assert_eq!(actual, expected, "{model}\n{}", testing::format_history(&history));
                     }
                     Err(Undecided) => undecided += 1,
                 }

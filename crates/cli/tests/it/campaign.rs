@@ -21,25 +21,6 @@ fn replay_commands_reproduce_the_failures_of_both_generators() {
 }
 
 #[test]
-fn a_time_budget_groups_failures_and_shrinks_one_of_each() {
-    let dir = TestDir::new();
-    let output = dir
-        .anachron(&format!("{BUGGY} --generator full --time 10min --seeds 0..4 --output jsonl"))
-        .run()
-        .assert_code(1);
-    let objects = output.json_objects();
-    let causes = objects.iter().find_map(|object| object["causes"].as_array()).unwrap();
-    let failed = objects.iter().filter(|object| object["clean"] == false).count();
-    assert_eq!(causes.iter().map(|cause| cause["runs"].as_u64().unwrap()).sum::<u64>(), failed as u64);
-    for cause in causes {
-        assert!(cause["shrunk"]["operations"].as_u64().unwrap() < 10, "{cause}");
-        dir.anachron(&format!("run failures/{}", cause["shrunk"]["file"].as_str().unwrap()))
-            .run()
-            .assert_code(1);
-    }
-}
-
-#[test]
 fn a_time_budget_ends_an_unbounded_search_after_testing_every_mode() {
     let dir = TestDir::new();
     let output = dir.anachron("campaign abd chain --time 1ms --output jsonl").run();
@@ -88,29 +69,6 @@ fn the_command_in_a_report_of_mutants_keeps_the_seed_limit() {
     let command = report.split('`').find(|text| text.starts_with("anachron mutants")).unwrap();
     dir.anachron(&format!("{} {bug}", command.strip_prefix("anachron ").unwrap())).run().assert_code(0);
     assert_eq!(dir.read("FILE"), report);
-}
-
-#[test]
-fn every_form_of_a_search_saves_cases_and_writes_reports() {
-    let scenario = r#"{"strategy": "abd", "clients": [{"name": "c", "count": 3, "node": "round-robin", "workload": {"operations": 10}}]}"#;
-    for search in ["campaign abd --generator swarm", "campaign s.json --chaos", "sweep s.json"] {
-        let dir = TestDir::new();
-        dir.write("s.json", scenario);
-        let outputs = "--seed-count 2 --cases cases --report r.html --junit r.xml --plot r.svg";
-        dir.anachron(&format!("{search} {outputs}")).run().assert_code(0);
-        assert!(!dir.read("r.xml").contains("<failure") && dir.read("r.html").contains("<h1>✓"), "{search}");
-        assert!(!dir.path().join("cases").exists(), "{search}");
-
-        dir.anachron(&format!("{search} {outputs} --inject-bug abd-writer-skips-query")).run().assert_code(1);
-        assert!(dir.read("r.xml").contains("<failure") && dir.read("r.html").contains("<h1>✗"), "{search}");
-        assert!(dir.read("r.svg").contains("<svg"), "{search}");
-        let cases: Vec<_> =
-            std::fs::read_dir(dir.path().join("cases")).unwrap().map(|file| file.unwrap().path()).collect();
-        assert!(!cases.is_empty(), "{search}");
-        for case in cases {
-            assert!([1, 6].contains(&dir.anachron("run").arg(case.to_str().unwrap()).run().code), "{search}");
-        }
-    }
 }
 
 #[test]
@@ -181,4 +139,63 @@ fn a_broken_promise_is_shrunk_with_the_check_that_reports_it() {
         .assert_code(1);
     let case = "c/chaos-multi-paxos-4-paxos-promise-not-persisted.json";
     dir.anachron(&format!("run {case}")).run().assert_stdout_has("INVARIANT VIOLATED: Promise Keeping");
+}
+
+mod slow {
+    use super::*;
+
+    #[test]
+    fn a_time_budget_groups_failures_and_shrinks_one_of_each() {
+        let dir = TestDir::new();
+        let output = dir
+            .anachron(&format!("{BUGGY} --generator full --time 10min --seeds 0..4 --output jsonl"))
+            .run()
+            .assert_code(1);
+        let objects = output.json_objects();
+        let causes = objects.iter().find_map(|object| object["causes"].as_array()).unwrap();
+        let failed = objects.iter().filter(|object| object["clean"] == false).count();
+        assert_eq!(causes.iter().map(|cause| cause["runs"].as_u64().unwrap()).sum::<u64>(), failed as u64);
+        for cause in causes {
+            assert!(cause["shrunk"]["operations"].as_u64().unwrap() < 10, "{cause}");
+            dir.anachron(&format!("run failures/{}", cause["shrunk"]["file"].as_str().unwrap()))
+                .run()
+                .assert_code(1);
+        }
+    }
+
+    #[test]
+    fn every_form_of_a_search_saves_cases_and_writes_reports() {
+        let scenario = r#"{"strategy": "abd", "clients": [{"name": "c", "count": 3, "node": "round-robin", "workload": {"operations": 10}}]}"#;
+        for search in ["campaign abd --generator swarm", "campaign s.json --chaos", "sweep s.json"] {
+            let dir = TestDir::new();
+            dir.write("s.json", scenario);
+            let outputs = "--seed-count 2 --cases cases --report r.html --junit r.xml --plot r.svg";
+            dir.anachron(&format!("{search} {outputs}")).run().assert_code(0);
+            assert!(
+                !dir.read("r.xml").contains("<failure") && dir.read("r.html").contains("<h1>✓"),
+                "{search}"
+            );
+            assert!(!dir.path().join("cases").exists(), "{search}");
+
+            dir.anachron(&format!("{search} {outputs} --inject-bug abd-writer-skips-query"))
+                .run()
+                .assert_code(1);
+            assert!(
+                dir.read("r.xml").contains("<failure") && dir.read("r.html").contains("<h1>✗"),
+                "{search}"
+            );
+            assert!(dir.read("r.svg").contains("<svg"), "{search}");
+            let cases: Vec<_> = std::fs::read_dir(dir.path().join("cases"))
+                .unwrap()
+                .map(|file| file.unwrap().path())
+                .collect();
+            assert!(!cases.is_empty(), "{search}");
+            for case in cases {
+                assert!(
+                    [1, 6].contains(&dir.anachron("run").arg(case.to_str().unwrap()).run().code),
+                    "{search}"
+                );
+            }
+        }
+    }
 }

@@ -50,22 +50,6 @@ fn run_with_own_baseline(arguments: &str) -> TestOutput {
     TestCommand::in_dir(&root, &format!("catalogue {arguments} {options} {update}")).run().assert_code(0)
 }
 
-/// Runs every built-in scenario with a few seeds from each range, which is fast enough for every CI run.
-#[test]
-fn built_in_scenarios_meet_expectations() {
-    let output = run_with_own_baseline("--output jsonl");
-    let objects = output.json_objects();
-    let last = objects.last().expect("a summary");
-    assert_eq!(
-        (&last["kind"], &last["missed"], &last["undecided"]),
-        (&"catalogue".into(), &0.into(), &0.into())
-    );
-    let variants = objects.iter().filter(|object| object["kind"] == "expectation");
-    assert!(variants.clone().all(|object| object["result"] == "met"));
-    assert_eq!(variants.count() as u64, last["variants"].as_u64().expect("a count"));
-    assert_eq!(scenario_ids(&output, "scenario"), scenario_ids(&anachron("list --output jsonl").run(), "id"));
-}
-
 /// Returns the distinct values of a field in the objects of an output.
 fn scenario_ids(output: &TestOutput, field: &str) -> BTreeSet<String> {
     output.json_objects().iter().filter_map(|object| Some(object[field].as_str()?.to_owned())).collect()
@@ -204,4 +188,27 @@ fn run_failure_is_a_failure_in_every_format() {
         dir.anachron("catalogue s.json --junit out.xml").env("GITHUB_ACTIONS", "true").run().assert_code(6);
     output.assert_stdout_has("2 variants: 1 passed, 1 failed").assert_stderr_has("::error file=");
     assert!(dir.read("out.xml").contains(r#"tests="2" failures="1""#), "{}", dir.read("out.xml"));
+}
+
+mod slow {
+    use super::*;
+
+    /// Runs every built-in scenario with a few seeds from each range, which is fast enough for every CI run.
+    #[test]
+    fn built_in_scenarios_meet_expectations() {
+        let output = run_with_own_baseline("--output jsonl");
+        let objects = output.json_objects();
+        let last = objects.last().expect("a summary");
+        assert_eq!(
+            (&last["kind"], &last["missed"], &last["undecided"]),
+            (&"catalogue".into(), &0.into(), &0.into())
+        );
+        let variants = objects.iter().filter(|object| object["kind"] == "expectation");
+        assert!(variants.clone().all(|object| object["result"] == "met"));
+        assert_eq!(variants.count() as u64, last["variants"].as_u64().expect("a count"));
+        assert_eq!(
+            scenario_ids(&output, "scenario"),
+            scenario_ids(&anachron("list --output jsonl").run(), "id")
+        );
+    }
 }

@@ -116,12 +116,6 @@ fn every_case_keeps_its_guarantee_and_can_be_saved() {
 }
 
 #[test]
-fn no_mode_raises_a_false_alarm() {
-    let seeds = cases(10, 200);
-    anachron(&format!("campaign --chaos --seed-count {seeds}")).run().assert_code(0);
-}
-
-#[test]
 fn what_the_user_names_must_act() {
     for (flags, code) in [
         ("raft --faults crash", 0),
@@ -150,21 +144,6 @@ fn a_scenario_that_flags_have_saved_passes_under_chaos() {
         let dir = TestDir::new();
         dir.anachron(&format!("new s.json --strategy {strategy} --operations 10")).run().assert_code(0);
         dir.anachron("campaign s.json --chaos --seeds 5").run().assert_code(0);
-    }
-}
-
-#[test]
-fn weak_strategies_fail_as_expected_and_replay() {
-    let command = "sweep --strategy single-leader,lamport,version-vectors,raft --chaos --seed-count 20 -v";
-    let output = anachron(command).run().assert_code(1);
-    assert_eq!(output.stdout.matches("not linearizable, as expected").count(), 3, "{}", output.stdout);
-    assert!(output.find_line("raft ").ends_with("passed"));
-    let replays: Vec<_> =
-        output.stdout.lines().filter_map(|line| line.strip_prefix("Replay: anachron ")).collect();
-    assert_eq!(replays.len(), 3);
-    for replay in replays {
-        anachron(replay).run().assert_code(1);
-        anachron(&replay.replace("--chaos", "--chaos=0")).run().assert_code(2);
     }
 }
 
@@ -352,51 +331,6 @@ fn rare_but_correct_runs_pass() {
 }
 
 #[test]
-fn the_runs_change_only_with_the_recorded_version() {
-    // If this fails, increase `CHAOS_VERSION`. Each line has the starts of some fingerprints, and the command that gives them.
-    let lines = include_str!("chaos_runs.txt");
-    let commands: Vec<_> = lines.lines().filter_map(|line| line.split_once(' ')).collect();
-    assert_eq!(commands.len(), 45);
-    for (expected, command) in commands {
-        let records = anachron(&format!("{command} --output jsonl")).run().json_objects();
-        let runs = records.iter().filter(|record| record["kind"] == "run" || record["kind"] == "seed");
-        let fingerprints: Vec<&str> = runs.map(|run| &run["fingerprint"].as_str().unwrap()[..6]).collect();
-        assert_eq!(fingerprints.join(","), expected, "{command}");
-    }
-}
-
-#[test]
-fn a_mode_gets_the_same_runs_and_findings_under_another_name() {
-    let never = AtomicBool::new(false);
-    let mut failures = 0;
-    for (index, (entry, mode)) in (0..).zip(modes_in(built_in_strategies())) {
-        let renamed_mode = Mode { name: "other-mode", ..*mode };
-        let renamed = StrategyEntry { name: "other", modes: vec![renamed_mode].leak(), ..*entry };
-        let bug = entry.injectable_bugs().first().map(|bug| bug.name);
-        let runners = [(entry, mode), (&renamed, &renamed_mode)]
-            .map(|(entry, mode)| Runner::new(entry, mode, bug, Generator::Chaos).unwrap());
-
-        let count = cases(2, 40);
-        for seed in index * count..(index + 1) * count {
-            let [original, copy] = runners.each_ref().map(|runner| {
-                let case = runner.generated_case(seed).unwrap();
-                let checks = case.scenario.checks.clone().unwrap();
-                let result = runner.assess(&case, Limits::default(), &never).unwrap().result;
-                (
-                    result.run.fingerprint,
-                    anachron::strategy::Cause::of(&result.assessment),
-                    checks.require,
-                    checks.observe,
-                )
-            });
-            assert_eq!(original, copy, "{} with seed {seed}", mode.name);
-            failures += usize::from(original.1.is_some());
-        }
-    }
-    assert!(failures > 0);
-}
-
-#[test]
 fn flags_give_a_strategy_the_same_timeouts_under_another_name() {
     for entry in built_in_strategies() {
         let [original, copy] = [entry.name, "other"].map(|name| {
@@ -543,4 +477,76 @@ fn a_configuration_that_acknowledges_before_syncing_may_lose_commits() {
         .map(|option| format!("--set strategy.options.{option}"));
     let output = anachron(&format!("campaign in-sync {} --chaos --seed 289", options.join(" "))).run();
     output.assert_code(0).assert_stdout_has("not linearizable, as expected");
+}
+
+mod slow {
+    use super::*;
+
+    #[test]
+    fn no_mode_raises_a_false_alarm() {
+        let seeds = cases(10, 200);
+        anachron(&format!("campaign --chaos --seed-count {seeds}")).run().assert_code(0);
+    }
+
+    #[test]
+    fn weak_strategies_fail_as_expected_and_replay() {
+        let command =
+            "sweep --strategy single-leader,lamport,version-vectors,raft --chaos --seed-count 20 -v";
+        let output = anachron(command).run().assert_code(1);
+        assert_eq!(output.stdout.matches("not linearizable, as expected").count(), 3, "{}", output.stdout);
+        assert!(output.find_line("raft ").ends_with("passed"));
+        let replays: Vec<_> =
+            output.stdout.lines().filter_map(|line| line.strip_prefix("Replay: anachron ")).collect();
+        assert_eq!(replays.len(), 3);
+        for replay in replays {
+            anachron(replay).run().assert_code(1);
+            anachron(&replay.replace("--chaos", "--chaos=0")).run().assert_code(2);
+        }
+    }
+
+    #[test]
+    fn the_runs_change_only_with_the_recorded_version() {
+        // If this fails, increase `CHAOS_VERSION`. Each line has the starts of some fingerprints, and the command that gives them.
+        let lines = include_str!("chaos_runs.txt");
+        let commands: Vec<_> = lines.lines().filter_map(|line| line.split_once(' ')).collect();
+        assert_eq!(commands.len(), 45);
+        for (expected, command) in commands {
+            let records = anachron(&format!("{command} --output jsonl")).run().json_objects();
+            let runs = records.iter().filter(|record| record["kind"] == "run" || record["kind"] == "seed");
+            let fingerprints: Vec<&str> =
+                runs.map(|run| &run["fingerprint"].as_str().unwrap()[..6]).collect();
+            assert_eq!(fingerprints.join(","), expected, "{command}");
+        }
+    }
+
+    #[test]
+    fn a_mode_gets_the_same_runs_and_findings_under_another_name() {
+        let never = AtomicBool::new(false);
+        let mut failures = 0;
+        for (index, (entry, mode)) in (0..).zip(modes_in(built_in_strategies())) {
+            let renamed_mode = Mode { name: "other-mode", ..*mode };
+            let renamed = StrategyEntry { name: "other", modes: vec![renamed_mode].leak(), ..*entry };
+            let bug = entry.injectable_bugs().first().map(|bug| bug.name);
+            let runners = [(entry, mode), (&renamed, &renamed_mode)]
+                .map(|(entry, mode)| Runner::new(entry, mode, bug, Generator::Chaos).unwrap());
+
+            let count = cases(2, 40);
+            for seed in index * count..(index + 1) * count {
+                let [original, copy] = runners.each_ref().map(|runner| {
+                    let case = runner.generated_case(seed).unwrap();
+                    let checks = case.scenario.checks.clone().unwrap();
+                    let result = runner.assess(&case, Limits::default(), &never).unwrap().result;
+                    (
+                        result.run.fingerprint,
+                        anachron::strategy::Cause::of(&result.assessment),
+                        checks.require,
+                        checks.observe,
+                    )
+                });
+                assert_eq!(original, copy, "{} with seed {seed}", mode.name);
+                failures += usize::from(original.1.is_some());
+            }
+        }
+        assert!(failures > 0);
+    }
 }

@@ -161,17 +161,6 @@ fn passing_variants_are_claimed_as_fixes_or_titled_as_partial() {
     assert!(checked >= 50, "only {checked} cases were checked");
 }
 
-#[test]
-fn built_in_claims_hold() {
-    // Without `--claims`, the limit also shortens model checking. Scenarios that are not named would get only two seeds.
-    let ids: Vec<&str> = CATALOGUE.iter().map(|built_in| built_in.id).collect();
-    let options = cases(format!("{} --max-seeds 8", ids.join(" ")), "--claims --max-seeds 20".to_owned());
-    let output = anachron(&format!("catalogue {options} --output jsonl")).run().assert_code(0);
-    let holding = output.json_objects().into_iter().filter(|object| object["result"] == "holds");
-    let claimed: usize = catalogue().map(|(_, claims)| claims.fixes.len() + claims.causes.len()).sum();
-    assert_eq!(holding.count(), claimed);
-}
-
 /// The converse of the test above: a variant or fault is left out of the claims only because the claim would be false.
 #[test]
 fn built_in_scenarios_omit_only_false_claims() {
@@ -185,5 +174,20 @@ fn built_in_scenarios_omit_only_false_claims() {
                 test_claims(&with_claims(&scenario.id, json!({ "fixes": fixes, "causes": causes })), 1);
             assert!(results.iter().all(|claim| claim["result"] == "refuted"), "{results:?}");
         }
+    }
+}
+
+mod slow {
+    use super::*;
+
+    #[test]
+    fn built_in_claims_hold() {
+        // Without `--claims`, the limit also shortens model checking. Scenarios that are not named would get only two seeds.
+        let ids: Vec<&str> = CATALOGUE.iter().map(|built_in| built_in.id).collect();
+        let options = cases(format!("{} --max-seeds 8", ids.join(" ")), "--claims --max-seeds 20".to_owned());
+        let output = anachron(&format!("catalogue {options} --output jsonl")).run().assert_code(0);
+        let holding = output.json_objects().into_iter().filter(|object| object["result"] == "holds");
+        let claimed: usize = catalogue().map(|(_, claims)| claims.fixes.len() + claims.causes.len()).sum();
+        assert_eq!(holding.count(), claimed);
     }
 }

@@ -334,37 +334,6 @@ fn rerun_page(session: &mut Session<'_>) -> String {
     updated
 }
 
-#[test]
-fn documented_output_is_current() {
-    let filter = std::env::var("ANACHRON_PAGE").ok();
-    let mut commands = 0;
-    let mut failures = String::new();
-    for path in pages() {
-        let page = fs::read_to_string(root().join(&path)).expect("a page");
-        let is_selected = filter.as_ref().is_none_or(|text| path.to_string_lossy().contains(text));
-        if !is_selected || path == Path::new(TESTED_ELSEWHERE) || !page.contains("```console") {
-            continue;
-        }
-        println!("running {}", path.display());
-        commands += page.lines().filter(|line| line.starts_with("$ anachron ")).count();
-        let mut session = Session::new(&path, &page);
-        let updated = rerun_page(&mut session);
-        if updated != page && is_blessing() {
-            fs::write(root().join(&path), &updated).expect("the page is writable");
-        } else if updated != page {
-            let line = page.lines().zip(updated.lines()).take_while(|(old, new)| old == new).count();
-            let current: Vec<&str> = updated.lines().skip(line).take(20).collect();
-            writeln!(failures, "{}:{} should read:\n{}\n", path.display(), line + 1, current.join("\n"))
-                .expect("writing to a String cannot fail");
-        }
-        for plot in &session.stale_plots {
-            writeln!(failures, "{} differs\n", plot.display()).expect("writing to a String cannot fail");
-        }
-    }
-    assert!(failures.is_empty(), "stale documentation (UPDATE_EXPECT=1 rewrites it):\n{failures}");
-    assert!(commands >= if filter.is_some() { 1 } else { 40 }, "only {commands} commands were found");
-}
-
 /// Returns the targets of the links and images on a page.
 fn links(page: &str) -> impl Iterator<Item = &str> {
     let prose = page.split("\n```").step_by(2);
@@ -407,31 +376,6 @@ fn every_link_has_a_target() {
     }
     assert!(broken.is_empty(), "broken links:\n{}", broken.join("\n"));
     assert!(count > 100, "only {count} links were found");
-}
-
-/// Covers the help, the hints of errors, the files that `new` writes, and comments.
-#[test]
-fn every_page_that_the_source_names_exists() {
-    let is_path_char = |c: char| c.is_ascii_alphanumeric() || "-_/.#".contains(c);
-    let mut count = 0;
-    let mut broken = Vec::new();
-    for path in sources() {
-        // A binary file names no page.
-        let text = fs::read_to_string(root().join(&path)).unwrap_or_default();
-        for word in text.split(|c| !is_path_char(c)).map(|word| word.trim_matches(['.', '/'])) {
-            let (file, anchor) = word.split_once('#').unwrap_or((word, ""));
-            let is_markdown = Path::new(file).extension().is_some_and(|extension| extension == "md");
-            if !is_markdown || !(file.starts_with("docs/") || file.starts_with("reports/")) {
-                continue;
-            }
-            if file != UNCOMMITTED_REPORT && !resolves(&root().join(file), anchor) {
-                broken.push(format!("{}: {word}", path.display()));
-            }
-            count += 1;
-        }
-    }
-    assert!(broken.is_empty(), "these pages do not exist:\n{}", broken.join("\n"));
-    assert!(count > 50, "only {count} references were found");
 }
 
 #[test]
@@ -481,4 +425,64 @@ fn ellipsis_matches_any_lines() {
     assert!(!output_matches(&["a", ELLIPSIS, "c"], "a\nb\nc\nd\n"));
     assert!(!output_matches(&["a"], "a\nb\n"));
     assert!(!output_matches(&[ELLIPSIS, "c", "b", ELLIPSIS], "a\nb\nc\nd\n"));
+}
+
+mod slow {
+    use super::*;
+
+    #[test]
+    fn documented_output_is_current() {
+        let filter = std::env::var("ANACHRON_PAGE").ok();
+        let mut commands = 0;
+        let mut failures = String::new();
+        for path in pages() {
+            let page = fs::read_to_string(root().join(&path)).expect("a page");
+            let is_selected = filter.as_ref().is_none_or(|text| path.to_string_lossy().contains(text));
+            if !is_selected || path == Path::new(TESTED_ELSEWHERE) || !page.contains("```console") {
+                continue;
+            }
+            println!("running {}", path.display());
+            commands += page.lines().filter(|line| line.starts_with("$ anachron ")).count();
+            let mut session = Session::new(&path, &page);
+            let updated = rerun_page(&mut session);
+            if updated != page && is_blessing() {
+                fs::write(root().join(&path), &updated).expect("the page is writable");
+            } else if updated != page {
+                let line = page.lines().zip(updated.lines()).take_while(|(old, new)| old == new).count();
+                let current: Vec<&str> = updated.lines().skip(line).take(20).collect();
+                writeln!(failures, "{}:{} should read:\n{}\n", path.display(), line + 1, current.join("\n"))
+                    .expect("writing to a String cannot fail");
+            }
+            for plot in &session.stale_plots {
+                writeln!(failures, "{} differs\n", plot.display()).expect("writing to a String cannot fail");
+            }
+        }
+        assert!(failures.is_empty(), "stale documentation (UPDATE_EXPECT=1 rewrites it):\n{failures}");
+        assert!(commands >= if filter.is_some() { 1 } else { 40 }, "only {commands} commands were found");
+    }
+
+    /// Covers the help, the hints of errors, the files that `new` writes, and comments.
+    #[test]
+    fn every_page_that_the_source_names_exists() {
+        let is_path_char = |c: char| c.is_ascii_alphanumeric() || "-_/.#".contains(c);
+        let mut count = 0;
+        let mut broken = Vec::new();
+        for path in sources() {
+            // A binary file names no page.
+            let text = fs::read_to_string(root().join(&path)).unwrap_or_default();
+            for word in text.split(|c| !is_path_char(c)).map(|word| word.trim_matches(['.', '/'])) {
+                let (file, anchor) = word.split_once('#').unwrap_or((word, ""));
+                let is_markdown = Path::new(file).extension().is_some_and(|extension| extension == "md");
+                if !is_markdown || !(file.starts_with("docs/") || file.starts_with("reports/")) {
+                    continue;
+                }
+                if file != UNCOMMITTED_REPORT && !resolves(&root().join(file), anchor) {
+                    broken.push(format!("{}: {word}", path.display()));
+                }
+                count += 1;
+            }
+        }
+        assert!(broken.is_empty(), "these pages do not exist:\n{}", broken.join("\n"));
+        assert!(count > 50, "only {count} references were found");
+    }
 }

@@ -178,85 +178,94 @@ fn pseudorandom(number: u64) -> u64 {
     mixed ^ (mixed >> 31)
 }
 
-#[test]
-fn random_kills_lose_nothing() {
-    let rounds = cases(1, SIGNALS.len());
-    let kills = std::env::var("ANACHRON_KILLS").map_or(cases(JOBS.len() - 1, JOBS.len()) * rounds, |kills| {
-        kills.parse().expect("ANACHRON_KILLS is a number")
-    });
-    let inputs = create_inputs();
-    let mut baselines: BTreeMap<usize, Option<Baseline>> = BTreeMap::new();
-    for kill in 0..kills {
-        let index = kill % JOBS.len();
-        let job = &JOBS[index];
-        let Some(baseline) = baselines.entry(index).or_insert_with(|| Baseline::record(job, &inputs)) else {
-            continue;
-        };
-        let random = pseudorandom(kill as u64);
-        let signal_name = SIGNALS[(index + kill / JOBS.len()) % SIGNALS.len()];
-        let has_old = !job.rejects_existing && random.is_multiple_of(2);
-        let dir = TestDir::new();
-        write_files(&dir, &inputs);
-        if has_old {
-            // Any output may replace an empty file, and none is empty itself.
-            let old = baseline.written.keys().map(|name| (name.clone(), Vec::new())).collect();
-            write_files(&dir, &old);
-        }
-        let mut command = TestCommand::in_dir(dir.path(), job.args).into_command();
-        let command = command.stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null());
-        let mut child = command.spawn().expect("the process starts");
-        // Wait up to 110% of the run time, so that some signals arrive after the job has finished.
-        let delay = baseline.elapsed * u32::try_from((random >> 8) % 1_100).expect("less than 1,100") / 1_000;
-        std::thread::sleep(delay);
-        send_signal(&child, signal_name);
-        let status = child.wait().expect("the process exits");
-        let context = format!("{} ({signal_name} after {delay:?}: {status})", job.args);
-        println!("{context}");
-
-        let actual = read_files(dir.path());
-        for (name, bytes) in &inputs {
-            assert_eq!(actual.get(name), Some(bytes), "{context}: {name} is an input but was modified");
-        }
-        if let Some((scenario, args)) = job.partial_result.filter(|_| shell_exit_code(status) == Some(130))
-            && actual.get(scenario).is_some_and(|bytes| !bytes.is_empty())
-        {
-            assert_eq!(dir.anachron(args).run().code, 1, "{context}: the saved scenario no longer fails");
-            continue;
-        }
-        if let Some(resume) = job.resume {
-            dir.anachron(resume).run();
-            assert_eq!(
-                read_outputs(&dir, &inputs),
-                baseline.written,
-                "{context}: the resumed output differs"
-            );
-            continue;
-        }
-        // No system call atomically replaces a file with an unnamed one. SIGKILL can therefore arrive between
-        // the link and the rename, and leave a complete temporary file behind.
-        let allows_temp_file = has_old && signal_name == "KILL";
-        for (name, bytes) in actual.iter().filter(|(name, _)| !inputs.contains_key(*name)) {
-            if allows_temp_file
-                && name.contains(".anachron-")
-                && baseline.written.values().any(|new| new == bytes)
-            {
-                continue;
-            }
-            let expected =
-                baseline.written.get(name).unwrap_or_else(|| panic!("{context}: {name} is left behind"));
-            // A ledger is created before its lines are appended.
-            let is_old = bytes.is_empty() && (has_old || name.ends_with(anachron::output::LEDGER));
-            assert!(is_old || bytes == expected, "{context}: {name} is neither old nor new");
-        }
-        if has_old {
-            let lost: Vec<_> = baseline.written.keys().filter(|name| !actual.contains_key(*name)).collect();
-            assert!(lost.is_empty(), "{context}: {lost:?} are missing");
-        }
-    }
-}
-
 fn read_outputs(dir: &TestDir, inputs: &Files) -> Files {
     let mut written = read_files(dir.path());
     written.retain(|name, _| !inputs.contains_key(name));
     written
+}
+
+mod slow {
+    use super::*;
+
+    #[test]
+    fn random_kills_lose_nothing() {
+        let rounds = cases(1, SIGNALS.len());
+        let kills = std::env::var("ANACHRON_KILLS")
+            .map_or(cases(JOBS.len() - 1, JOBS.len()) * rounds, |kills| {
+                kills.parse().expect("ANACHRON_KILLS is a number")
+            });
+        let inputs = create_inputs();
+        let mut baselines: BTreeMap<usize, Option<Baseline>> = BTreeMap::new();
+        for kill in 0..kills {
+            let index = kill % JOBS.len();
+            let job = &JOBS[index];
+            let Some(baseline) = baselines.entry(index).or_insert_with(|| Baseline::record(job, &inputs))
+            else {
+                continue;
+            };
+            let random = pseudorandom(kill as u64);
+            let signal_name = SIGNALS[(index + kill / JOBS.len()) % SIGNALS.len()];
+            let has_old = !job.rejects_existing && random.is_multiple_of(2);
+            let dir = TestDir::new();
+            write_files(&dir, &inputs);
+            if has_old {
+                // Any output may replace an empty file, and none is empty itself.
+                let old = baseline.written.keys().map(|name| (name.clone(), Vec::new())).collect();
+                write_files(&dir, &old);
+            }
+            let mut command = TestCommand::in_dir(dir.path(), job.args).into_command();
+            let command = command.stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null());
+            let mut child = command.spawn().expect("the process starts");
+            // Wait up to 110% of the run time, so that some signals arrive after the job has finished.
+            let delay =
+                baseline.elapsed * u32::try_from((random >> 8) % 1_100).expect("less than 1,100") / 1_000;
+            std::thread::sleep(delay);
+            send_signal(&child, signal_name);
+            let status = child.wait().expect("the process exits");
+            let context = format!("{} ({signal_name} after {delay:?}: {status})", job.args);
+            println!("{context}");
+
+            let actual = read_files(dir.path());
+            for (name, bytes) in &inputs {
+                assert_eq!(actual.get(name), Some(bytes), "{context}: {name} is an input but was modified");
+            }
+            if let Some((scenario, args)) =
+                job.partial_result.filter(|_| shell_exit_code(status) == Some(130))
+                && actual.get(scenario).is_some_and(|bytes| !bytes.is_empty())
+            {
+                assert_eq!(dir.anachron(args).run().code, 1, "{context}: the saved scenario no longer fails");
+                continue;
+            }
+            if let Some(resume) = job.resume {
+                dir.anachron(resume).run();
+                assert_eq!(
+                    read_outputs(&dir, &inputs),
+                    baseline.written,
+                    "{context}: the resumed output differs"
+                );
+                continue;
+            }
+            // No system call atomically replaces a file with an unnamed one. SIGKILL can therefore arrive between
+            // the link and the rename, and leave a complete temporary file behind.
+            let allows_temp_file = has_old && signal_name == "KILL";
+            for (name, bytes) in actual.iter().filter(|(name, _)| !inputs.contains_key(*name)) {
+                if allows_temp_file
+                    && name.contains(".anachron-")
+                    && baseline.written.values().any(|new| new == bytes)
+                {
+                    continue;
+                }
+                let expected =
+                    baseline.written.get(name).unwrap_or_else(|| panic!("{context}: {name} is left behind"));
+                // A ledger is created before its lines are appended.
+                let is_old = bytes.is_empty() && (has_old || name.ends_with(anachron::output::LEDGER));
+                assert!(is_old || bytes == expected, "{context}: {name} is neither old nor new");
+            }
+            if has_old {
+                let lost: Vec<_> =
+                    baseline.written.keys().filter(|name| !actual.contains_key(*name)).collect();
+                assert!(lost.is_empty(), "{context}: {lost:?} are missing");
+            }
+        }
+    }
 }

@@ -34,71 +34,6 @@ fn record(output: &TestOutput, kind: &str) -> Json {
 }
 
 #[test]
-fn each_warning_fails_strict_until_its_remedy_is_applied() {
-    let mut remedies = 0;
-    let slow = json!({"from": "nodes", "to": "nodes", "messages": "AppendEntry", "extra": "9ms"});
-    for (fields, warning, remedy) in [
-        (json!({"faults": [{"at": "50ms", "lasting": "50ms", "crash": "leader"}]}), "no leader", "engine=4"),
-        (
-            json!({"strategy": "abd", "faults": [{"at": "50ms", "crash": "leader"}]}),
-            "has no leader",
-            "faults.0.crash=n1",
-        ),
-        (json!({"faults": [{"at": "5s", "crash": "n1"}]}), "last operation had ended", "faults.0.at=500ms"),
-        (
-            json!({"faults": [{"at": {"acknowledged": 99}, "crash": "n1"}]}),
-            "too few writes",
-            "faults.0.at.acknowledged=9",
-        ),
-        (
-            json!({"faults": [{"at": "0ms", "slow-messages": slow}]}),
-            "`AppendEntries`",
-            "faults.0.slow-messages.messages=AppendEntries",
-        ),
-        (
-            json!({"faults": [{"at": "0ms", "until": "900ms", "partition": [["n1"], ["n2"]]}], "strategy": "abd"}),
-            "n3 in no group",
-            "faults.0.partition.1.0=rest",
-        ),
-        (
-            json!({"fault_plan": {"kinds": {"crash": {"every": "1000h", "lasting": "50ms"}}}}),
-            "generated none",
-            "fault_plan.kinds.crash.every=100ms",
-        ),
-        (
-            json!({"operator": [{"at": "10ms", "remove": "n3"}]}),
-            "did not reach a leader",
-            "operator.0.at=600ms",
-        ),
-        (
-            json!({"operator": [{"at": "600ms", "remove": "n3"}], "strategy": "single-leader"}),
-            "does not support",
-            "strategy=raft",
-        ),
-        (
-            json!({"strategy": {"name": "single-leader", "options": {"followers": 2}}}),
-            "option `followers` has no effect",
-            "strategy.options.replication=semi-synchronous",
-        ),
-    ] {
-        let dir = scenario(&fields);
-        let output =
-            dir.anachron("run s.json").env("SHELL", "sh").run().assert_code(0).assert_stderr_has(warning);
-        remedies += crate::nearby::follow_remedies(&dir, &output);
-        let catalogue = dir.anachron("catalogue s.json").run().assert_code(5).stdout;
-        assert!(catalogue.split_whitespace().collect::<Vec<_>>().join(" ").contains(warning), "{catalogue}");
-        for command in ["run s.json --strict", "sweep s.json --seed-count 3 --strict"] {
-            dir.anachron(command).run().assert_code(5);
-            dir.anachron(&format!("{command} --set {remedy}"))
-                .run()
-                .assert_code(0)
-                .assert_stdout_has("Exercised: ");
-        }
-    }
-    assert_eq!(remedies, 7, "two warnings need no search, and one needs another strategy");
-}
-
-#[test]
 fn account_travels_through_shards_junit_and_allow_idle() {
     let dir = failover();
     for shard in 1..=2 {
@@ -246,4 +181,84 @@ fn final_reads_survive_lossy_client_links_and_warn_if_they_fail() {
     anachron("sweep --strategy chain,raft --latency 150ms --faults none --seeds 2 --strict")
         .run()
         .assert_code(0);
+}
+
+mod slow {
+    use super::*;
+
+    #[test]
+    fn each_warning_fails_strict_until_its_remedy_is_applied() {
+        let mut remedies = 0;
+        let slow = json!({"from": "nodes", "to": "nodes", "messages": "AppendEntry", "extra": "9ms"});
+        for (fields, warning, remedy) in [
+            (
+                json!({"faults": [{"at": "50ms", "lasting": "50ms", "crash": "leader"}]}),
+                "no leader",
+                "engine=4",
+            ),
+            (
+                json!({"strategy": "abd", "faults": [{"at": "50ms", "crash": "leader"}]}),
+                "has no leader",
+                "faults.0.crash=n1",
+            ),
+            (
+                json!({"faults": [{"at": "5s", "crash": "n1"}]}),
+                "last operation had ended",
+                "faults.0.at=500ms",
+            ),
+            (
+                json!({"faults": [{"at": {"acknowledged": 99}, "crash": "n1"}]}),
+                "too few writes",
+                "faults.0.at.acknowledged=9",
+            ),
+            (
+                json!({"faults": [{"at": "0ms", "slow-messages": slow}]}),
+                "`AppendEntries`",
+                "faults.0.slow-messages.messages=AppendEntries",
+            ),
+            (
+                json!({"faults": [{"at": "0ms", "until": "900ms", "partition": [["n1"], ["n2"]]}], "strategy": "abd"}),
+                "n3 in no group",
+                "faults.0.partition.1.0=rest",
+            ),
+            (
+                json!({"fault_plan": {"kinds": {"crash": {"every": "1000h", "lasting": "50ms"}}}}),
+                "generated none",
+                "fault_plan.kinds.crash.every=100ms",
+            ),
+            (
+                json!({"operator": [{"at": "10ms", "remove": "n3"}]}),
+                "did not reach a leader",
+                "operator.0.at=600ms",
+            ),
+            (
+                json!({"operator": [{"at": "600ms", "remove": "n3"}], "strategy": "single-leader"}),
+                "does not support",
+                "strategy=raft",
+            ),
+            (
+                json!({"strategy": {"name": "single-leader", "options": {"followers": 2}}}),
+                "option `followers` has no effect",
+                "strategy.options.replication=semi-synchronous",
+            ),
+        ] {
+            let dir = scenario(&fields);
+            let output =
+                dir.anachron("run s.json").env("SHELL", "sh").run().assert_code(0).assert_stderr_has(warning);
+            remedies += crate::nearby::follow_remedies(&dir, &output);
+            let catalogue = dir.anachron("catalogue s.json").run().assert_code(5).stdout;
+            assert!(
+                catalogue.split_whitespace().collect::<Vec<_>>().join(" ").contains(warning),
+                "{catalogue}"
+            );
+            for command in ["run s.json --strict", "sweep s.json --seed-count 3 --strict"] {
+                dir.anachron(command).run().assert_code(5);
+                dir.anachron(&format!("{command} --set {remedy}"))
+                    .run()
+                    .assert_code(0)
+                    .assert_stdout_has("Exercised: ");
+            }
+        }
+        assert_eq!(remedies, 7, "two warnings need no search, and one needs another strategy");
+    }
 }

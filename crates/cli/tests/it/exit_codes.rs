@@ -143,41 +143,6 @@ fn sweep_without_a_promotion_shows_nothing_until_its_hint_is_typed() {
 }
 
 #[test]
-fn flags_give_manual_failover_an_operator() {
-    let dir = TestDir::new();
-    for flags in [
-        "--strategy single-leader-manual-failover",
-        "--strategy single-leader --set strategy.options.failover=manual",
-        "--strategy single-leader --vary strategy.options.failover=manual",
-    ] {
-        let sweep = format!("sweep {flags} --seeds 30");
-        let output = dir.anachron(&format!("{sweep} --fail-fast")).run().assert_code(1);
-        let replay = output.find_line("Replay: ").trim_start_matches("Replay: anachron ");
-        dir.anachron(replay).run().assert_code(1);
-    }
-    let manual = "--strategy single-leader-manual-failover";
-    dir.anachron(&format!("sweep {manual} --seeds 4 --set operator=[]")).run().assert_code(5);
-
-    // Only a strategy that needs the command gets it.
-    let rows = dir.anachron(&format!("sweep {manual},abd --seeds 1 --output jsonl")).run();
-    let commands = |row: &Json| row["coverage"]["commands"].as_array().unwrap().len();
-    assert_eq!(records(&rows, "sweep").iter().map(commands).collect::<Vec<_>>(), [1, 0]);
-
-    let drawn =
-        dir.anachron(&format!("sweep {manual} --chaos --faults partition --seeds 1 --output jsonl")).run();
-    assert_eq!(commands(&records(&drawn, "sweep")[0]), 0);
-    let compared = dir.anachron(&format!("compare {manual} --operations 10 --seeds 1 --strict")).run();
-    assert!(!compared.assert_code(0).stdout.contains("failover*"));
-
-    dir.write("manual.json", MANUAL_FAILOVER);
-    for subject in [manual, "manual.json single-leader-manual-failover"] {
-        let output =
-            dir.anachron(&format!("compare {subject} --seeds 30 --output jsonl")).run().assert_code(0);
-        assert!(records(&output, "sweep")[0]["violations"].as_u64() > Some(0), "{subject}");
-    }
-}
-
-#[test]
 fn strategy_that_a_file_names_keeps_its_options() {
     let dir = TestDir::new();
     dir.write("manual.json", MANUAL_FAILOVER);
@@ -224,4 +189,44 @@ fn published_result_that_needs_more_seeds_is_undecided() {
     let measured: u32 = format!("{measured:.0}").parse().unwrap();
     reproduce(measured).assert_code(0);
     reproduce(measured + 20).assert_code(3);
+}
+
+mod slow {
+    use super::*;
+
+    #[test]
+    fn flags_give_manual_failover_an_operator() {
+        let dir = TestDir::new();
+        for flags in [
+            "--strategy single-leader-manual-failover",
+            "--strategy single-leader --set strategy.options.failover=manual",
+            "--strategy single-leader --vary strategy.options.failover=manual",
+        ] {
+            let sweep = format!("sweep {flags} --seeds 30");
+            let output = dir.anachron(&format!("{sweep} --fail-fast")).run().assert_code(1);
+            let replay = output.find_line("Replay: ").trim_start_matches("Replay: anachron ");
+            dir.anachron(replay).run().assert_code(1);
+        }
+        let manual = "--strategy single-leader-manual-failover";
+        dir.anachron(&format!("sweep {manual} --seeds 4 --set operator=[]")).run().assert_code(5);
+
+        // Only a strategy that needs the command gets it.
+        let rows = dir.anachron(&format!("sweep {manual},abd --seeds 1 --output jsonl")).run();
+        let commands = |row: &Json| row["coverage"]["commands"].as_array().unwrap().len();
+        assert_eq!(records(&rows, "sweep").iter().map(commands).collect::<Vec<_>>(), [1, 0]);
+
+        let drawn = dir
+            .anachron(&format!("sweep {manual} --chaos --faults partition --seeds 1 --output jsonl"))
+            .run();
+        assert_eq!(commands(&records(&drawn, "sweep")[0]), 0);
+        let compared = dir.anachron(&format!("compare {manual} --operations 10 --seeds 1 --strict")).run();
+        assert!(!compared.assert_code(0).stdout.contains("failover*"));
+
+        dir.write("manual.json", MANUAL_FAILOVER);
+        for subject in [manual, "manual.json single-leader-manual-failover"] {
+            let output =
+                dir.anachron(&format!("compare {subject} --seeds 30 --output jsonl")).run().assert_code(0);
+            assert!(records(&output, "sweep")[0]["violations"].as_u64() > Some(0), "{subject}");
+        }
+    }
 }

@@ -49,28 +49,6 @@ fn is_in_source(call: &Json) -> bool {
     line.contains(&format!("{method}(")) || method == "reply" && line.contains("refuse(")
 }
 
-#[test]
-fn explanations_of_injected_bugs_agree_with_their_traces() {
-    let recorded = include_str!("../../../experiment/tests/data/injected_bugs.txt");
-    let mutants = Mutant::all();
-    let mut statements = 0;
-    let mut errors = Vec::new();
-    let mut runs = 0;
-    for row in recorded.lines().step_by(cases(12, 1)) {
-        let [id, mode, seed] = row.split(' ').collect::<Vec<_>>()[..] else { panic!("{row}") };
-        let bug = mutants.iter().find(|mutant| mutant.id() == id).unwrap().weakening.name;
-        let arguments = format!("full-{mode}-{seed}+{bug} --seed {seed}");
-        let Some(explained) = Explained::of(&arguments) else { continue };
-        runs += 1;
-        match explained.check() {
-            Ok(count) => statements += count,
-            Err(error) => errors.push(format!("{arguments}: {error}")),
-        }
-    }
-    assert!(errors.is_empty(), "{}", errors.join("\n"));
-    assert!(runs >= cases(5, 10) && statements >= cases(250, 500), "{runs} runs, {statements} statements");
-}
-
 /// Returns the arguments of a run in which a chain stops making progress.
 fn stalled_chain() -> String {
     format!("{} --inject-bug chain-sent-list-not-resent", saved_case("chain-1"))
@@ -126,14 +104,6 @@ fn a_stall_is_shown_at_the_node_that_holds_the_request_while_it_is_stuck() {
 }
 
 #[test]
-fn a_slow_run_shows_one_instant_and_the_continuing_loss() {
-    let explained = Explained::of(&saved_case("lossy-viewstamped")).unwrap();
-    explained.check().unwrap();
-    assert!(explained.failure["sentences"].to_string().contains("Messages were still being lost"));
-    assert!(!explained.failure.to_string().contains("cannot reach"));
-}
-
-#[test]
 fn the_start_of_a_partial_trace_is_not_an_event() {
     // A memory limit shortens the trace, so that a shorter run outlasts it.
     let length = cases("--set duration=8s --memory 2MB", "--set duration=400s");
@@ -176,5 +146,42 @@ fn built_in_source_is_cited_on_request() {
     for run in [&stalled_chain(), "lost-acked-write-on-failover"] {
         let [brief, verbose] = ["", "-v"].map(|flag| anachron(&format!("run {run} {flag}")).run().stdout);
         assert!(!brief.contains(".rs:") && verbose.contains("crates/replication/src/"), "{verbose}");
+    }
+}
+
+mod slow {
+    use super::*;
+
+    #[test]
+    fn explanations_of_injected_bugs_agree_with_their_traces() {
+        let recorded = include_str!("../../../experiment/tests/data/injected_bugs.txt");
+        let mutants = Mutant::all();
+        let mut statements = 0;
+        let mut errors = Vec::new();
+        let mut runs = 0;
+        for row in recorded.lines().step_by(cases(12, 1)) {
+            let [id, mode, seed] = row.split(' ').collect::<Vec<_>>()[..] else { panic!("{row}") };
+            let bug = mutants.iter().find(|mutant| mutant.id() == id).unwrap().weakening.name;
+            let arguments = format!("full-{mode}-{seed}+{bug} --seed {seed}");
+            let Some(explained) = Explained::of(&arguments) else { continue };
+            runs += 1;
+            match explained.check() {
+                Ok(count) => statements += count,
+                Err(error) => errors.push(format!("{arguments}: {error}")),
+            }
+        }
+        assert!(errors.is_empty(), "{}", errors.join("\n"));
+        assert!(
+            runs >= cases(5, 10) && statements >= cases(250, 500),
+            "{runs} runs, {statements} statements"
+        );
+    }
+
+    #[test]
+    fn a_slow_run_shows_one_instant_and_the_continuing_loss() {
+        let explained = Explained::of(&saved_case("lossy-viewstamped")).unwrap();
+        explained.check().unwrap();
+        assert!(explained.failure["sentences"].to_string().contains("Messages were still being lost"));
+        assert!(!explained.failure.to_string().contains("cannot reach"));
     }
 }

@@ -5,21 +5,6 @@ use crate::harness::{TestDir, anachron, assert_golden};
 const SCENARIO: &str = "new-old-inversion-strict-quorum";
 
 #[test]
-fn output_matches_golden() {
-    let dir = TestDir::new();
-    let outputs = [
-        dir.anachron(&format!("explore {SCENARIO}")).run().assert_code(1),
-        dir.anachron(&format!("run {SCENARIO}-found.json")).run().assert_code(1),
-        dir.anachron(&format!("explore {SCENARIO} --variant abd")).run().assert_code(0),
-        dir.anachron("explore leader-death-under-raft --variant raft").run().assert_code(0),
-        dir.anachron("explore two-votes-one-term --crashes 1 --out votes.json").run().assert_code(6),
-        dir.anachron("run votes.json").run().assert_code(6),
-        dir.anachron("explore deposit-lost").run().assert_code(2),
-    ];
-    assert_golden("explore", &outputs);
-}
-
-#[test]
 fn exhausted_budget_reports_incomplete_search() {
     let output =
         anachron("explore two-votes-one-term --variant raft --timeouts 3 --budget 50ms").run().assert_code(3);
@@ -191,4 +176,23 @@ fn a_search_can_start_from_an_elected_cluster() {
         dir.read("s.json").replace(r#"{"name": "raft", "options": {"reads": "local"}}"#, r#""abd""#),
     );
     dir.anachron("explore abd.json --elected").run().assert_code(2);
+}
+
+mod slow {
+    use super::*;
+
+    #[test]
+    fn output_matches_golden() {
+        let dir = TestDir::new();
+        let outputs = [
+            dir.anachron(&format!("explore {SCENARIO}")).run().assert_code(1),
+            dir.anachron(&format!("run {SCENARIO}-found.json")).run().assert_code(1),
+            dir.anachron(&format!("explore {SCENARIO} --variant abd")).run().assert_code(0),
+            dir.anachron("explore leader-death-under-raft --variant raft").run().assert_code(0),
+            dir.anachron("explore two-votes-one-term --crashes 1 --out votes.json").run().assert_code(6),
+            dir.anachron("run votes.json").run().assert_code(6),
+            dir.anachron("explore deposit-lost").run().assert_code(2),
+        ];
+        assert_golden("explore", &outputs);
+    }
 }

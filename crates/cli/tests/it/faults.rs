@@ -158,8 +158,12 @@ fn drift_breaks_a_lease_but_not_a_read_index() {
     sweep("raft-read-index").assert_code(0);
 }
 
-#[test]
-fn quorum_availability_is_binomial() {
-    let output = anachron("reproduce availability --seeds 6").run().assert_code(0);
-    assert_eq!(output.stdout.matches(": agrees").count(), 9, "{}", output.stdout);
+mod slow {
+    use super::*;
+
+    #[test]
+    fn quorum_availability_is_binomial() {
+        let output = anachron("reproduce availability --seeds 6").run().assert_code(0);
+        assert_eq!(output.stdout.matches(": agrees").count(), 9, "{}", output.stdout);
+    }
 }

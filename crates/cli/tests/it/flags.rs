@@ -20,19 +20,6 @@ fn run(dir: &TestDir, arguments: &str) -> Json {
 }
 
 #[test]
-fn weak_strategies_are_caught_and_raft_passes() {
-    let command = "sweep --strategy single-leader,lamport,version-vectors,raft --seed-count 100 -v";
-    let output = anachron(command).run().assert_code(1);
-    let replays: Vec<&str> =
-        output.stdout.lines().filter_map(|line| line.strip_prefix("Replay: anachron ")).collect();
-    assert_eq!(replays.len(), 3, "{}", output.stdout);
-    for replay in replays {
-        assert!(!replay.contains("--variant raft"));
-        anachron(replay).run().assert_code(1);
-    }
-}
-
-#[test]
 fn every_strategy_completes_most_operations() {
     let dir = TestDir::new();
     for entry in built_in_strategies() {
@@ -195,5 +182,22 @@ fn an_overridden_flag_gets_a_warning() {
     for changes in ["--set cluster.nodes=5", "--set cluster.network.latency=1ms"] {
         let output = dir.anachron(&format!("run s.json --nodes 5 {changes}")).run().assert_code(0);
         assert!(!output.stderr.contains("overridden"), "{}", output.stderr);
+    }
+}
+
+mod slow {
+    use super::*;
+
+    #[test]
+    fn weak_strategies_are_caught_and_raft_passes() {
+        let command = "sweep --strategy single-leader,lamport,version-vectors,raft --seed-count 100 -v";
+        let output = anachron(command).run().assert_code(1);
+        let replays: Vec<&str> =
+            output.stdout.lines().filter_map(|line| line.strip_prefix("Replay: anachron ")).collect();
+        assert_eq!(replays.len(), 3, "{}", output.stdout);
+        for replay in replays {
+            assert!(!replay.contains("--variant raft"));
+            anachron(replay).run().assert_code(1);
+        }
     }
 }

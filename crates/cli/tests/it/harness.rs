@@ -13,7 +13,7 @@ use std::sync::atomic::{AtomicU32, Ordering};
 
 use anachron_experiment::ENGINE;
 
-pub(crate) use test_support::{report_skip, runs_all_cases};
+pub(crate) use test_support::{cases, report_skip, runs_all_cases};
 
 /// A temporary directory that is removed on drop.
 pub(crate) struct TestDir(PathBuf);

@@ -241,14 +241,6 @@ fn usage_errors_match_golden() {
     assert_golden("usage-errors", &cases.map(|args| anachron(args).run().assert_code(2)));
 }
 
-/// `UPDATE_EXPECT=1 cargo test -p anachron-cli catalogue_page` regenerates the page.
-#[test]
-fn catalogue_page_is_up_to_date() {
-    let path = concat!(env!("CARGO_MANIFEST_DIR"), "/../../docs/catalogue.md");
-    let markdown = anachron("explain --markdown").run().assert_code(0).stdout;
-    expect_test::expect_file![path].assert_eq(&markdown);
-}
-
 #[test]
 fn new_creates_runnable_scenario_and_never_overwrites() {
     let dir = TestDir::new();
@@ -270,4 +262,16 @@ fn new_creates_runnable_scenario_and_never_overwrites() {
         serde_json::from_str(&dir.read("anachron-scenario.schema.json")).expect("JSON");
     assert_eq!(schema["title"], "Anachron scenario");
     assert!(dir.read("my-scenario.json").contains("anachron-scenario.schema.json"));
+}
+
+mod slow {
+    use super::*;
+
+    /// `UPDATE_EXPECT=1 cargo test -p anachron-cli catalogue_page` regenerates the page.
+    #[test]
+    fn catalogue_page_is_up_to_date() {
+        let path = concat!(env!("CARGO_MANIFEST_DIR"), "/../../docs/catalogue.md");
+        let markdown = anachron("explain --markdown").run().assert_code(0).stdout;
+        expect_test::expect_file![path].assert_eq(&markdown);
+    }
 }

@@ -174,26 +174,30 @@ fn check_all_input_paths(model: Model, seed: u64, dir: &TestDir) -> Option<i32> 
     is_decided.then_some(file_output.code)
 }
 
-#[test]
-fn every_input_path_gives_the_same_verdict() {
-    let dir = TestDir::new();
-    let (first, histories) = (env_or("ANACHRON_SEED", 0), env_or("ANACHRON_HISTORIES", 8));
-    let models = [
-        Model::Register,
-        Model::KeyValue,
-        Model::CasRegister,
-        Model::Queue,
-        Model::Stack,
-        Model::Transactions,
-    ];
-    let mut codes = Vec::new();
-    for (offset, model) in (0..).zip(models) {
-        codes.extend(
-            (first..first + histories).map(|seed| check_all_input_paths(model, seed * 8 + offset, &dir)),
-        );
+mod slow {
+    use super::*;
+
+    #[test]
+    fn every_input_path_gives_the_same_verdict() {
+        let dir = TestDir::new();
+        let (first, histories) = (env_or("ANACHRON_SEED", 0), env_or("ANACHRON_HISTORIES", 8));
+        let models = [
+            Model::Register,
+            Model::KeyValue,
+            Model::CasRegister,
+            Model::Queue,
+            Model::Stack,
+            Model::Transactions,
+        ];
+        let mut codes = Vec::new();
+        for (offset, model) in (0..).zip(models) {
+            codes.extend(
+                (first..first + histories).map(|seed| check_all_input_paths(model, seed * 8 + offset, &dir)),
+            );
+        }
+        let count = |code| codes.iter().filter(|&&other| other == code).count();
+        let (passes, violations, undecided) = (count(Some(0)), count(Some(1)), count(None));
+        println!("{passes} passes, {violations} violations, {undecided} undecided");
+        assert!(passes * 8 > codes.len() && violations * 8 > codes.len() && undecided * 4 < codes.len());
     }
-    let count = |code| codes.iter().filter(|&&other| other == code).count();
-    let (passes, violations, undecided) = (count(Some(0)), count(Some(1)), count(None));
-    println!("{passes} passes, {violations} violations, {undecided} undecided");
-    assert!(passes * 8 > codes.len() && violations * 8 > codes.len() && undecided * 4 < codes.len());
 }

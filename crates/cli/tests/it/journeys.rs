@@ -45,45 +45,6 @@ fn selected_seeds() -> Option<Range<u64>> {
     Some(first.parse().unwrap()..end.parse().unwrap())
 }
 
-#[test]
-fn random_journeys_break_no_law() {
-    let seeds = selected_seeds().unwrap_or(0..cases(8, 2_000));
-    let total = seeds.end - seeds.start;
-    let remaining = Mutex::new(seeds);
-    let endings = Mutex::new(BTreeMap::<&str, u64>::new());
-    let work = || {
-        while let Some(seed) = { || remaining.lock().unwrap().next() }() {
-            let journey = Journey::draw(seed);
-            let ending = match laws::travel(&journey) {
-                Ok(Ending::Completed) => "accepted",
-                Ok(Ending::Refused) => "refused",
-                Ok(Ending::Unavailable) => "unavailable",
-                Err(breach) => {
-                    println!(
-                        "journey {seed} breaks law {}: {}\n{}\n",
-                        breach.law, journey.search, breach.text
-                    );
-                    "broken"
-                }
-            };
-            *endings.lock().unwrap().entry(ending).or_default() += 1;
-        }
-    };
-    std::thread::scope(|scope| {
-        for _ in 0..std::thread::available_parallelism().map_or(1, usize::from) {
-            scope.spawn(work);
-        }
-    });
-
-    let endings = endings.into_inner().unwrap();
-    println!("{endings:?} in {} commands", shell::COMMANDS_RUN.load(Ordering::Relaxed));
-    assert_eq!(endings.values().sum::<u64>(), total);
-    assert_eq!(endings.get("broken"), None, "the messages above name the journeys");
-    // A small sample varies more.
-    let least_percent = if total < 200 { 60 } else { 80 };
-    assert!(endings["accepted"] * 100 >= total * least_percent, "{endings:?}");
-}
-
 /// Travels a journey in which two features meet, which a small sample of random ones could miss.
 #[track_caller]
 fn assert_lawful(search: &str, steps: &[Step]) {
@@ -117,21 +78,6 @@ fn broken_guarantees_are_exported_and_their_cases_pass_the_catalogue() {
 fn a_shrunk_case_keeps_the_obligation_that_it_breaks() {
     let search = "campaign raft-log --chaos --inject-bug raft-term-not-persisted --seeds 0..12";
     assert_lawful(search, &[Step::Shrink]);
-}
-
-#[test]
-fn saved_cases_of_every_generator_keep_their_result_when_moved() {
-    // Saving a case takes seconds. The sample of `verdicts::saved_cases` has the other generators.
-    let generators = ["--generator classic", "--chaos=3", "--generator swarm", "--generator full"];
-    for generator in cases(&generators[..2], &generators) {
-        let search = format!(
-            "campaign abd --inject-bug abd-writer-skips-query {generator} --seeds 0..{} --cases cases",
-            cases(2, 6)
-        );
-        let output = TestDir::new().anachron(&search).run().assert_code(1);
-        assert!(output.stderr.contains("cases/"), "{search} saves no case: {}", output.stderr);
-        assert_lawful(&search, &[Step::Move]);
-    }
 }
 
 #[test]
@@ -181,4 +127,62 @@ fn outputs_that_meet_files_of_the_user_leave_them_alone() {
 fn cases_of_a_script_are_refused_before_the_sweep() {
     let journey = Journey::fixed("sweep lecture-7-failover.steps --seeds 1..2 --cases cases", &[]);
     assert_eq!(laws::travel(&journey).map_err(|breach| breach.text), Ok(Ending::Refused));
+}
+
+mod slow {
+    use super::*;
+
+    #[test]
+    fn random_journeys_break_no_law() {
+        let seeds = selected_seeds().unwrap_or(0..cases(8, 2_000));
+        let total = seeds.end - seeds.start;
+        let remaining = Mutex::new(seeds);
+        let endings = Mutex::new(BTreeMap::<&str, u64>::new());
+        let work = || {
+            while let Some(seed) = { || remaining.lock().unwrap().next() }() {
+                let journey = Journey::draw(seed);
+                let ending = match laws::travel(&journey) {
+                    Ok(Ending::Completed) => "accepted",
+                    Ok(Ending::Refused) => "refused",
+                    Ok(Ending::Unavailable) => "unavailable",
+                    Err(breach) => {
+                        println!(
+                            "journey {seed} breaks law {}: {}\n{}\n",
+                            breach.law, journey.search, breach.text
+                        );
+                        "broken"
+                    }
+                };
+                *endings.lock().unwrap().entry(ending).or_default() += 1;
+            }
+        };
+        std::thread::scope(|scope| {
+            for _ in 0..std::thread::available_parallelism().map_or(1, usize::from) {
+                scope.spawn(work);
+            }
+        });
+
+        let endings = endings.into_inner().unwrap();
+        println!("{endings:?} in {} commands", shell::COMMANDS_RUN.load(Ordering::Relaxed));
+        assert_eq!(endings.values().sum::<u64>(), total);
+        assert_eq!(endings.get("broken"), None, "the messages above name the journeys");
+        // A small sample varies more.
+        let least_percent = if total < 200 { 60 } else { 80 };
+        assert!(endings["accepted"] * 100 >= total * least_percent, "{endings:?}");
+    }
+
+    #[test]
+    fn saved_cases_of_every_generator_keep_their_result_when_moved() {
+        // Saving a case takes seconds. The sample of `verdicts::saved_cases` has the other generators.
+        let generators = ["--generator classic", "--chaos=3", "--generator swarm", "--generator full"];
+        for generator in cases(&generators[..2], &generators) {
+            let search = format!(
+                "campaign abd --inject-bug abd-writer-skips-query {generator} --seeds 0..{} --cases cases",
+                cases(2, 6)
+            );
+            let output = TestDir::new().anachron(&search).run().assert_code(1);
+            assert!(output.stderr.contains("cases/"), "{search} saves no case: {}", output.stderr);
+            assert_lawful(&search, &[Step::Move]);
+        }
+    }
 }

@@ -49,48 +49,6 @@ fn assert_agrees_with_report(name: &str, sample: &str, seeds: u64) {
     assert!(compared * 4 >= expected.len() * 3, "only {compared} cells of {name} were compared");
 }
 
-#[test]
-fn reports_are_up_to_date() {
-    let dir = TestDir::new();
-    let seeds = cases(5, ALL_SEEDS);
-    let flag = cases(format!("--seeds {seeds}"), String::new());
-    // Exit code 0 means that every mode's results match its guarantees.
-    let output = dir.anachron(&format!("matrix {flag} --report . --output jsonl")).run().assert_code(0);
-    for name in ["catalogue.md", "strategy-matrix.svg"] {
-        let actual = dir.read(name);
-        if seeds == ALL_SEEDS {
-            expect_test::expect_file![report_path(name)].assert_eq(&actual);
-        } else {
-            assert_agrees_with_report(name, &actual, seeds);
-        }
-    }
-
-    let mut modes: BTreeMap<String, Vec<Json>> = BTreeMap::new();
-    for cell in output.json_objects() {
-        modes.entry(cell["mode"].as_str().expect("a mode").to_owned()).or_default().push(cell);
-    }
-    assert!(modes.len() > 30, "every mode of every strategy has a row");
-    let rows = command_rows();
-    for (mode, cells) in modes {
-        assert_eq!(cells.len(), 12, "{mode}");
-        let linearizable = &cells[0];
-        if linearizable["promised"] == true {
-            assert_eq!(linearizable["answer"], "holds", "{mode}");
-            continue;
-        }
-
-        // A mode that does not guarantee linearizability must be seen to violate it. Otherwise the faults are
-        // too mild. The report names the seed, which may be beyond the sample.
-        let replay = format!(" --variant {mode} --seed ");
-        let row =
-            rows.iter().find(|(cells, command)| cells[0] == "linearizable" && command.contains(&replay));
-        let (_, command) = row.unwrap_or_else(|| panic!("no run of {mode} violates linearizability"));
-        anachron(&format!("{command} --output jsonl"))
-            .run()
-            .assert_stdout_has(r#""verdict":"not-linearizable""#);
-    }
-}
-
 /// Returns the table rows of the report that end in a command, as the other cells and the command.
 fn command_rows() -> Vec<(Vec<String>, String)> {
     let markdown = fs::read_to_string(report_path("catalogue.md")).expect("reports/catalogue.md");
@@ -179,4 +137,50 @@ fn selected_modes_match_golden() {
             anachron("matrix --report /dev/null/reports").run().assert_code(2),
         ],
     );
+}
+
+mod slow {
+    use super::*;
+
+    #[test]
+    fn reports_are_up_to_date() {
+        let dir = TestDir::new();
+        let seeds = cases(5, ALL_SEEDS);
+        let flag = cases(format!("--seeds {seeds}"), String::new());
+        // Exit code 0 means that every mode's results match its guarantees.
+        let output = dir.anachron(&format!("matrix {flag} --report . --output jsonl")).run().assert_code(0);
+        for name in ["catalogue.md", "strategy-matrix.svg"] {
+            let actual = dir.read(name);
+            if seeds == ALL_SEEDS {
+                expect_test::expect_file![report_path(name)].assert_eq(&actual);
+            } else {
+                assert_agrees_with_report(name, &actual, seeds);
+            }
+        }
+
+        let mut modes: BTreeMap<String, Vec<Json>> = BTreeMap::new();
+        for cell in output.json_objects() {
+            modes.entry(cell["mode"].as_str().expect("a mode").to_owned()).or_default().push(cell);
+        }
+        assert!(modes.len() > 30, "every mode of every strategy has a row");
+        let rows = command_rows();
+        for (mode, cells) in modes {
+            assert_eq!(cells.len(), 12, "{mode}");
+            let linearizable = &cells[0];
+            if linearizable["promised"] == true {
+                assert_eq!(linearizable["answer"], "holds", "{mode}");
+                continue;
+            }
+
+            // A mode that does not guarantee linearizability must be seen to violate it. Otherwise the faults are
+            // too mild. The report names the seed, which may be beyond the sample.
+            let replay = format!(" --variant {mode} --seed ");
+            let row =
+                rows.iter().find(|(cells, command)| cells[0] == "linearizable" && command.contains(&replay));
+            let (_, command) = row.unwrap_or_else(|| panic!("no run of {mode} violates linearizability"));
+            anachron(&format!("{command} --output jsonl"))
+                .run()
+                .assert_stdout_has(r#""verdict":"not-linearizable""#);
+        }
+    }
 }

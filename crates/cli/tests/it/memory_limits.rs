@@ -186,44 +186,6 @@ fn short_rows_respect_ulimit() {
     }
 }
 
-/// With seed 1, the scenario produces a queue history that is still undecided after 25 times this budget.
-#[test]
-fn simulation_commands_respect_memory_limit() {
-    let dir = TestDir::new();
-    dir.write("queue.json", include_str!("../data/queue.json"));
-    let (limit, ulimit) = cases((16, 80), (60, 520));
-    for args in [
-        "run queue.json --seed 1",
-        "sweep queue.json --seeds 0..2",
-        "shrink queue.json --seed 1",
-        "catalogue queue.json --max-seeds 2",
-    ] {
-        let args = format!("{args} --budget 1s");
-        let limited = measure(dir.anachron(&format!("{args} --memory {limit}MB")).into_command());
-        assert!(limited.peak <= limit * MEGABYTE + BASE_MEMORY, "{args}: {} MB", limited.peak / MEGABYTE);
-        for Measurement { code, printed, .. } in [limited, measure(with_ulimit(ulimit, &dir, &args))] {
-            assert_eq!(code, Some(3), "{args}: {printed}");
-        }
-    }
-}
-
-/// Each read returns the whole list, so the history grows with the square of the operations.
-#[test]
-fn run_that_outgrows_its_memory_names_the_limit() {
-    let dir = TestDir::new();
-    let run = |operations: usize| {
-        let args = format!(
-            "run --strategy raft --model list --faults none --report r.html --operations {operations}"
-        );
-        measure(with_ulimit(400, &dir, &args))
-    };
-    assert_eq!(run(100).code, Some(0));
-    let Measurement { code, printed, .. } = run(30_000);
-    assert_eq!(code, Some(70), "{printed}");
-    assert!(printed.contains("not enough memory") && printed.contains("MiB"), "{printed}");
-    assert!(!dir.path().join("r.html").exists());
-}
-
 #[test]
 fn endless_and_huge_inputs_are_refused_unread() {
     let dir = TestDir::new();
@@ -244,26 +206,6 @@ fn endless_and_huge_inputs_are_refused_unread() {
         assert!(peak < 4 * BASE_MEMORY, "{args}: {} MB", peak / MEGABYTE);
         assert_eq!(printed.contains("limit of 256 MiB"), args == "run huge.json", "{args}: {printed}");
     }
-}
-
-/// After a kill, the sweep resumes and finishes under the same limit.
-#[test]
-fn sweep_resumes_under_ulimit() {
-    let dir = TestDir::new();
-    dir.write("queue.json", include_str!("../data/queue.json"));
-    let limited = |args: &str| with_ulimit(520, &dir, &format!("{args} --budget 1s"));
-    let mut sweep = limited("sweep queue.json --seeds 0..4 --threads 1 --out all.jsonl");
-    let mut child = sweep.stdout(Stdio::null()).stderr(Stdio::null()).spawn().expect("the process starts");
-    while !dir.path().join("all.jsonl").exists() {
-        assert_eq!(child.try_wait().expect("the child can be polled"), None);
-        std::thread::sleep(Duration::from_millis(10));
-    }
-    std::thread::sleep(Duration::from_millis(500));
-    send_signal(&child, "KILL");
-    assert_eq!(shell_exit_code(child.wait().expect("the process exits")), Some(137));
-    let Measurement { code, printed, .. } = measure(limited("sweep queue.json --resume all.jsonl"));
-    assert_eq!(code, Some(3), "{printed}");
-    assert!(dir.read("all.jsonl").contains("\"complete\":true"), "{}", dir.read("all.jsonl"));
 }
 
 /// The trace is truncated to fit the limit, and the output reports the truncation.
@@ -383,45 +325,6 @@ fn huge_strings_use_bounded_memory() {
     }
 }
 
-/// A redirected file never makes the checker wait for input. Memory use must still not grow with its length.
-#[test]
-fn redirected_file_is_not_buffered() {
-    let dir = TestDir::new();
-    for model in [Model::Register, Model::Queue] {
-        let initial =
-            if model.has_initial() { format!(" --initial {}", initial(model)) } else { String::new() };
-        let measure_peak = |operations| {
-            let shape = Shape {
-                model,
-                operations,
-                concurrency: 10,
-                values: 0,
-                keys: 1,
-                unknown_permille: 0,
-                seed: 1,
-            };
-            let mut text = Vec::new();
-            write_json_lines(&linearizable(&shape), &mut text).expect("writing to memory");
-            dir.write("long.jsonl", text);
-            // The checker may buffer up to a quarter of the memory limit.
-            let mut command =
-                dir.anachron(&format!("check - --model {model}{initial} --memory 40MB")).into_command();
-            command.stdin(open(&dir, "long.jsonl"));
-            let Measurement { code, peak, printed } = measure(command);
-            assert_eq!(code, Some(0), "{printed}");
-            assert_eq!(printed.contains("checked incrementally"), operations > 1_000, "{printed}");
-            peak
-        };
-        let (small_peak, large_peak) = (measure_peak(100), measure_peak(250_000));
-        assert!(
-            large_peak <= small_peak + 12 * MEGABYTE,
-            "{model}: {} and {} MB",
-            small_peak / MEGABYTE,
-            large_peak / MEGABYTE
-        );
-    }
-}
-
 #[test]
 fn file_too_large_for_memory_is_rejected() {
     let dir = TestDir::new();
@@ -430,35 +333,6 @@ fn file_too_large_for_memory_is_rejected() {
     let Measurement { code, printed, .. } = measure(with_ulimit(50, &dir, args));
     assert_eq!(code, Some(70), "{printed}");
     assert!(printed.contains("not enough memory to read long.jsonl"), "{printed}");
-}
-
-#[test]
-fn events_are_checked_if_their_operations_fit() {
-    let mut text = String::new();
-    for value in 0..80_000 {
-        let key = value % 1_000;
-        for (f, argument) in [("write", value.to_string()), ("read", "nil".to_owned())] {
-            writeln!(text, "{{:type :invoke, :process 0, :f :{f}, :value [{key} {argument}]}}").unwrap();
-            writeln!(text, "{{:type :ok, :process 0, :f :{f}, :value [{key} {value}]}}").unwrap();
-        }
-    }
-    let dir = TestDir::new();
-    dir.write("correct.edn", &text);
-    dir.write("correct.edn.gz", gzip(&text));
-    dir.write("stale.edn", text.replace(":read, :value [0 79000]", ":read, :value [0 0]"));
-
-    for (args, limit, expected) in [
-        ("correct.edn --threads 1", 30, 0),
-        ("stale.edn --threads 2", 30, 1),
-        ("correct.edn", 16, 70),
-        ("correct.edn.gz --threads 2", 30, 0),
-        ("correct.edn.gz", 16, 70),
-    ] {
-        let Measurement { code, peak, printed } =
-            measure(dir.anachron(&format!("check {args} --memory {limit}MB")).into_command());
-        assert_eq!(code, Some(expected), "{args}: {printed}");
-        assert!(peak <= limit * MEGABYTE / 4 * 5, "{args}: {} MB", peak / MEGABYTE);
-    }
 }
 
 #[test]
@@ -500,62 +374,6 @@ fn large_file_is_checked_with_a_mapping_from_a_pipe() {
 
     let Measurement { code, printed, .. } = measure(command);
     assert_eq!(code, Some(0), "{printed}");
-}
-
-/// A file larger than 64 MB is checked while it is being read.
-#[test]
-fn large_file_is_checked_incrementally() {
-    let dir = TestDir::new();
-    let mut text = register_history(1_000_000);
-    dir.write("long.jsonl", &text);
-    let args = "check long.jsonl --model register --initial 0";
-    let Measurement { code, peak, printed } = measure(dir.anachron(args).into_command());
-    assert_eq!(code, Some(0), "{printed}");
-    assert!(printed.contains("1,000,000 operations") && printed.contains("linearizable"), "{printed}");
-    assert!(peak <= text.len(), "{} MB", peak / MEGABYTE);
-    text.push_str(
-        "{\"client\":1,\"f\":\"read\",\"arg\":null,\"ret\":7,\"call\":90000000,\"return\":90000001}\n",
-    );
-    dir.write("long.jsonl", &text);
-    let Measurement { code, peak, printed } = measure(dir.anachron(args).into_command());
-    assert_eq!(code, Some(1), "{printed}");
-    assert!(
-        printed.contains("among 1,000,001 operations;") && printed.contains("NOT LINEARIZABLE"),
-        "{printed}"
-    );
-    assert!(peak <= text.len(), "{} MB", peak / MEGABYTE);
-}
-
-/// Each history is linearizable, and has state that grows with every line.
-#[test]
-fn growing_state_respects_memory_limit() {
-    let dir = TestDir::new();
-    let wide = format!(r#""key":N,"f":"write","arg":"N{}""#, "y".repeat(3_000));
-    dir.write("small.jsonl", register_history(10));
-    let base = measure(dir.anachron("check small.jsonl").into_command()).peak.max(BASE_MEMORY / 4);
-    for (fields, lines) in [
-        (r#""key":"kN","f":"write","arg":1"#, 70_000),
-        (r#""key":N,"f":"cas","arg":[null,2],"ret":true"#, 50_000),
-        (r#""f":"add","arg":"eN""#, 50_000),
-        (r#""f":"push","arg":"eN""#, 70_000),
-        (r#""f":"txn","arg":[["w","aN",1],["w","bN",1]],"ret":[null,null]"#, 30_000),
-        (&wide, 8_000),
-    ] {
-        let mut text = String::new();
-        for line in 0..lines {
-            let (fields, call, end) = (fields.replace('N', &line.to_string()), 3 * line, 3 * line + 1);
-            writeln!(text, r#"{{"client":1,{fields},"call":{call},"return":{end}}}"#)
-                .expect("writing to memory");
-        }
-        dir.write("long.jsonl", text);
-        for (input, at_limit) in [("-", 3), ("long.jsonl", 70)] {
-            let mut command = dir.anachron(&format!("check {input} --memory 16MB")).into_command();
-            command.stdin(open(&dir, "long.jsonl"));
-            let Measurement { code, peak, printed } = measure(command);
-            assert!(code == Some(0) || code == Some(at_limit) && printed.contains("--memory"), "{printed}");
-            assert!(peak <= base + 20 * MEGABYTE, "{input} {fields:.40}: {} MB", peak / MEGABYTE);
-        }
-    }
 }
 
 /// Writes a history with a watch, an etcd report, and a history with a model in Python, each of sequential writes.
@@ -641,4 +459,194 @@ fn scenarios_with_many_keys_or_errors_need_little_memory() {
     dir.write("keys.json", scenario.to_string());
     let Measurement { code, printed, .. } = measure(with_ulimit(100, &dir, "run keys.json"));
     assert!(code == Some(0) && printed.contains("Nearby"), "{printed}");
+}
+
+mod slow {
+    use super::*;
+
+    /// With seed 1, the scenario produces a queue history that is still undecided after 25 times this budget.
+    #[test]
+    fn simulation_commands_respect_memory_limit() {
+        let dir = TestDir::new();
+        dir.write("queue.json", include_str!("../data/queue.json"));
+        let (limit, ulimit) = cases((16, 80), (60, 520));
+        for args in [
+            "run queue.json --seed 1",
+            "sweep queue.json --seeds 0..2",
+            "shrink queue.json --seed 1",
+            "catalogue queue.json --max-seeds 2",
+        ] {
+            let args = format!("{args} --budget 1s");
+            let limited = measure(dir.anachron(&format!("{args} --memory {limit}MB")).into_command());
+            assert!(limited.peak <= limit * MEGABYTE + BASE_MEMORY, "{args}: {} MB", limited.peak / MEGABYTE);
+            for Measurement { code, printed, .. } in [limited, measure(with_ulimit(ulimit, &dir, &args))] {
+                assert_eq!(code, Some(3), "{args}: {printed}");
+            }
+        }
+    }
+
+    /// Each read returns the whole list, so the history grows with the square of the operations.
+    #[test]
+    fn run_that_outgrows_its_memory_names_the_limit() {
+        let dir = TestDir::new();
+        let run = |operations: usize| {
+            let args = format!(
+                "run --strategy raft --model list --faults none --report r.html --operations {operations}"
+            );
+            measure(with_ulimit(400, &dir, &args))
+        };
+        assert_eq!(run(100).code, Some(0));
+        let Measurement { code, printed, .. } = run(30_000);
+        assert_eq!(code, Some(70), "{printed}");
+        assert!(printed.contains("not enough memory") && printed.contains("MiB"), "{printed}");
+        assert!(!dir.path().join("r.html").exists());
+    }
+
+    /// After a kill, the sweep resumes and finishes under the same limit.
+    #[test]
+    fn sweep_resumes_under_ulimit() {
+        let dir = TestDir::new();
+        dir.write("queue.json", include_str!("../data/queue.json"));
+        let limited = |args: &str| with_ulimit(520, &dir, &format!("{args} --budget 1s"));
+        let mut sweep = limited("sweep queue.json --seeds 0..4 --threads 1 --out all.jsonl");
+        let mut child =
+            sweep.stdout(Stdio::null()).stderr(Stdio::null()).spawn().expect("the process starts");
+        while !dir.path().join("all.jsonl").exists() {
+            assert_eq!(child.try_wait().expect("the child can be polled"), None);
+            std::thread::sleep(Duration::from_millis(10));
+        }
+        std::thread::sleep(Duration::from_millis(500));
+        send_signal(&child, "KILL");
+        assert_eq!(shell_exit_code(child.wait().expect("the process exits")), Some(137));
+        let Measurement { code, printed, .. } = measure(limited("sweep queue.json --resume all.jsonl"));
+        assert_eq!(code, Some(3), "{printed}");
+        assert!(dir.read("all.jsonl").contains("\"complete\":true"), "{}", dir.read("all.jsonl"));
+    }
+
+    /// A redirected file never makes the checker wait for input. Memory use must still not grow with its length.
+    #[test]
+    fn redirected_file_is_not_buffered() {
+        let dir = TestDir::new();
+        for model in [Model::Register, Model::Queue] {
+            let initial =
+                if model.has_initial() { format!(" --initial {}", initial(model)) } else { String::new() };
+            let measure_peak = |operations| {
+                let shape = Shape {
+                    model,
+                    operations,
+                    concurrency: 10,
+                    values: 0,
+                    keys: 1,
+                    unknown_permille: 0,
+                    seed: 1,
+                };
+                let mut text = Vec::new();
+                write_json_lines(&linearizable(&shape), &mut text).expect("writing to memory");
+                dir.write("long.jsonl", text);
+                // The checker may buffer up to a quarter of the memory limit.
+                let mut command =
+                    dir.anachron(&format!("check - --model {model}{initial} --memory 40MB")).into_command();
+                command.stdin(open(&dir, "long.jsonl"));
+                let Measurement { code, peak, printed } = measure(command);
+                assert_eq!(code, Some(0), "{printed}");
+                assert_eq!(printed.contains("checked incrementally"), operations > 1_000, "{printed}");
+                peak
+            };
+            let (small_peak, large_peak) = (measure_peak(100), measure_peak(250_000));
+            assert!(
+                large_peak <= small_peak + 12 * MEGABYTE,
+                "{model}: {} and {} MB",
+                small_peak / MEGABYTE,
+                large_peak / MEGABYTE
+            );
+        }
+    }
+
+    #[test]
+    fn events_are_checked_if_their_operations_fit() {
+        let mut text = String::new();
+        for value in 0..80_000 {
+            let key = value % 1_000;
+            for (f, argument) in [("write", value.to_string()), ("read", "nil".to_owned())] {
+                writeln!(text, "{{:type :invoke, :process 0, :f :{f}, :value [{key} {argument}]}}").unwrap();
+                writeln!(text, "{{:type :ok, :process 0, :f :{f}, :value [{key} {value}]}}").unwrap();
+            }
+        }
+        let dir = TestDir::new();
+        dir.write("correct.edn", &text);
+        dir.write("correct.edn.gz", gzip(&text));
+        dir.write("stale.edn", text.replace(":read, :value [0 79000]", ":read, :value [0 0]"));
+
+        for (args, limit, expected) in [
+            ("correct.edn --threads 1", 30, 0),
+            ("stale.edn --threads 2", 30, 1),
+            ("correct.edn", 16, 70),
+            ("correct.edn.gz --threads 2", 30, 0),
+            ("correct.edn.gz", 16, 70),
+        ] {
+            let Measurement { code, peak, printed } =
+                measure(dir.anachron(&format!("check {args} --memory {limit}MB")).into_command());
+            assert_eq!(code, Some(expected), "{args}: {printed}");
+            assert!(peak <= limit * MEGABYTE / 4 * 5, "{args}: {} MB", peak / MEGABYTE);
+        }
+    }
+
+    /// A file larger than 64 MB is checked while it is being read.
+    #[test]
+    fn large_file_is_checked_incrementally() {
+        let dir = TestDir::new();
+        let mut text = register_history(1_000_000);
+        dir.write("long.jsonl", &text);
+        let args = "check long.jsonl --model register --initial 0";
+        let Measurement { code, peak, printed } = measure(dir.anachron(args).into_command());
+        assert_eq!(code, Some(0), "{printed}");
+        assert!(printed.contains("1,000,000 operations") && printed.contains("linearizable"), "{printed}");
+        assert!(peak <= text.len(), "{} MB", peak / MEGABYTE);
+        text.push_str(
+            "{\"client\":1,\"f\":\"read\",\"arg\":null,\"ret\":7,\"call\":90000000,\"return\":90000001}\n",
+        );
+        dir.write("long.jsonl", &text);
+        let Measurement { code, peak, printed } = measure(dir.anachron(args).into_command());
+        assert_eq!(code, Some(1), "{printed}");
+        assert!(
+            printed.contains("among 1,000,001 operations;") && printed.contains("NOT LINEARIZABLE"),
+            "{printed}"
+        );
+        assert!(peak <= text.len(), "{} MB", peak / MEGABYTE);
+    }
+
+    /// Each history is linearizable, and has state that grows with every line.
+    #[test]
+    fn growing_state_respects_memory_limit() {
+        let dir = TestDir::new();
+        let wide = format!(r#""key":N,"f":"write","arg":"N{}""#, "y".repeat(3_000));
+        dir.write("small.jsonl", register_history(10));
+        let base = measure(dir.anachron("check small.jsonl").into_command()).peak.max(BASE_MEMORY / 4);
+        for (fields, lines) in [
+            (r#""key":"kN","f":"write","arg":1"#, 70_000),
+            (r#""key":N,"f":"cas","arg":[null,2],"ret":true"#, 50_000),
+            (r#""f":"add","arg":"eN""#, 50_000),
+            (r#""f":"push","arg":"eN""#, 70_000),
+            (r#""f":"txn","arg":[["w","aN",1],["w","bN",1]],"ret":[null,null]"#, 30_000),
+            (&wide, 8_000),
+        ] {
+            let mut text = String::new();
+            for line in 0..lines {
+                let (fields, call, end) = (fields.replace('N', &line.to_string()), 3 * line, 3 * line + 1);
+                writeln!(text, r#"{{"client":1,{fields},"call":{call},"return":{end}}}"#)
+                    .expect("writing to memory");
+            }
+            dir.write("long.jsonl", text);
+            for (input, at_limit) in [("-", 3), ("long.jsonl", 70)] {
+                let mut command = dir.anachron(&format!("check {input} --memory 16MB")).into_command();
+                command.stdin(open(&dir, "long.jsonl"));
+                let Measurement { code, peak, printed } = measure(command);
+                assert!(
+                    code == Some(0) || code == Some(at_limit) && printed.contains("--memory"),
+                    "{printed}"
+                );
+                assert!(peak <= base + 20 * MEGABYTE, "{input} {fields:.40}: {} MB", peak / MEGABYTE);
+            }
+        }
+    }
 }

@@ -211,42 +211,6 @@ pub(crate) fn follow_remedies(dir: &TestDir, output: &TestOutput) -> usize {
 }
 
 #[test]
-fn spoiled_scripts_fail_again_but_not_under_raft() {
-    let mut dice = Dice(97);
-    let [mut spoiled, mut found, mut remedies, mut raft_variants] = [0; 4];
-    let stride = if runs_all_cases() { 1 } else { 5 };
-    for built_in in CATALOGUE.iter().step_by(stride) {
-        let original: Json = serde_json::from_str(built_in.text).unwrap();
-        let is_scripted =
-            original["clients"].as_array().unwrap().iter().all(|client| client.get("workload").is_none());
-        if !is_scripted || original["variants"][0]["expect"]["verdict"] != "not-linearizable" {
-            continue;
-        }
-        let parsed = built_in.scenario().unwrap();
-        let candidates = (0..100).filter_map(|_| spoil(original.clone(), &parsed.cluster.nodes, &mut dice));
-        let Some(dir) =
-            candidates.map(|file| scenario(&file)).find(|dir| run(dir, "--output jsonl").code == 0)
-        else {
-            continue;
-        };
-        spoiled += 1;
-        let output = run(&dir, "").assert_code(0);
-        remedies += follow_remedies(&dir, &output);
-        if let Some(command) = failing_command(&output) {
-            assert!([1, 6].contains(&follow(&dir, command).code), "{command}");
-            found += 1;
-        }
-        if parsed.variant("raft").is_some_and(|raft| !raft.expect.is_anomaly()) {
-            assert_eq!(failing_command(&run(&dir, "--variant raft")), None, "{}", built_in.id);
-            raft_variants += 1;
-        }
-    }
-    println!("{found} of {spoiled} fail again; {remedies} remedies; {raft_variants} Raft variants");
-    assert!(spoiled >= 50 / stride && remedies >= 10 / stride && raft_variants >= 10 / stride);
-    assert!(found * 10 >= spoiled * 9);
-}
-
-#[test]
 fn strict_accepts_scripts_that_test_something_without_a_later_read() {
     let read_then =
         |update: Json| json!([{"name": "A", "operations": [{"at": "10ms", "f": "read"}, update]}]);
@@ -260,5 +224,46 @@ fn strict_accepts_scripts_that_test_something_without_a_later_read() {
         }),
     ] {
         run(&scenario(&file), "--strict --output jsonl").assert_code(0);
+    }
+}
+
+mod slow {
+    use super::*;
+
+    #[test]
+    fn spoiled_scripts_fail_again_but_not_under_raft() {
+        let mut dice = Dice(97);
+        let [mut spoiled, mut found, mut remedies, mut raft_variants] = [0; 4];
+        let stride = if runs_all_cases() { 1 } else { 5 };
+        for built_in in CATALOGUE.iter().step_by(stride) {
+            let original: Json = serde_json::from_str(built_in.text).unwrap();
+            let is_scripted =
+                original["clients"].as_array().unwrap().iter().all(|client| client.get("workload").is_none());
+            if !is_scripted || original["variants"][0]["expect"]["verdict"] != "not-linearizable" {
+                continue;
+            }
+            let parsed = built_in.scenario().unwrap();
+            let candidates =
+                (0..100).filter_map(|_| spoil(original.clone(), &parsed.cluster.nodes, &mut dice));
+            let Some(dir) =
+                candidates.map(|file| scenario(&file)).find(|dir| run(dir, "--output jsonl").code == 0)
+            else {
+                continue;
+            };
+            spoiled += 1;
+            let output = run(&dir, "").assert_code(0);
+            remedies += follow_remedies(&dir, &output);
+            if let Some(command) = failing_command(&output) {
+                assert!([1, 6].contains(&follow(&dir, command).code), "{command}");
+                found += 1;
+            }
+            if parsed.variant("raft").is_some_and(|raft| !raft.expect.is_anomaly()) {
+                assert_eq!(failing_command(&run(&dir, "--variant raft")), None, "{}", built_in.id);
+                raft_variants += 1;
+            }
+        }
+        println!("{found} of {spoiled} fail again; {remedies} remedies; {raft_variants} Raft variants");
+        assert!(spoiled >= 50 / stride && remedies >= 10 / stride && raft_variants >= 10 / stride);
+        assert!(found * 10 >= spoiled * 9);
     }
 }

@@ -30,25 +30,6 @@ fn hangups_are_ignored() -> bool {
     ignored.and_then(|mask| u64::from_str_radix(mask.trim(), 16).ok()).is_some_and(|mask| mask & 1 == 1)
 }
 
-#[test]
-fn signal_preserves_old_file() {
-    for name in ["INT", "TERM", "HUP", "KILL"] {
-        if name == "HUP" && hangups_are_ignored() {
-            report_skip("SIGHUP is ignored (as under nohup), and child processes inherit that");
-            continue;
-        }
-        let dir = TestDir::new();
-        dir.anachron("campaign abd --seed 0 --report report.md").run().assert_code(0);
-        let old = dir.read("report.md");
-        let child = spawn_piped(dir.anachron(&format!("{CAMPAIGN} --report report.md")).into_command());
-        std::thread::sleep(Duration::from_millis(500));
-        send_signal(&child, name);
-        let (code, _, stderr) = wait_for_exit(child);
-        assert_eq!(code, Some(if name == "KILL" { 137 } else { 130 }), "{name}: {stderr}");
-        assert_eq!((dir.read("report.md"), file_names(dir.path())), (old, vec!["report.md".into()]));
-    }
-}
-
 /// The trace is too large for both the small tmpfs and the `ulimit -f` limit.
 #[test]
 fn full_disk_preserves_old_file_and_prints_verdict() {
@@ -277,4 +258,27 @@ fn site_rejects_invalid_scenario_directories() {
         .assert_code(2)
         .assert_stderr_has("no scenario files in");
     assert!(!dir.path().join("other").exists());
+}
+
+mod slow {
+    use super::*;
+
+    #[test]
+    fn signal_preserves_old_file() {
+        for name in ["INT", "TERM", "HUP", "KILL"] {
+            if name == "HUP" && hangups_are_ignored() {
+                report_skip("SIGHUP is ignored (as under nohup), and child processes inherit that");
+                continue;
+            }
+            let dir = TestDir::new();
+            dir.anachron("campaign abd --seed 0 --report report.md").run().assert_code(0);
+            let old = dir.read("report.md");
+            let child = spawn_piped(dir.anachron(&format!("{CAMPAIGN} --report report.md")).into_command());
+            std::thread::sleep(Duration::from_millis(500));
+            send_signal(&child, name);
+            let (code, _, stderr) = wait_for_exit(child);
+            assert_eq!(code, Some(if name == "KILL" { 137 } else { 130 }), "{name}: {stderr}");
+            assert_eq!((dir.read("report.md"), file_names(dir.path())), (old, vec!["report.md".into()]));
+        }
+    }
 }

@@ -47,36 +47,6 @@ fn is_refusal(code: i32) -> bool {
 }
 
 #[test]
-fn named_output_replaces_only_its_own_kind() {
-    let dir = TestDir::new();
-    dir.write("h.jsonl", RECORDING);
-    dir.anachron("sweep --strategy abd --operations 2 --seed 0 --out sweep.jsonl").run().assert_code(0);
-
-    let mut files: Vec<(&str, String)> = USER_FILES.iter().map(|&text| ("user", text.to_owned())).collect();
-    for (kind, command) in NAMED_OUTPUTS {
-        // `mktemp` leaves an empty file.
-        dir.write("out", "");
-        let output = dir.anachron(command).run();
-        assert!(!is_refusal(output.code), "{command}: {}", output.stderr);
-        files.push((kind, dir.read("out")));
-    }
-
-    for (kind, command) in NAMED_OUTPUTS {
-        for (other_kind, text) in &files {
-            dir.write("out", text);
-            let output = dir.anachron(command).run();
-            assert_eq!(
-                is_refusal(output.code),
-                kind != *other_kind,
-                "{command} on {text:.99}: {}",
-                output.stderr
-            );
-            assert!(kind == *other_kind || dir.read("out") == *text, "{command} on {text:.99}");
-        }
-    }
-}
-
-#[test]
 fn pattern_after_an_option_replaces_no_input() {
     let dir = TestDir::new();
     dir.write("a.jsonl", RECORDING).write("b.jsonl", RECORDING);
@@ -103,85 +73,12 @@ fn extension_of_another_format_is_refused() {
 }
 
 #[test]
-fn plot_replaces_only_its_unedited_data() {
-    let dir = TestDir::new();
-    let plot =
-        |seeds: u32, name: &str| dir.anachron(&format!("{SWEEP} --seeds 0..{seeds} --plot {name}")).run();
-    for data in ["p.dat", "p.csv"] {
-        dir.write(data, "1.5\n2.5\n");
-        plot(2, "p.svg").assert_code(2).assert_stderr_has(data);
-        assert_eq!(dir.read(data), "1.5\n2.5\n");
-        fs::remove_file(dir.path().join(data)).expect("the file exists");
-    }
-
-    assert!(!is_refusal(plot(2, "p.svg").code));
-    let first = dir.read("p.dat");
-    assert!(!is_refusal(plot(3, "p.svg").code));
-    assert_ne!(dir.read("p.dat"), first);
-    for data in ["p.dat", "p.csv"] {
-        let original = dir.read(data);
-        dir.write(data, original.clone() + "my note\n");
-        plot(4, "p.svg").assert_code(2).assert_stderr_has(data);
-        assert!(dir.read(data).ends_with("my note\n"));
-        // Git may convert the line ends.
-        dir.write(data, original.replace('\n', "\r\n"));
-    }
-    assert!(!is_refusal(plot(4, "p.svg").code));
-
-    // Without the image, nothing shows that other data is unedited.
-    fs::remove_file(dir.path().join("p.svg")).expect("the file exists");
-    plot(5, "p.svg").assert_code(2);
-    assert!(!is_refusal(plot(4, "p.svg").code));
-
-    dir.write("logo.svg", "<svg xmlns=\"http://www.w3.org/2000/svg\" width=\"1\"/>");
-    plot(2, "logo.svg").assert_code(2);
-}
-
-#[test]
-fn plot_in_any_format_replaces_the_earlier_one() {
-    let path = std::env::var("PATH").unwrap_or_default();
-    if !std::env::split_paths(&path).any(|directory| directory.join("rsvg-convert").is_file()) {
-        return report_skip("rsvg-convert is not installed");
-    }
-    let dir = TestDir::new();
-    let plot = |seeds, name| {
-        dir.anachron(&format!("{SWEEP} --seeds 0..{seeds} --plot {name}")).env("PATH", &path).run()
-    };
-    for (seeds, name) in (2..).zip(["p.pdf", "p.pdf", "p.png", "p.png", "p.svg"]) {
-        let output = plot(seeds, name);
-        assert!(!is_refusal(output.code), "{name}: {}", output.stderr);
-    }
-    dir.write("paper.pdf", "%PDF-1.7\nstartxref\n0\n%%EOF\n");
-    plot(2, "paper.pdf").assert_code(2);
-}
-
-#[test]
 fn data_of_a_plot_has_no_formula() {
     let dir = TestDir::new();
     let command =
         dir.anachron("sweep lost-acked-write-on-failover --variant raft --seed 1 --plot p.svg --vary");
     command.arg(r#"title="=1+1","b""#).run().assert_code(0);
     assert!(dir.read("p.dat").contains("\n'=1+1\t"), "{}", dir.read("p.dat"));
-}
-
-#[test]
-fn edited_case_gets_a_numbered_neighbour() {
-    let dir = TestDir::new();
-    let save = || dir.anachron("sweep --strategy lamport --seed 0 --cases cases").run().assert_code(1);
-    let count = || fs::read_dir(dir.path().join("cases")).expect("a directory").count();
-    let output = save();
-    let name = output.stderr.lines().find_map(|line| line.strip_prefix("Wrote ")).expect("a case");
-    let cases = count();
-    save();
-    assert_eq!(count(), cases);
-
-    let edited = format!("// My note\n{}", dir.read(name));
-    dir.write(name, &edited);
-    for _ in 0..2 {
-        save().assert_stderr_has(&format!("Wrote {}", name.replace(".json", "-2.json")));
-        assert_eq!((dir.read(name), count()), (edited.clone(), cases + 1));
-    }
-    dir.anachron("catalogue cases").run().assert_code(0);
 }
 
 #[test]
@@ -217,32 +114,6 @@ fn directory_keeps_edited_and_foreign_files() {
     dir.write("anachron.1", "mine");
     dir.anachron("man --dir .").run().assert_code(2);
     assert_eq!(dir.read("anachron.1"), "mine");
-}
-
-#[test]
-fn site_keeps_a_foreign_index_and_includes_every_scenario() {
-    let dir = TestDir::new();
-    for directory in ["public", "class", "class/old.json"] {
-        fs::create_dir(dir.path().join(directory)).expect("a directory");
-    }
-    dir.anachron("new class/commented.jsonc").run().assert_code(0);
-    // Entries that are not scenarios are ignored.
-    dir.anachron("new class/stale --schema").run().assert_code(0);
-    dir.write("class/notes.txt", "for the lecture");
-    dir.write("class/script.steps", "A writes X=1\nB reads X\n").write("public/index.html", "mine");
-    let site = || dir.anachron("site public --course none --scenarios class").run();
-    site().assert_code(2).assert_stderr_has("index.html");
-    assert_eq!(fs::read_dir(dir.path().join("public")).expect("a directory").count(), 1);
-
-    fs::rename(dir.path().join("public/index.html"), dir.path().join("public/CNAME"))
-        .expect("the file exists");
-    site().assert_code(0).assert_stdout_has("--bind 127.0.0.1");
-    assert_eq!(dir.read("public/CNAME"), "mine");
-    assert!(dir.read("public/index.html").contains("stories/stale.html"));
-    assert!(dir.read("public/frames/stale.html").contains("class=\"run\""));
-    assert!(dir.read("public/stories/commented.html").contains("commented.json"));
-    assert!(dir.read("public/stories/script.html").contains("script.steps"));
-    dir.anachron("run public/scenarios/script.steps").run().assert_code(0);
 }
 
 #[test]
@@ -285,36 +156,6 @@ fn interrupt_leaves_no_earlier_junit_file() {
 }
 
 #[test]
-fn closed_pipe_does_not_cancel_the_files() {
-    for (command, files) in [
-        ("catalogue lecture-7 --baseline b.txt --update-baseline --junit a.xml", "b.txt a.xml"),
-        (
-            "sweep --strategy lamport --seeds 0..3 --report a.html --plot a.svg --junit a.xml",
-            "a.html a.svg a.xml",
-        ),
-        ("sweep --strategy abd --seeds 0..3 --out a.jsonl", "a.jsonl"),
-        ("campaign abd --seeds 0..2 --report a.md", "a.md"),
-        ("compare --strategy abd,lamport --seeds 0..1 --plot a.svg", "a.svg"),
-        ("run lecture-7-failover --history a.jsonl", "a.jsonl"),
-    ] {
-        for format in ["human", "jsonl"] {
-            let (open, closed) = (TestDir::new(), TestDir::new());
-            let command = format!("{command} --output {format}");
-            open.anachron(&command).run();
-
-            let (reader, writer) = std::io::pipe().expect("a pipe");
-            drop(reader);
-            let status =
-                closed.anachron(&command).into_command().stdout(writer).stderr(Stdio::null()).status();
-            assert_eq!(status.expect("the command runs").code(), Some(141), "{command}");
-            for file in files.split(' ') {
-                assert!(closed.read(file) == open.read(file), "{command}: {file}");
-            }
-        }
-    }
-}
-
-#[test]
 fn artefact_names_no_user_and_grants_only_a_requested_licence() {
     let dir = TestDir::new();
     dir.write("figures.txt", format!("anachron {SWEEP} --seeds 0..2 --plot a.svg --out a.jsonl\n"));
@@ -330,4 +171,168 @@ fn artefact_names_no_user_and_grants_only_a_requested_licence() {
         assert!(!text.contains(clone) && !text.contains(&*dir.path().to_string_lossy()), "{name}");
     }
     assert!(dir.read("plain/Containerfile").contains("reproduce"));
+}
+
+mod slow {
+    use super::*;
+
+    #[test]
+    fn named_output_replaces_only_its_own_kind() {
+        let dir = TestDir::new();
+        dir.write("h.jsonl", RECORDING);
+        dir.anachron("sweep --strategy abd --operations 2 --seed 0 --out sweep.jsonl").run().assert_code(0);
+
+        let mut files: Vec<(&str, String)> =
+            USER_FILES.iter().map(|&text| ("user", text.to_owned())).collect();
+        for (kind, command) in NAMED_OUTPUTS {
+            // `mktemp` leaves an empty file.
+            dir.write("out", "");
+            let output = dir.anachron(command).run();
+            assert!(!is_refusal(output.code), "{command}: {}", output.stderr);
+            files.push((kind, dir.read("out")));
+        }
+
+        for (kind, command) in NAMED_OUTPUTS {
+            for (other_kind, text) in &files {
+                dir.write("out", text);
+                let output = dir.anachron(command).run();
+                assert_eq!(
+                    is_refusal(output.code),
+                    kind != *other_kind,
+                    "{command} on {text:.99}: {}",
+                    output.stderr
+                );
+                assert!(kind == *other_kind || dir.read("out") == *text, "{command} on {text:.99}");
+            }
+        }
+    }
+
+    #[test]
+    fn plot_replaces_only_its_unedited_data() {
+        let dir = TestDir::new();
+        let plot =
+            |seeds: u32, name: &str| dir.anachron(&format!("{SWEEP} --seeds 0..{seeds} --plot {name}")).run();
+        for data in ["p.dat", "p.csv"] {
+            dir.write(data, "1.5\n2.5\n");
+            plot(2, "p.svg").assert_code(2).assert_stderr_has(data);
+            assert_eq!(dir.read(data), "1.5\n2.5\n");
+            fs::remove_file(dir.path().join(data)).expect("the file exists");
+        }
+
+        assert!(!is_refusal(plot(2, "p.svg").code));
+        let first = dir.read("p.dat");
+        assert!(!is_refusal(plot(3, "p.svg").code));
+        assert_ne!(dir.read("p.dat"), first);
+        for data in ["p.dat", "p.csv"] {
+            let original = dir.read(data);
+            dir.write(data, original.clone() + "my note\n");
+            plot(4, "p.svg").assert_code(2).assert_stderr_has(data);
+            assert!(dir.read(data).ends_with("my note\n"));
+            // Git may convert the line ends.
+            dir.write(data, original.replace('\n', "\r\n"));
+        }
+        assert!(!is_refusal(plot(4, "p.svg").code));
+
+        // Without the image, nothing shows that other data is unedited.
+        fs::remove_file(dir.path().join("p.svg")).expect("the file exists");
+        plot(5, "p.svg").assert_code(2);
+        assert!(!is_refusal(plot(4, "p.svg").code));
+
+        dir.write("logo.svg", "<svg xmlns=\"http://www.w3.org/2000/svg\" width=\"1\"/>");
+        plot(2, "logo.svg").assert_code(2);
+    }
+
+    #[test]
+    fn plot_in_any_format_replaces_the_earlier_one() {
+        let path = std::env::var("PATH").unwrap_or_default();
+        if !std::env::split_paths(&path).any(|directory| directory.join("rsvg-convert").is_file()) {
+            return report_skip("rsvg-convert is not installed");
+        }
+        let dir = TestDir::new();
+        let plot = |seeds, name| {
+            dir.anachron(&format!("{SWEEP} --seeds 0..{seeds} --plot {name}")).env("PATH", &path).run()
+        };
+        for (seeds, name) in (2..).zip(["p.pdf", "p.pdf", "p.png", "p.png", "p.svg"]) {
+            let output = plot(seeds, name);
+            assert!(!is_refusal(output.code), "{name}: {}", output.stderr);
+        }
+        dir.write("paper.pdf", "%PDF-1.7\nstartxref\n0\n%%EOF\n");
+        plot(2, "paper.pdf").assert_code(2);
+    }
+
+    #[test]
+    fn edited_case_gets_a_numbered_neighbour() {
+        let dir = TestDir::new();
+        let save = || dir.anachron("sweep --strategy lamport --seed 0 --cases cases").run().assert_code(1);
+        let count = || fs::read_dir(dir.path().join("cases")).expect("a directory").count();
+        let output = save();
+        let name = output.stderr.lines().find_map(|line| line.strip_prefix("Wrote ")).expect("a case");
+        let cases = count();
+        save();
+        assert_eq!(count(), cases);
+
+        let edited = format!("// My note\n{}", dir.read(name));
+        dir.write(name, &edited);
+        for _ in 0..2 {
+            save().assert_stderr_has(&format!("Wrote {}", name.replace(".json", "-2.json")));
+            assert_eq!((dir.read(name), count()), (edited.clone(), cases + 1));
+        }
+        dir.anachron("catalogue cases").run().assert_code(0);
+    }
+
+    #[test]
+    fn site_keeps_a_foreign_index_and_includes_every_scenario() {
+        let dir = TestDir::new();
+        for directory in ["public", "class", "class/old.json"] {
+            fs::create_dir(dir.path().join(directory)).expect("a directory");
+        }
+        dir.anachron("new class/commented.jsonc").run().assert_code(0);
+        // Entries that are not scenarios are ignored.
+        dir.anachron("new class/stale --schema").run().assert_code(0);
+        dir.write("class/notes.txt", "for the lecture");
+        dir.write("class/script.steps", "A writes X=1\nB reads X\n").write("public/index.html", "mine");
+        let site = || dir.anachron("site public --course none --scenarios class").run();
+        site().assert_code(2).assert_stderr_has("index.html");
+        assert_eq!(fs::read_dir(dir.path().join("public")).expect("a directory").count(), 1);
+
+        fs::rename(dir.path().join("public/index.html"), dir.path().join("public/CNAME"))
+            .expect("the file exists");
+        site().assert_code(0).assert_stdout_has("--bind 127.0.0.1");
+        assert_eq!(dir.read("public/CNAME"), "mine");
+        assert!(dir.read("public/index.html").contains("stories/stale.html"));
+        assert!(dir.read("public/frames/stale.html").contains("class=\"run\""));
+        assert!(dir.read("public/stories/commented.html").contains("commented.json"));
+        assert!(dir.read("public/stories/script.html").contains("script.steps"));
+        dir.anachron("run public/scenarios/script.steps").run().assert_code(0);
+    }
+
+    #[test]
+    fn closed_pipe_does_not_cancel_the_files() {
+        for (command, files) in [
+            ("catalogue lecture-7 --baseline b.txt --update-baseline --junit a.xml", "b.txt a.xml"),
+            (
+                "sweep --strategy lamport --seeds 0..3 --report a.html --plot a.svg --junit a.xml",
+                "a.html a.svg a.xml",
+            ),
+            ("sweep --strategy abd --seeds 0..3 --out a.jsonl", "a.jsonl"),
+            ("campaign abd --seeds 0..2 --report a.md", "a.md"),
+            ("compare --strategy abd,lamport --seeds 0..1 --plot a.svg", "a.svg"),
+            ("run lecture-7-failover --history a.jsonl", "a.jsonl"),
+        ] {
+            for format in ["human", "jsonl"] {
+                let (open, closed) = (TestDir::new(), TestDir::new());
+                let command = format!("{command} --output {format}");
+                open.anachron(&command).run();
+
+                let (reader, writer) = std::io::pipe().expect("a pipe");
+                drop(reader);
+                let status =
+                    closed.anachron(&command).into_command().stdout(writer).stderr(Stdio::null()).status();
+                assert_eq!(status.expect("the command runs").code(), Some(141), "{command}");
+                for file in files.split(' ') {
+                    assert!(closed.read(file) == open.read(file), "{command}: {file}");
+                }
+            }
+        }
+    }
 }

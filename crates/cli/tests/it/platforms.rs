@@ -25,21 +25,6 @@ fn files_saved_by_powershell_are_read() {
     dir.anachron("run latin-1.json").run().assert_code(2).assert_stderr_has("UTF-8");
 }
 
-#[test]
-fn only_heavy_work_mentions_an_unoptimized_build() {
-    let notes = |arguments: &str| {
-        let output = anachron(arguments).into_command().output().expect("the process runs");
-        String::from_utf8_lossy(&output.stderr)
-            .lines()
-            .filter(|line| line.starts_with(SLOW_BUILD_NOTE))
-            .count()
-    };
-    let is_unoptimized =
-        option_env!("ANACHRON_UNOPTIMIZED").is_some() && std::env::var_os("ANACHRON_PROGRAM").is_none();
-    assert_eq!(notes("sweep lamport-1-5-1 --time 3s --threads 1"), usize::from(is_unoptimized));
-    assert_eq!(notes("list"), 0);
-}
-
 #[cfg(unix)]
 #[test]
 fn a_figure_whose_command_gives_no_result_is_an_error() {
@@ -73,4 +58,23 @@ fn a_figure_whose_command_gives_no_result_is_an_error() {
     let executable = exiting_with(101);
     let differences = artefact.prepare(&executable).expect("valid").rerun(0, &stop).expect("the script runs");
     assert!(differences.results[0].contains("failed with exit code 101"), "{differences:?}");
+}
+
+mod slow {
+    use super::*;
+
+    #[test]
+    fn only_heavy_work_mentions_an_unoptimized_build() {
+        let notes = |arguments: &str| {
+            let output = anachron(arguments).into_command().output().expect("the process runs");
+            String::from_utf8_lossy(&output.stderr)
+                .lines()
+                .filter(|line| line.starts_with(SLOW_BUILD_NOTE))
+                .count()
+        };
+        let is_unoptimized =
+            option_env!("ANACHRON_UNOPTIMIZED").is_some() && std::env::var_os("ANACHRON_PROGRAM").is_none();
+        assert_eq!(notes("sweep lamport-1-5-1 --time 3s --threads 1"), usize::from(is_unoptimized));
+        assert_eq!(notes("list"), 0);
+    }
 }

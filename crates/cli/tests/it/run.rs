@@ -26,20 +26,6 @@ fn list_scenarios(course_only: bool) -> Vec<(String, Vec<String>)> {
     selected.map(|scenario| (text(&scenario["id"]), variants(scenario))).collect()
 }
 
-/// `docs/catalogue.md` has the output of the other scenarios.
-#[test]
-fn course_scenarios_match_golden() {
-    let scenarios = list_scenarios(true);
-    assert!(scenarios.len() >= 8);
-    for (scenario, variants) in scenarios {
-        let mut outputs = vec![anachron(&format!("run {scenario}")).run().assert_code(1)];
-        for variant in &variants[1..] {
-            outputs.push(anachron(&format!("run {scenario} --variant {variant}")).run());
-        }
-        assert_golden(&format!("run-{scenario}"), &outputs);
-    }
-}
-
 #[test]
 fn course_scenarios_fit_in_about_34_lines() {
     let scenarios = list_scenarios(true);
@@ -249,54 +235,6 @@ fn header_shows_the_seed() {
 }
 
 #[test]
-fn check_agrees_with_run_on_every_saved_history() {
-    for (index, (scenario, variants)) in list_scenarios(false).into_iter().enumerate() {
-        // The sample has one variant of each scenario.
-        let sample = &variants[index % variants.len()..][..1];
-        for variant in cases(sample, &variants) {
-            let dir = TestDir::new();
-            let options = "--history seen.jsonl --expect linearizable";
-            let run = dir.anachron(&format!("run {scenario} --variant {variant} {options}")).run();
-            let check_command =
-                run.find_line("History: anachron ").strip_prefix("History: anachron ").expect("the prefix");
-            // These arguments contain no spaces, so a shell would only remove the quotes.
-            let arguments = check_command.replace('\'', "");
-            let checked = dir.anachron(&format!("{arguments} --verify")).run();
-            // A scenario may show that reads fail, whereas a history without a successful read shows nothing.
-            if run.code == 0 && checked.stdout.contains("no successful reads") {
-                checked.assert_code(5);
-                continue;
-            }
-            let checked = checked.assert_code(run.code);
-            // Only `run` has an expectation, and warnings about its scenario.
-            let verdict = |text: &str| {
-                let mut lines = text.lines().filter(|line| !line.starts_with("✗ FAILED"));
-                let line = lines.find(|line| line.starts_with(['✗', '✓', '○'])).expect("a verdict");
-                line.split_once(", with ").map_or(line, |(verdict, _)| verdict).to_owned()
-            };
-            let (run_verdict, check_verdict) = (verdict(&run.stdout), verdict(&checked.stdout));
-            // For transactions, `check` starts with an isolation level and names the same anomaly.
-            let is_same_isolation_result = match run_verdict.split_once("NOT LINEARIZABLE: ") {
-                Some((_, anomaly)) => {
-                    check_verdict.contains(&format!("is violated: {}", anomaly.to_lowercase()))
-                }
-                None => check_verdict == "✓ strict serializability holds" && run_verdict == "✓ LINEARIZABLE",
-            };
-            // `run` also reports clients that got no response, whereas `check` only finds the history
-            // linearizable.
-            let is_unanswered = run_verdict.starts_with('○') && check_verdict.starts_with('✓');
-            // A history does not show a violated invariant.
-            let is_internal =
-                run.stdout.contains("The history is linearizable.") && check_verdict.starts_with('✓');
-            assert!(
-                run_verdict == check_verdict || is_same_isolation_result || is_unanswered || is_internal,
-                "{scenario} {variant}: {run_verdict}\n{check_verdict}"
-            );
-        }
-    }
-}
-
-#[test]
 fn trace_is_complete_and_ordered() {
     let dir = TestDir::new();
     let run = dir.anachron(&format!("run {SCENARIO} --trace events.jsonl")).run().assert_code(1);
@@ -446,24 +384,6 @@ fn delayed_scenario() -> String {
 }
 
 #[test]
-fn truncated_trace_keeps_relevant_events() {
-    let dir = TestDir::new();
-    dir.write("late.json", delayed_scenario());
-    // The reported cause must be the same with the truncated trace as with the full trace.
-    let cause = |arguments: &str, code: i32, is_full_trace: bool| {
-        let output = dir.anachron(&format!("run late.json -v {arguments}")).run().assert_code(code);
-        assert_eq!(output.stdout.contains("The trace was truncated"), !is_full_trace, "{}", output.stdout);
-        let section = output.stdout.split_once("(from the trace):").expect("a cause").1;
-        section.split_once("\n\n").expect("a footer").0.to_owned()
-    };
-    for (seed, code) in [(1, 0), (2, 1)] {
-        let truncated = cause(&format!("--seed {seed}"), code, false);
-        assert_eq!(truncated, cause(&format!("--seed {seed} --trace trace.jsonl"), code, true));
-        assert!(truncated.lines().count() > 3, "{truncated}");
-    }
-}
-
-#[test]
 #[cfg(target_os = "linux")]
 fn hour_of_heartbeats_runs_under_ulimit() {
     let dir = TestDir::new();
@@ -493,5 +413,98 @@ fn local_reads_answer_membership_queries() {
             .run()
             .assert_code(0)
             .assert_stdout_has("LINEARIZABLE");
+    }
+}
+
+mod slow {
+    use super::*;
+
+    /// `docs/catalogue.md` has the output of the other scenarios.
+    #[test]
+    fn course_scenarios_match_golden() {
+        let scenarios = list_scenarios(true);
+        assert!(scenarios.len() >= 8);
+        for (scenario, variants) in scenarios {
+            let mut outputs = vec![anachron(&format!("run {scenario}")).run().assert_code(1)];
+            for variant in &variants[1..] {
+                outputs.push(anachron(&format!("run {scenario} --variant {variant}")).run());
+            }
+            assert_golden(&format!("run-{scenario}"), &outputs);
+        }
+    }
+
+    #[test]
+    fn check_agrees_with_run_on_every_saved_history() {
+        for (index, (scenario, variants)) in list_scenarios(false).into_iter().enumerate() {
+            // The sample has one variant of each scenario.
+            let sample = &variants[index % variants.len()..][..1];
+            for variant in cases(sample, &variants) {
+                let dir = TestDir::new();
+                let options = "--history seen.jsonl --expect linearizable";
+                let run = dir.anachron(&format!("run {scenario} --variant {variant} {options}")).run();
+                let check_command = run
+                    .find_line("History: anachron ")
+                    .strip_prefix("History: anachron ")
+                    .expect("the prefix");
+                // These arguments contain no spaces, so a shell would only remove the quotes.
+                let arguments = check_command.replace('\'', "");
+                let checked = dir.anachron(&format!("{arguments} --verify")).run();
+                // A scenario may show that reads fail, whereas a history without a successful read shows nothing.
+                if run.code == 0 && checked.stdout.contains("no successful reads") {
+                    checked.assert_code(5);
+                    continue;
+                }
+                let checked = checked.assert_code(run.code);
+                // Only `run` has an expectation, and warnings about its scenario.
+                let verdict = |text: &str| {
+                    let mut lines = text.lines().filter(|line| !line.starts_with("✗ FAILED"));
+                    let line = lines.find(|line| line.starts_with(['✗', '✓', '○'])).expect("a verdict");
+                    line.split_once(", with ").map_or(line, |(verdict, _)| verdict).to_owned()
+                };
+                let (run_verdict, check_verdict) = (verdict(&run.stdout), verdict(&checked.stdout));
+                // For transactions, `check` starts with an isolation level and names the same anomaly.
+                let is_same_isolation_result = match run_verdict.split_once("NOT LINEARIZABLE: ") {
+                    Some((_, anomaly)) => {
+                        check_verdict.contains(&format!("is violated: {}", anomaly.to_lowercase()))
+                    }
+                    None => {
+                        check_verdict == "✓ strict serializability holds" && run_verdict == "✓ LINEARIZABLE"
+                    }
+                };
+                // `run` also reports clients that got no response, whereas `check` only finds the history
+                // linearizable.
+                let is_unanswered = run_verdict.starts_with('○') && check_verdict.starts_with('✓');
+                // A history does not show a violated invariant.
+                let is_internal =
+                    run.stdout.contains("The history is linearizable.") && check_verdict.starts_with('✓');
+                assert!(
+                    run_verdict == check_verdict || is_same_isolation_result || is_unanswered || is_internal,
+                    "{scenario} {variant}: {run_verdict}\n{check_verdict}"
+                );
+            }
+        }
+    }
+
+    #[test]
+    fn truncated_trace_keeps_relevant_events() {
+        let dir = TestDir::new();
+        dir.write("late.json", delayed_scenario());
+        // The reported cause must be the same with the truncated trace as with the full trace.
+        let cause = |arguments: &str, code: i32, is_full_trace: bool| {
+            let output = dir.anachron(&format!("run late.json -v {arguments}")).run().assert_code(code);
+            assert_eq!(
+                output.stdout.contains("The trace was truncated"),
+                !is_full_trace,
+                "{}",
+                output.stdout
+            );
+            let section = output.stdout.split_once("(from the trace):").expect("a cause").1;
+            section.split_once("\n\n").expect("a footer").0.to_owned()
+        };
+        for (seed, code) in [(1, 0), (2, 1)] {
+            let truncated = cause(&format!("--seed {seed}"), code, false);
+            assert_eq!(truncated, cause(&format!("--seed {seed} --trace trace.jsonl"), code, true));
+            assert!(truncated.lines().count() > 3, "{truncated}");
+        }
     }
 }

@@ -285,17 +285,6 @@ fn interrupt_stops_simulation() {
     assert_eq!(dir.read("seen.jsonl"), "");
 }
 
-/// The slides of a long script take minutes to draw, and drawing does not look for an interrupt.
-#[test]
-fn interrupt_ends_work_that_cannot_stop_halfway() {
-    let dir = TestDir::new();
-    dir.write("long.steps", "A writes X=1\nB reads X\n".repeat(500));
-    let child = spawn_piped(dir.anachron("run long.steps --slides slides").into_command());
-    std::thread::sleep(Duration::from_secs(4));
-    interrupt(&child);
-    assert_eq!(wait_for_exit(child).0, Some(130));
-}
-
 /// The sweep is blocked on a full pipe and cannot print its summary. A second interrupt must not wait for it.
 #[test]
 fn second_interrupt_exits_immediately() {
@@ -311,17 +300,6 @@ fn second_interrupt_exits_immediately() {
     drop(stdout);
 }
 
-/// `timeout` sends its signal twice: to the process, and then to its process group.
-#[test]
-fn near_simultaneous_signals_count_once() {
-    for name in ["INT", "TERM", "HUP"] {
-        let script = format!("timeout -s {name} 1 {} {LONG_SWEEP}", env!("CARGO_BIN_EXE_anachron"));
-        let output = Command::new("sh").args(["-c", &script]).output().expect("sh runs");
-        let stdout = String::from_utf8_lossy(&output.stdout);
-        assert!(stdout.contains("raft: interrupted after "), "{name}: {stdout}");
-    }
-}
-
 /// `nohup` relies on this to let a process outlive its terminal.
 #[test]
 fn ignored_sighup_stays_ignored() {
@@ -335,4 +313,30 @@ fn ignored_sighup_stays_ignored() {
     assert_eq!(child.try_wait().expect("the child can be polled"), None);
     send_signal(&child, "TERM");
     assert_eq!(wait_for_exit(child).0, Some(130));
+}
+
+mod slow {
+    use super::*;
+
+    /// The slides of a long script take minutes to draw, and drawing does not look for an interrupt.
+    #[test]
+    fn interrupt_ends_work_that_cannot_stop_halfway() {
+        let dir = TestDir::new();
+        dir.write("long.steps", "A writes X=1\nB reads X\n".repeat(500));
+        let child = spawn_piped(dir.anachron("run long.steps --slides slides").into_command());
+        std::thread::sleep(Duration::from_secs(4));
+        interrupt(&child);
+        assert_eq!(wait_for_exit(child).0, Some(130));
+    }
+
+    /// `timeout` sends its signal twice: to the process, and then to its process group.
+    #[test]
+    fn near_simultaneous_signals_count_once() {
+        for name in ["INT", "TERM", "HUP"] {
+            let script = format!("timeout -s {name} 1 {} {LONG_SWEEP}", env!("CARGO_BIN_EXE_anachron"));
+            let output = Command::new("sh").args(["-c", &script]).output().expect("sh runs");
+            let stdout = String::from_utf8_lossy(&output.stdout);
+            assert!(stdout.contains("raft: interrupted after "), "{name}: {stdout}");
+        }
+    }
 }

@@ -91,20 +91,6 @@ fn the_commands_after_a_sweep_save_its_example() {
 }
 
 #[test]
-fn a_sweep_prints_its_table_one_example_and_one_command() {
-    let sweep =
-        "sweep --strategy single-leader,lamport,version-vectors,raft --chaos --seed-count 2 --width 80";
-    let output = anachron(sweep).run().assert_code(1).assert_stdout_has("Example: single-leader");
-    let brief = &output.stdout;
-    // The notes on what was not tested follow on standard error.
-    assert!(brief.lines().count() <= 22 && output.rows() <= 34, "{brief}{}", output.stderr);
-    assert!(brief.matches("anachron run").count() == 1, "{brief}");
-    assert_eq!(&TestDir::new().anachron(&format!("{sweep} --plot p.svg")).run().stdout, brief);
-    let verbose = anachron(&format!("{sweep} -v")).run().assert_stdout_has("Anomalies in lamport");
-    assert!(brief.contains(verbose.find_line("Replay: ")), "{brief}");
-}
-
-#[test]
 fn a_sweep_names_anomalies_as_a_run_does() {
     anachron("sweep --seed 10 -v")
         .arg(&saved_case("spurious-failure"))
@@ -166,4 +152,22 @@ fn a_second_grant_to_one_worker_has_its_own_time() {
         .arg(&scenario.to_string())
         .run()
         .assert_stdout_has("23.1 ms  w3 obtained the lock");
+}
+
+mod slow {
+    use super::*;
+
+    #[test]
+    fn a_sweep_prints_its_table_one_example_and_one_command() {
+        let sweep =
+            "sweep --strategy single-leader,lamport,version-vectors,raft --chaos --seed-count 2 --width 80";
+        let output = anachron(sweep).run().assert_code(1).assert_stdout_has("Example: single-leader");
+        let brief = &output.stdout;
+        // The notes on what was not tested follow on standard error.
+        assert!(brief.lines().count() <= 22 && output.rows() <= 34, "{brief}{}", output.stderr);
+        assert!(brief.matches("anachron run").count() == 1, "{brief}");
+        assert_eq!(&TestDir::new().anachron(&format!("{sweep} --plot p.svg")).run().stdout, brief);
+        let verbose = anachron(&format!("{sweep} -v")).run().assert_stdout_has("Anomalies in lamport");
+        assert!(brief.contains(verbose.find_line("Replay: ")), "{brief}");
+    }
 }

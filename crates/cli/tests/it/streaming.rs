@@ -89,30 +89,6 @@ fn operations_in_call_order_are_checked_immediately() {
     drop(input);
 }
 
-#[test]
-fn large_stream_is_checked_incrementally() {
-    let text = large_history();
-    let output = anachron("check - --model register").stdin(text.clone()).run().assert_code(0);
-    assert!(output.stdout.contains("60,000 operations, checked incrementally"), "{}", output.stdout);
-    // A read of a recently overwritten value gets a full explanation.
-    let stale = text.replace(r#""arg":null,"ret":29990,"#, r#""arg":null,"ret":29989,"#);
-    assert_ne!(stale, text);
-    let output = anachron("check - --model register --lag 0").stdin(stale).run().assert_code(1);
-    output
-        .assert_stderr_has("found a violation in the first 59,983 lines")
-        .assert_stdout_has("in line 59,982")
-        .assert_stdout_has("NOT LINEARIZABLE: stale read");
-    // A read of a value that was overwritten long before the retained window.
-    let very_stale = text.replace(r#""arg":null,"ret":29990,"#, r#""arg":null,"ret":3,"#);
-    let output = anachron("check - --model register").stdin(very_stale.clone()).run().assert_code(1);
-    output.assert_stdout_has("NOT LINEARIZABLE").assert_stdout_has("no operation wrote it since");
-    let objects = anachron("check - --model register --output jsonl").stdin(very_stale).run().json_objects();
-    let kinds: Vec<&str> = objects.iter().filter_map(|object| object["kind"].as_str()).collect();
-    assert_eq!(kinds, ["violation", "verdict"]);
-    assert_eq!(objects[0]["line"], 59_982);
-    assert_eq!(objects[1]["verdict"], "not-linearizable");
-}
-
 /// A line that arrives later than `--lag` allows is an error, unless the stream is still buffered and can be
 /// checked as a file.
 #[test]
@@ -161,32 +137,6 @@ fn line_exceeding_lag_is_reported() {
     }
 }
 
-#[test]
-fn malformed_line_stops_the_stream() {
-    for (malformed, message) in [
-        ("{\"client\":0,\n", "-:60001:13: expected"),
-        ("\u{1b}[31m\n", "-:60001:1: expected a JSON object"),
-        ("{\"client\":0,\"f\":\"acquire\",\"call\":1,\"return\":2}\n", "the model does not support"),
-        ("{\"client\":0,\"f\":\"read\",\"ret\":1,\"call\":9,\"return\":2}\n", "-:60001:"),
-        ("{\"event\":\"return\",\"client\":0,\"ret\":1,\"return\":2}\n", "-:60001:"),
-    ] {
-        let output = anachron("check - --model register --lag 0")
-            .stdin(large_history() + malformed)
-            .run()
-            .assert_code(2);
-        output.assert_stderr_has(message);
-        let early = line(0, "write", 1, 1, 2) + malformed;
-        let output = anachron("check - --model register --lag 0").stdin(early).run();
-        // As in a file, a truncated last line of a short stream is ignored.
-        assert!(output.code == 2 || output.stderr.contains("truncated last line"), "{}", output.stderr);
-        assert!(!output.stderr.contains('\u{1b}') && !output.stderr.contains("panic"), "{}", output.stderr);
-    }
-    // An unterminated line is not buffered indefinitely.
-    let endless = large_history() + "{" + &" ".repeat(17 << 20);
-    let args = "check - --model register --memory 128MB";
-    anachron(args).stdin(endless).run().assert_code(2).assert_stderr_has("longer than 16 MiB");
-}
-
 /// Each key holds an intractable history that is searched separately. `--budget` limits the total time for
 /// all of them.
 #[test]
@@ -230,4 +180,63 @@ fn interrupted_stream_reports_progress() {
     assert!(stdout.contains("interrupted after 60,000 lines"), "{stdout}");
     assert!(stdout.contains("no violation before time 119998"), "{stdout}");
     drop(input);
+}
+
+mod slow {
+    use super::*;
+
+    #[test]
+    fn large_stream_is_checked_incrementally() {
+        let text = large_history();
+        let output = anachron("check - --model register").stdin(text.clone()).run().assert_code(0);
+        assert!(output.stdout.contains("60,000 operations, checked incrementally"), "{}", output.stdout);
+        // A read of a recently overwritten value gets a full explanation.
+        let stale = text.replace(r#""arg":null,"ret":29990,"#, r#""arg":null,"ret":29989,"#);
+        assert_ne!(stale, text);
+        let output = anachron("check - --model register --lag 0").stdin(stale).run().assert_code(1);
+        output
+            .assert_stderr_has("found a violation in the first 59,983 lines")
+            .assert_stdout_has("in line 59,982")
+            .assert_stdout_has("NOT LINEARIZABLE: stale read");
+        // A read of a value that was overwritten long before the retained window.
+        let very_stale = text.replace(r#""arg":null,"ret":29990,"#, r#""arg":null,"ret":3,"#);
+        let output = anachron("check - --model register").stdin(very_stale.clone()).run().assert_code(1);
+        output.assert_stdout_has("NOT LINEARIZABLE").assert_stdout_has("no operation wrote it since");
+        let objects =
+            anachron("check - --model register --output jsonl").stdin(very_stale).run().json_objects();
+        let kinds: Vec<&str> = objects.iter().filter_map(|object| object["kind"].as_str()).collect();
+        assert_eq!(kinds, ["violation", "verdict"]);
+        assert_eq!(objects[0]["line"], 59_982);
+        assert_eq!(objects[1]["verdict"], "not-linearizable");
+    }
+
+    #[test]
+    fn malformed_line_stops_the_stream() {
+        for (malformed, message) in [
+            ("{\"client\":0,\n", "-:60001:13: expected"),
+            ("\u{1b}[31m\n", "-:60001:1: expected a JSON object"),
+            ("{\"client\":0,\"f\":\"acquire\",\"call\":1,\"return\":2}\n", "the model does not support"),
+            ("{\"client\":0,\"f\":\"read\",\"ret\":1,\"call\":9,\"return\":2}\n", "-:60001:"),
+            ("{\"event\":\"return\",\"client\":0,\"ret\":1,\"return\":2}\n", "-:60001:"),
+        ] {
+            let output = anachron("check - --model register --lag 0")
+                .stdin(large_history() + malformed)
+                .run()
+                .assert_code(2);
+            output.assert_stderr_has(message);
+            let early = line(0, "write", 1, 1, 2) + malformed;
+            let output = anachron("check - --model register --lag 0").stdin(early).run();
+            // As in a file, a truncated last line of a short stream is ignored.
+            assert!(output.code == 2 || output.stderr.contains("truncated last line"), "{}", output.stderr);
+            assert!(
+                !output.stderr.contains('\u{1b}') && !output.stderr.contains("panic"),
+                "{}",
+                output.stderr
+            );
+        }
+        // An unterminated line is not buffered indefinitely.
+        let endless = large_history() + "{" + &" ".repeat(17 << 20);
+        let args = "check - --model register --memory 128MB";
+        anachron(args).stdin(endless).run().assert_code(2).assert_stderr_has("longer than 16 MiB");
+    }
 }

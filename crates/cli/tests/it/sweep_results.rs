@@ -21,38 +21,6 @@ fn fixture() -> TestDir {
 }
 
 #[test]
-fn output_is_identical_across_threads_and_shards() {
-    let metrics = "--measure stale-reads,latency,messages,election.mean";
-    for (extension, options) in [
-        ("jsonl", ""),
-        ("jsonl", &*format!("--every-run {metrics}")),
-        ("csv", metrics),
-        ("csv", "--every-run"),
-    ] {
-        let dir = fixture();
-        let sweep = format!(
-            "sweep rough.json --seeds {} --vary cluster.nodes=3,4 {options}",
-            cases("13..19", "12..24")
-        );
-        let unsharded =
-            dir.anachron(&format!("{sweep} --threads 1 --out one.{extension}")).run().assert_code(1);
-        dir.anachron(&format!("{sweep} --threads 2 --out two.{extension}")).run().assert_code(1);
-        let expected = dir.read(&format!("one.{extension}"));
-        assert_eq!(expected, dir.read(&format!("two.{extension}")));
-        for shard in 1..=3 {
-            let args = format!("{sweep} --shard {shard}/3 --out part-{shard}.{extension}");
-            dir.anachron(&args).run().assert_code(0);
-        }
-        let shards = format!("part-2.{extension} part-3.{extension} part-1.{extension}");
-        let merged = dir.anachron(&format!("merge {shards} --out merged.{extension}")).run().assert_code(1);
-        assert_eq!(expected, dir.read(&format!("merged.{extension}")));
-        let last_row = |text: &str| text.lines().rfind(|line| line.contains("weak  ")).map(str::to_owned);
-        assert!(last_row(&merged.stdout).is_some(), "{}", merged.stdout);
-        assert_eq!(last_row(&unsharded.stdout), last_row(&merged.stdout));
-    }
-}
-
-#[test]
 fn a_run_that_only_diverged_is_not_called_a_failure() {
     let dir = TestDir::new();
     let sweep =
@@ -341,47 +309,6 @@ fn wait_for_checkpoint(dir: &TestDir, sweep: &Child, name: &str) {
 }
 
 #[test]
-fn resumed_sweep_matches_uninterrupted_sweep() {
-    let dir = fixture();
-    for (extension, options, state_file) in
-        [("jsonl", "", "cut.jsonl"), ("csv", "--every-run", "cut.csv.state")]
-    {
-        // The sweep is stopped twice, so its output must fill a pipe more than twice.
-        let sweep = format!("sweep rough.json --seeds 0..{} {options}", cases(300, 1_800));
-        let (complete, partial) = (format!("whole.{extension}"), format!("cut.{extension}"));
-        let uninterrupted = dir.anachron(&format!("{sweep} --out {complete}")).run().assert_code(1);
-        let mut child = start_until_seed(&dir, &format!("{sweep} --out {partial}"), 20);
-        wait_for_checkpoint(&dir, &child, state_file);
-        child.kill().expect("the child can be killed");
-        child.wait().expect("the process exits");
-        assert_ne!(dir.read(&complete), dir.read(&partial));
-        // Starting again without `--resume` would discard the partial results.
-        dir.anachron(&format!("{sweep} --out {partial}")).run().assert_code(2).assert_stderr_has("--resume");
-        // An interrupt writes a summary and an `end` record that is marked incomplete.
-        let child = start_until_seed(&dir, &format!("sweep rough.json --resume {partial}"), 40);
-        interrupt(&child);
-        assert_eq!(shell_exit_code(child.wait_with_output().expect("the process exits").status), Some(130));
-        let last = dir.read(state_file).lines().last().map(str::to_owned).expect("an end record");
-        assert!(last.contains(r#""kind":"end","complete":false"#), "{last}");
-        let resumed = dir.anachron(&format!("sweep rough.json --resume {partial}")).run().assert_code(1);
-        assert_eq!(dir.read(&complete), dir.read(&partial));
-        assert_eq!(resumed.stdout, uninterrupted.stdout);
-
-        // Resuming a complete sweep runs nothing, so it prints the example only with `-v`.
-        let reopen = |arguments: &str| {
-            dir.anachron(&format!("sweep rough.json --resume {arguments}")).run().assert_code(1)
-        };
-        let (table, rest) = resumed.stdout.split_once("Example: ").expect("an example");
-        let (example, replay) = rest.split_once("Replay: ").expect("a replay command");
-        let again = reopen(&partial).stdout;
-        assert!(again.starts_with(table) && again.ends_with(replay) && !again.contains(example), "{again}");
-        assert_eq!(again, reopen(&complete).stdout);
-        reopen(&format!("{partial} -v")).assert_stdout_has(example).assert_stderr_has("0 runs in ");
-        assert_eq!(dir.read(&complete), dir.read(&partial));
-    }
-}
-
-#[test]
 fn incompatible_files_are_rejected() {
     let dir = fixture();
     dir.write("other.json", SCENARIO.replace("\"high\": \"10ms\"", "\"high\": \"11ms\""));
@@ -458,36 +385,6 @@ fn sweep_can_stop_at_first_violation() {
     dir.anachron("sweep rough.json --variant sound --seeds 0..30 --until-violation").run().assert_code(0);
 }
 
-#[test]
-fn grid_sweep_shares_seeds_and_replays() {
-    let dir = fixture();
-    let args = "sweep rough.json --seeds 0..60 --variant weak --vary cluster.nodes=3,5 \
-                --vary cluster.network.latency=2ms,{\"uniform\":{\"low\":\"1ms\",\"high\":\"10ms\"}}";
-    let output = dir
-        .anachron(args)
-        .run()
-        .assert_code(1)
-        .assert_stdout_has("1 variant · 4 configurations · faults: isolate · 60 seeds");
-    let replay =
-        output.find_line("Replay: ").strip_prefix("Replay: anachron ").expect("a command").to_owned();
-    assert!(replay.contains("--set cluster.nodes=3 --set cluster.network.latency=2ms"), "{replay}");
-    dir.anachron(&replay).run().assert_code(1);
-    for (vary, message) in [
-        ("cluster.nods=3", "cannot set `cluster.nods=3`: unknown field `nods`"),
-        ("clients.d.timeout=1s", "array element `d` not found"),
-        ("cluster.nodes=3,many", "cannot set `cluster.nodes=many`: expected a count"),
-        ("strategy.options.colour=red", "colour"),
-    ] {
-        dir.anachron(&format!("sweep rough.json --vary {vary}"))
-            .run()
-            .assert_code(2)
-            .assert_stderr_has(message);
-    }
-    let inject = "sweep rough.json --variant sound --seeds 0..20 --weaken";
-    dir.anachron(&format!("{inject} no-such-bug")).run().assert_code(2).assert_stderr_has("no-such-bug");
-    anachron("sweep raft-lease --seeds 0..3 --weaken forgets-its-vote").run();
-}
-
 /// Returns the `sweep` objects of a sweep of the fixture.
 fn summaries(dir: &TestDir, options: &str) -> Vec<serde_json::Value> {
     let output = dir.anachron(&format!("sweep rough.json --seeds 0..8 --output jsonl {options}")).run();
@@ -527,4 +424,121 @@ fn percentiles_have_differences_and_metrics_select_writes() {
     // Every row but the baseline has a value and a difference.
     let units = rows.iter().map(|row| row.matches(" ms").count());
     assert_eq!(units.collect::<Vec<_>>(), [1, 2, 2, 2], "{}", output.stdout);
+}
+
+mod slow {
+    use super::*;
+
+    #[test]
+    fn output_is_identical_across_threads_and_shards() {
+        let metrics = "--measure stale-reads,latency,messages,election.mean";
+        for (extension, options) in [
+            ("jsonl", ""),
+            ("jsonl", &*format!("--every-run {metrics}")),
+            ("csv", metrics),
+            ("csv", "--every-run"),
+        ] {
+            let dir = fixture();
+            let sweep = format!(
+                "sweep rough.json --seeds {} --vary cluster.nodes=3,4 {options}",
+                cases("13..19", "12..24")
+            );
+            let unsharded =
+                dir.anachron(&format!("{sweep} --threads 1 --out one.{extension}")).run().assert_code(1);
+            dir.anachron(&format!("{sweep} --threads 2 --out two.{extension}")).run().assert_code(1);
+            let expected = dir.read(&format!("one.{extension}"));
+            assert_eq!(expected, dir.read(&format!("two.{extension}")));
+            for shard in 1..=3 {
+                let args = format!("{sweep} --shard {shard}/3 --out part-{shard}.{extension}");
+                dir.anachron(&args).run().assert_code(0);
+            }
+            let shards = format!("part-2.{extension} part-3.{extension} part-1.{extension}");
+            let merged =
+                dir.anachron(&format!("merge {shards} --out merged.{extension}")).run().assert_code(1);
+            assert_eq!(expected, dir.read(&format!("merged.{extension}")));
+            let last_row = |text: &str| text.lines().rfind(|line| line.contains("weak  ")).map(str::to_owned);
+            assert!(last_row(&merged.stdout).is_some(), "{}", merged.stdout);
+            assert_eq!(last_row(&unsharded.stdout), last_row(&merged.stdout));
+        }
+    }
+
+    #[test]
+    fn resumed_sweep_matches_uninterrupted_sweep() {
+        let dir = fixture();
+        for (extension, options, state_file) in
+            [("jsonl", "", "cut.jsonl"), ("csv", "--every-run", "cut.csv.state")]
+        {
+            // The sweep is stopped twice, so its output must fill a pipe more than twice.
+            let sweep = format!("sweep rough.json --seeds 0..{} {options}", cases(300, 1_800));
+            let (complete, partial) = (format!("whole.{extension}"), format!("cut.{extension}"));
+            let uninterrupted = dir.anachron(&format!("{sweep} --out {complete}")).run().assert_code(1);
+            let mut child = start_until_seed(&dir, &format!("{sweep} --out {partial}"), 20);
+            wait_for_checkpoint(&dir, &child, state_file);
+            child.kill().expect("the child can be killed");
+            child.wait().expect("the process exits");
+            assert_ne!(dir.read(&complete), dir.read(&partial));
+            // Starting again without `--resume` would discard the partial results.
+            dir.anachron(&format!("{sweep} --out {partial}"))
+                .run()
+                .assert_code(2)
+                .assert_stderr_has("--resume");
+            // An interrupt writes a summary and an `end` record that is marked incomplete.
+            let child = start_until_seed(&dir, &format!("sweep rough.json --resume {partial}"), 40);
+            interrupt(&child);
+            assert_eq!(
+                shell_exit_code(child.wait_with_output().expect("the process exits").status),
+                Some(130)
+            );
+            let last = dir.read(state_file).lines().last().map(str::to_owned).expect("an end record");
+            assert!(last.contains(r#""kind":"end","complete":false"#), "{last}");
+            let resumed = dir.anachron(&format!("sweep rough.json --resume {partial}")).run().assert_code(1);
+            assert_eq!(dir.read(&complete), dir.read(&partial));
+            assert_eq!(resumed.stdout, uninterrupted.stdout);
+
+            // Resuming a complete sweep runs nothing, so it prints the example only with `-v`.
+            let reopen = |arguments: &str| {
+                dir.anachron(&format!("sweep rough.json --resume {arguments}")).run().assert_code(1)
+            };
+            let (table, rest) = resumed.stdout.split_once("Example: ").expect("an example");
+            let (example, replay) = rest.split_once("Replay: ").expect("a replay command");
+            let again = reopen(&partial).stdout;
+            assert!(
+                again.starts_with(table) && again.ends_with(replay) && !again.contains(example),
+                "{again}"
+            );
+            assert_eq!(again, reopen(&complete).stdout);
+            reopen(&format!("{partial} -v")).assert_stdout_has(example).assert_stderr_has("0 runs in ");
+            assert_eq!(dir.read(&complete), dir.read(&partial));
+        }
+    }
+
+    #[test]
+    fn grid_sweep_shares_seeds_and_replays() {
+        let dir = fixture();
+        let args = "sweep rough.json --seeds 0..60 --variant weak --vary cluster.nodes=3,5 \
+                --vary cluster.network.latency=2ms,{\"uniform\":{\"low\":\"1ms\",\"high\":\"10ms\"}}";
+        let output = dir
+            .anachron(args)
+            .run()
+            .assert_code(1)
+            .assert_stdout_has("1 variant · 4 configurations · faults: isolate · 60 seeds");
+        let replay =
+            output.find_line("Replay: ").strip_prefix("Replay: anachron ").expect("a command").to_owned();
+        assert!(replay.contains("--set cluster.nodes=3 --set cluster.network.latency=2ms"), "{replay}");
+        dir.anachron(&replay).run().assert_code(1);
+        for (vary, message) in [
+            ("cluster.nods=3", "cannot set `cluster.nods=3`: unknown field `nods`"),
+            ("clients.d.timeout=1s", "array element `d` not found"),
+            ("cluster.nodes=3,many", "cannot set `cluster.nodes=many`: expected a count"),
+            ("strategy.options.colour=red", "colour"),
+        ] {
+            dir.anachron(&format!("sweep rough.json --vary {vary}"))
+                .run()
+                .assert_code(2)
+                .assert_stderr_has(message);
+        }
+        let inject = "sweep rough.json --variant sound --seeds 0..20 --weaken";
+        dir.anachron(&format!("{inject} no-such-bug")).run().assert_code(2).assert_stderr_has("no-such-bug");
+        anachron("sweep raft-lease --seeds 0..3 --weaken forgets-its-vote").run();
+    }
 }

@@ -259,45 +259,6 @@ fn readings(ops: &[Op]) -> impl Iterator<Item = (&'static str, Option<Reading>)>
     })
 }
 
-#[test]
-fn changing_a_result_changes_the_history_or_names_the_field() {
-    let mut compared = 0;
-    for (workload, seed) in WORKLOADS.into_iter().zip(0..) {
-        // With a second field, each result is recorded twice, and only the copy changes.
-        for second in [None, Some("output"), Some("response"), Some("answer")] {
-            let mut ops = generate(workload, seed);
-            for op in &mut ops {
-                op.extra.extend(second.map(|name| (name, op.ret.clone())));
-            }
-            let originals: Vec<_> = readings(&ops).collect();
-            for index in (0..ops.len()).filter(|&index| !ops[index].ret.is_null()).take(2) {
-                let empty = second.into_iter().flat_map(|_| [Value::Null, json!(0), json!("")]);
-                for value in empty.chain([wrong(&ops[index].ret)]) {
-                    let mut changed = ops.clone();
-                    let op = &mut changed[index];
-                    *(if second.is_some() { &mut op.extra.last_mut().unwrap().1 } else { &mut op.ret }) =
-                        value;
-                    for ((syntax, new), (_, old)) in readings(&changed).zip(&originals) {
-                        let (before, _) =
-                            old.as_ref().unwrap_or_else(|| panic!("{workload}, {syntax}, {second:?}"));
-                        let is_noticed = new.is_none_or(|(after, ignored)| {
-                            after != *before || ignored.iter().any(|name| Some(&**name) == second)
-                        });
-                        // A log has no second field.
-                        assert!(
-                            is_noticed || syntax == "log" && second.is_some(),
-                            "{syntax}: {:?}",
-                            changed[index]
-                        );
-                        compared += 1;
-                    }
-                }
-            }
-        }
-    }
-    assert_eq!(compared, WORKLOADS.len() * 2 * 13 * 16);
-}
-
 /// The same record has another meaning as an operation than as a pair of Jepsen events.
 #[test]
 fn intended_differences() {
@@ -335,3 +296,46 @@ fn intended_differences() {
 
 /// The records of a history, and its ignored fields.
 type Reading = (Vec<anachron_history::Record>, Vec<String>);
+
+mod slow {
+    use super::*;
+
+    #[test]
+    fn changing_a_result_changes_the_history_or_names_the_field() {
+        let mut compared = 0;
+        for (workload, seed) in WORKLOADS.into_iter().zip(0..) {
+            // With a second field, each result is recorded twice, and only the copy changes.
+            for second in [None, Some("output"), Some("response"), Some("answer")] {
+                let mut ops = generate(workload, seed);
+                for op in &mut ops {
+                    op.extra.extend(second.map(|name| (name, op.ret.clone())));
+                }
+                let originals: Vec<_> = readings(&ops).collect();
+                for index in (0..ops.len()).filter(|&index| !ops[index].ret.is_null()).take(2) {
+                    let empty = second.into_iter().flat_map(|_| [Value::Null, json!(0), json!("")]);
+                    for value in empty.chain([wrong(&ops[index].ret)]) {
+                        let mut changed = ops.clone();
+                        let op = &mut changed[index];
+                        *(if second.is_some() { &mut op.extra.last_mut().unwrap().1 } else { &mut op.ret }) =
+                            value;
+                        for ((syntax, new), (_, old)) in readings(&changed).zip(&originals) {
+                            let (before, _) =
+                                old.as_ref().unwrap_or_else(|| panic!("{workload}, {syntax}, {second:?}"));
+                            let is_noticed = new.is_none_or(|(after, ignored)| {
+                                after != *before || ignored.iter().any(|name| Some(&**name) == second)
+                            });
+                            // A log has no second field.
+                            assert!(
+                                is_noticed || syntax == "log" && second.is_some(),
+                                "{syntax}: {:?}",
+                                changed[index]
+                            );
+                            compared += 1;
+                        }
+                    }
+                }
+            }
+        }
+        assert_eq!(compared, WORKLOADS.len() * 2 * 13 * 16);
+    }
+}

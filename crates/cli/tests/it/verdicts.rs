@@ -12,78 +12,6 @@ fn record(output: &TestOutput, kind: &str) -> Json {
 }
 
 #[test]
-fn a_campaign_failure_recurs_until_its_bug_is_removed() {
-    for (mode, bug, seed, text) in [
-        // The node votes twice only later. Shrinking keeps the first violation, and may remove its consequences.
-        ("raft-log", "raft-vote-not-persisted", 46, "Promise Keeping"),
-        ("raft-read-index", "raft-no-no-op", 4, "operations do not complete after the time for recovery"),
-    ] {
-        let dir = TestDir::new();
-        let campaign = |flags: String| {
-            let command =
-                format!("campaign {mode} --generator swarm --inject-bug {bug} --output jsonl {flags}");
-            record(&dir.anachron(&command).run().assert_code(1), "campaign")["causes"][0].clone()
-        };
-        let single = campaign(format!("--seed {seed} --cases cases"));
-        let range = campaign(format!("--seeds {}..{}", seed - 1, seed + 2));
-        assert_eq!((&single["cause"], &single["replay"]), (&range["cause"], &range["replay"]));
-        let shrunk = &single["shrunk"];
-        assert!(
-            shrunk["operations"].as_u64().max(shrunk["operator_actions"].as_u64()).unwrap() <= 2,
-            "{shrunk}"
-        );
-        let (file, case) =
-            (format!("cases/{}", shrunk["file"].as_str().unwrap()), format!("swarm-{mode}-{seed}+{bug}"));
-        dir.anachron(&format!("shrink {file} --out again.json")).run().assert_code(0);
-        let replay = single["replay"].as_str().unwrap().strip_prefix("anachron ").unwrap();
-        for command in
-            [replay, &format!("sweep {case} --seed {seed}"), &format!("run {file}"), "run again.json"]
-        {
-            let output = dir.anachron(command).run().assert_code(6);
-            assert!(
-                output.stdout.split_whitespace().collect::<Vec<_>>().join(" ").contains(text),
-                "{}",
-                output.stdout
-            );
-            let again = output.stdout.rsplit_once("Replay: anachron ").unwrap().1;
-            dir.anachron(again).run().assert_code(6);
-        }
-        let mut fixed = anachron::Scenario::parse(&dir.read(&file)).unwrap();
-        fixed.variants[0].strategy.weakenings.clear();
-        dir.write("fixed.json", fixed.to_json().unwrap()).anachron("run fixed.json").run().assert_code(0);
-    }
-}
-
-#[test]
-fn a_weaker_mode_is_held_to_its_own_guarantee_by_every_command() {
-    let dir = TestDir::new();
-    // This history is not linearizable with or without the bug, which violates an invariant.
-    let (mode, seed, bug) = ("leaderless-siblings", 56, "vv-actor-reuse");
-    let campaign = |flags: &str| {
-        dir.anachron(&format!("campaign {mode} --generator full --seed {seed} --output jsonl {flags}")).run()
-    };
-    assert_eq!(record(&campaign("").assert_code(0), "campaign")["violations"], 1);
-    let failed = record(&campaign(&format!("--inject-bug {bug} --cases .")).assert_code(1), "campaign");
-    let file = failed["causes"][0]["shrunk"]["file"].as_str().unwrap();
-    for command in ["run", "sweep"] {
-        let run = |scenario: &str| dir.anachron(&format!("{command} {scenario} --width 500")).run();
-        run(&format!("full-{mode}-{seed} --seed {seed}")).assert_code(0);
-        run(&format!("full-{mode}-{seed} --seed {seed} --expect not-linearizable")).assert_code(0);
-        run(&format!("full-{mode}-{seed}+{bug} --seed {seed}"))
-            .assert_code(6)
-            .assert_stdout_has("Version Uniqueness");
-    }
-    dir.anachron(&format!("run {file}")).run().assert_code(6).assert_stdout_has("Version Uniqueness");
-
-    for command in ["run", "sweep"] {
-        let causal = |case: &str| anachron(&format!("{command} {case} --seed 2")).run();
-        causal("full-multi-leader-causal-2").assert_code(0);
-        causal("full-multi-leader-causal-2+lww-wall-clock").assert_code(1);
-        anachron(&format!("{command} swarm-multi-leader-causal-0 --seed 0")).run().assert_code(1);
-    }
-}
-
-#[test]
 fn an_injected_bug_selects_every_mode_that_has_it() {
     let output = anachron("campaign --inject-bug redlock-delete-without-compare --fail-fast").run();
     output.assert_code(1).assert_stdout_has("redlock-empty: ");
@@ -147,4 +75,81 @@ fn a_report_omits_the_variants_that_lack_an_injected_bug() {
     dir.anachron(command).run().assert_code(2);
     dir.anachron(&format!("{command} --variant raft")).run().assert_code(0);
     assert!(dir.read("r.html").contains("<html"));
+}
+
+mod slow {
+    use super::*;
+
+    #[test]
+    fn a_campaign_failure_recurs_until_its_bug_is_removed() {
+        for (mode, bug, seed, text) in [
+            // The node votes twice only later. Shrinking keeps the first violation, and may remove its consequences.
+            ("raft-log", "raft-vote-not-persisted", 46, "Promise Keeping"),
+            ("raft-read-index", "raft-no-no-op", 4, "operations do not complete after the time for recovery"),
+        ] {
+            let dir = TestDir::new();
+            let campaign = |flags: String| {
+                let command =
+                    format!("campaign {mode} --generator swarm --inject-bug {bug} --output jsonl {flags}");
+                record(&dir.anachron(&command).run().assert_code(1), "campaign")["causes"][0].clone()
+            };
+            let single = campaign(format!("--seed {seed} --cases cases"));
+            let range = campaign(format!("--seeds {}..{}", seed - 1, seed + 2));
+            assert_eq!((&single["cause"], &single["replay"]), (&range["cause"], &range["replay"]));
+            let shrunk = &single["shrunk"];
+            assert!(
+                shrunk["operations"].as_u64().max(shrunk["operator_actions"].as_u64()).unwrap() <= 2,
+                "{shrunk}"
+            );
+            let (file, case) =
+                (format!("cases/{}", shrunk["file"].as_str().unwrap()), format!("swarm-{mode}-{seed}+{bug}"));
+            dir.anachron(&format!("shrink {file} --out again.json")).run().assert_code(0);
+            let replay = single["replay"].as_str().unwrap().strip_prefix("anachron ").unwrap();
+            for command in
+                [replay, &format!("sweep {case} --seed {seed}"), &format!("run {file}"), "run again.json"]
+            {
+                let output = dir.anachron(command).run().assert_code(6);
+                assert!(
+                    output.stdout.split_whitespace().collect::<Vec<_>>().join(" ").contains(text),
+                    "{}",
+                    output.stdout
+                );
+                let again = output.stdout.rsplit_once("Replay: anachron ").unwrap().1;
+                dir.anachron(again).run().assert_code(6);
+            }
+            let mut fixed = anachron::Scenario::parse(&dir.read(&file)).unwrap();
+            fixed.variants[0].strategy.weakenings.clear();
+            dir.write("fixed.json", fixed.to_json().unwrap()).anachron("run fixed.json").run().assert_code(0);
+        }
+    }
+
+    #[test]
+    fn a_weaker_mode_is_held_to_its_own_guarantee_by_every_command() {
+        let dir = TestDir::new();
+        // This history is not linearizable with or without the bug, which violates an invariant.
+        let (mode, seed, bug) = ("leaderless-siblings", 56, "vv-actor-reuse");
+        let campaign = |flags: &str| {
+            dir.anachron(&format!("campaign {mode} --generator full --seed {seed} --output jsonl {flags}"))
+                .run()
+        };
+        assert_eq!(record(&campaign("").assert_code(0), "campaign")["violations"], 1);
+        let failed = record(&campaign(&format!("--inject-bug {bug} --cases .")).assert_code(1), "campaign");
+        let file = failed["causes"][0]["shrunk"]["file"].as_str().unwrap();
+        for command in ["run", "sweep"] {
+            let run = |scenario: &str| dir.anachron(&format!("{command} {scenario} --width 500")).run();
+            run(&format!("full-{mode}-{seed} --seed {seed}")).assert_code(0);
+            run(&format!("full-{mode}-{seed} --seed {seed} --expect not-linearizable")).assert_code(0);
+            run(&format!("full-{mode}-{seed}+{bug} --seed {seed}"))
+                .assert_code(6)
+                .assert_stdout_has("Version Uniqueness");
+        }
+        dir.anachron(&format!("run {file}")).run().assert_code(6).assert_stdout_has("Version Uniqueness");
+
+        for command in ["run", "sweep"] {
+            let causal = |case: &str| anachron(&format!("{command} {case} --seed 2")).run();
+            causal("full-multi-leader-causal-2").assert_code(0);
+            causal("full-multi-leader-causal-2+lww-wall-clock").assert_code(1);
+            anachron(&format!("{command} swarm-multi-leader-causal-0 --seed 0")).run().assert_code(1);
+        }
+    }
 }

@@ -37,26 +37,6 @@ fn follow(id: &str, variant: &str, options: &str) -> usize {
 }
 
 #[test]
-fn every_suggestion_and_replay_command_of_the_catalogue_works() {
-    let mut unadvised = Vec::new();
-    let interval = cases(12, 1);
-    for built_in in CATALOGUE.iter().step_by(interval) {
-        let scenario = built_in.scenario().expect("a valid scenario");
-        let counts: Vec<usize> =
-            scenario.variants.iter().map(|variant| follow(built_in.id, &variant.name, "")).collect();
-        let has_fix = scenario.variants[0].expect.is_anomaly()
-            && scenario.variants.iter().any(|variant| !variant.expect.is_anomaly());
-        unadvised.extend((has_fix && counts[0] == 0).then_some(built_in.id));
-        // With another seed, the expectations say little about what a variant does.
-        follow(built_in.id, &scenario.variants[0].name, "--seed 7");
-    }
-    for built_in in INJECTED_BUGS.iter().step_by(interval) {
-        follow(built_in.id, &built_in.scenario().expect("a valid scenario").variants[0].name, "");
-    }
-    assert!(unadvised.is_empty(), "these scenarios suggest none of their fixes: {unadvised:?}");
-}
-
-#[test]
 fn variant_that_fails_with_this_seed_is_not_suggested() {
     let dir = TestDir::new();
     let weak = r#"{"name": "lamport", "options": {"r": 1, "w": 1}}"#;
@@ -166,4 +146,28 @@ fn topic_suggests_its_scenario() {
         anachron("run").arg(topic).run().assert_code(2).assert_stderr_has(id);
     }
     anachron("--help").run().assert_stdout_has("anachron list course");
+}
+
+mod slow {
+    use super::*;
+
+    #[test]
+    fn every_suggestion_and_replay_command_of_the_catalogue_works() {
+        let mut unadvised = Vec::new();
+        let interval = cases(12, 1);
+        for built_in in CATALOGUE.iter().step_by(interval) {
+            let scenario = built_in.scenario().expect("a valid scenario");
+            let counts: Vec<usize> =
+                scenario.variants.iter().map(|variant| follow(built_in.id, &variant.name, "")).collect();
+            let has_fix = scenario.variants[0].expect.is_anomaly()
+                && scenario.variants.iter().any(|variant| !variant.expect.is_anomaly());
+            unadvised.extend((has_fix && counts[0] == 0).then_some(built_in.id));
+            // With another seed, the expectations say little about what a variant does.
+            follow(built_in.id, &scenario.variants[0].name, "--seed 7");
+        }
+        for built_in in INJECTED_BUGS.iter().step_by(interval) {
+            follow(built_in.id, &built_in.scenario().expect("a valid scenario").variants[0].name, "");
+        }
+        assert!(unadvised.is_empty(), "these scenarios suggest none of their fixes: {unadvised:?}");
+    }
 }

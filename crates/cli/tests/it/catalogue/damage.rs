@@ -111,15 +111,19 @@ fn assert_edits(edits: &[(&'static str, Edit)], is_right: fn(i32, &[Json]) -> bo
     assert!(tallies.is_empty(), "{tallies:#?}");
 }
 
-#[test]
-fn every_damage_is_a_difference() {
-    assert_edits(DAMAGE, |code, differences| {
-        // A file that does not load is an error, and is not compared.
-        if code == 2 { differences.is_empty() } else { code != 0 && !differences.is_empty() }
-    });
-}
+mod slow {
+    use super::*;
 
-#[test]
-fn no_harmless_edit_is_a_difference() {
-    assert_edits(HARMLESS, |code, differences| code == 0 && differences.is_empty());
+    #[test]
+    fn every_damage_is_a_difference() {
+        assert_edits(DAMAGE, |code, differences| {
+            // A file that does not load is an error, and is not compared.
+            if code == 2 { differences.is_empty() } else { code != 0 && !differences.is_empty() }
+        });
+    }
+
+    #[test]
+    fn no_harmless_edit_is_a_difference() {
+        assert_edits(HARMLESS, |code, differences| code == 0 && differences.is_empty());
+    }
 }

@@ -51,44 +51,6 @@ fn scenarios_with_bugs(stride: usize) -> Vec<(&'static str, Json)> {
     scenarios
 }
 
-#[test]
-fn commands_agree_on_every_injected_bug() {
-    let dir = TestDir::new();
-    let mut runs_by_code: BTreeMap<i32, usize> = BTreeMap::new();
-    let mut disagreements = Vec::new();
-    let stride = cases(10, 1);
-    for (bug, scenario) in scenarios_with_bugs(stride) {
-        dir.write("s.json", scenario.to_string());
-        let seed = scenario["variants"][0]["seed"].as_u64().unwrap_or(1);
-        let sweep = format!("sweep --seeds {seed}..={seed}");
-        let commands = ["run", &sweep, "catalogue --max-seeds 1 --output jsonl", "shrink --max-runs 3"];
-        let outputs = commands.map(|command| dir.anachron(&format!("{command} s.json --threads 1")).run());
-        let is_idle = outputs[2].json_objects().iter().any(|object| object["result"] == "not-exercised");
-        let codes = outputs.map(|output| output.code);
-        let [run, sweep, catalogue, shrink] = codes;
-
-        let is_agreed = match run {
-            // Only `catalogue` fails for an idle part.
-            0 if is_idle => (sweep, catalogue, shrink) == (0, NOTHING_TO_CHECK, NOTHING_TO_CHECK),
-            // `shrink` succeeds exactly if there is a failure to shrink.
-            0 => (sweep, catalogue, shrink) == (0, 0, NOTHING_TO_CHECK),
-            // If no operation succeeds, `run` has nothing to check, but a search may also report the stall.
-            NOTHING_TO_CHECK => {
-                catalogue == run && [run, RUN_FAILURE].contains(&sweep) && [0, run].contains(&shrink)
-            }
-            _ => (sweep, catalogue, shrink) == (run, run, 0),
-        };
-        *runs_by_code.entry(run).or_default() += 1;
-        if !is_agreed {
-            disagreements.push(format!("{bug} in {}, seed {seed}: {codes:?}", scenario["id"]));
-        }
-    }
-
-    println!("{} disagreements; scenarios by the exit code of `run`: {runs_by_code:?}", disagreements.len());
-    assert!(disagreements.is_empty(), "exit codes of run, sweep, catalogue and shrink: {disagreements:#?}");
-    assert!([0, 1, RUN_FAILURE].iter().all(|code| runs_by_code[code] >= 30 / stride), "{runs_by_code:?}");
-}
-
 /// Returns a scenario that violates two invariants and also causes an anomaly.
 fn anomaly_with_two_invariants(expect: &Json) -> String {
     let mut scenario = first_variant_of(built_in("figure-8-overwrite").expect("a shipped scenario").text);
@@ -164,5 +126,54 @@ fn saved_failure_lists_every_invariant_that_it_violates() {
             .assert_code(RUN_FAILURE)
             .assert_stdout_has("`expect.violates`");
         dir.anachron("run s.json").run().assert_code(RUN_FAILURE);
+    }
+}
+
+mod slow {
+    use super::*;
+
+    #[test]
+    fn commands_agree_on_every_injected_bug() {
+        let dir = TestDir::new();
+        let mut runs_by_code: BTreeMap<i32, usize> = BTreeMap::new();
+        let mut disagreements = Vec::new();
+        let stride = cases(10, 1);
+        for (bug, scenario) in scenarios_with_bugs(stride) {
+            dir.write("s.json", scenario.to_string());
+            let seed = scenario["variants"][0]["seed"].as_u64().unwrap_or(1);
+            let sweep = format!("sweep --seeds {seed}..={seed}");
+            let commands = ["run", &sweep, "catalogue --max-seeds 1 --output jsonl", "shrink --max-runs 3"];
+            let outputs =
+                commands.map(|command| dir.anachron(&format!("{command} s.json --threads 1")).run());
+            let is_idle = outputs[2].json_objects().iter().any(|object| object["result"] == "not-exercised");
+            let codes = outputs.map(|output| output.code);
+            let [run, sweep, catalogue, shrink] = codes;
+
+            let is_agreed = match run {
+                // Only `catalogue` fails for an idle part.
+                0 if is_idle => (sweep, catalogue, shrink) == (0, NOTHING_TO_CHECK, NOTHING_TO_CHECK),
+                // `shrink` succeeds exactly if there is a failure to shrink.
+                0 => (sweep, catalogue, shrink) == (0, 0, NOTHING_TO_CHECK),
+                // If no operation succeeds, `run` has nothing to check, but a search may also report the stall.
+                NOTHING_TO_CHECK => {
+                    catalogue == run && [run, RUN_FAILURE].contains(&sweep) && [0, run].contains(&shrink)
+                }
+                _ => (sweep, catalogue, shrink) == (run, run, 0),
+            };
+            *runs_by_code.entry(run).or_default() += 1;
+            if !is_agreed {
+                disagreements.push(format!("{bug} in {}, seed {seed}: {codes:?}", scenario["id"]));
+            }
+        }
+
+        println!(
+            "{} disagreements; scenarios by the exit code of `run`: {runs_by_code:?}",
+            disagreements.len()
+        );
+        assert!(
+            disagreements.is_empty(),
+            "exit codes of run, sweep, catalogue and shrink: {disagreements:#?}"
+        );
+        assert!([0, 1, RUN_FAILURE].iter().all(|code| runs_by_code[code] >= 30 / stride), "{runs_by_code:?}");
     }
 }

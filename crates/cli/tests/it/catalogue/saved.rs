@@ -95,40 +95,6 @@ fn new_scenario_from_any_flags_passes() {
     }
 }
 
-#[test]
-fn shrunk_failure_of_any_search_passes() {
-    const NOTHING_TO_SHRINK: i32 = 5;
-    const SUBJECTS: [&str; 9] = [
-        "--strategy lamport --jitter 8ms --operations 10",
-        "--strategy abd --inject-bug abd-writer-skips-query --jitter 8ms --operations 10",
-        "--strategy raft --faults partition --set strategy.options.heartbeat_interval=2s --loss 60% --operations 10",
-        "--strategy lamport --chaos",
-        "--strategy abd --inject-bug abd-writer-skips-query --chaos",
-        "--strategy raft --inject-bug raft-half-is-majority --nodes 4 --chaos",
-        "swarm-abd-SEED+abd-writer-skips-query",
-        "swarm-raft-read-index-SEED+raft-no-no-op",
-        "full-raft-log-SEED+raft-vote-not-persisted",
-    ];
-    let mut saved = 0;
-    for seed in seeds(3 * SUBJECTS.len() as u64) {
-        let mut random = Random(seed);
-        let run = random.below(60).to_string();
-        let subject =
-            SUBJECTS[usize::try_from(seed).expect("a small seed") % SUBJECTS.len()].replace("SEED", &run);
-        let command =
-            format!("shrink {subject} --seed {run} --max-runs {} --out s.json", random.choose(&[3, 30]));
-
-        let dir = TestDir::new();
-        let output = dir.anachron(&command).run();
-        if output.code != NOTHING_TO_SHRINK {
-            output.assert_code(0);
-            assert_passes(&dir, "s.json", &command);
-            saved += 1;
-        }
-    }
-    assert!(saved >= 8, "only {saved} runs failed");
-}
-
 fn send(request: &Json) -> Json {
     let response = anachron_browser::handle_request(request.to_string().as_bytes()).expect("a valid request");
     serde_json::from_slice(&response).expect("JSON")
@@ -174,22 +140,6 @@ fn edited_in_page(random: &mut Random) -> Json {
 }
 
 #[test]
-fn scenario_from_the_page_passes() {
-    let mut completed = 0;
-    for seed in seeds(8) {
-        let edited = edited_in_page(&mut Random(seed));
-        let saved = save(edited.clone());
-        completed += usize::from(saved != edited);
-
-        let dir = TestDir::new();
-        dir.write("edited.json", edited.to_string()).write("saved.json", saved.to_string());
-        assert_passes(&dir, "saved.json", &format!("seed {seed}"));
-        assert_eq!(fingerprint(&dir, "saved.json"), fingerprint(&dir, "edited.json"), "seed {seed}");
-    }
-    assert!(completed >= 2, "only {completed} scenarios needed a change");
-}
-
-#[test]
 fn page_leaves_a_passing_scenario_as_it_is() {
     let file: Json = serde_json::from_str(&canonical_json(CATALOGUE[0].text)).expect("JSON");
     assert_eq!(save(file.clone()), file);
@@ -204,4 +154,58 @@ fn scenario_in_which_nothing_succeeds_is_not_saved() {
     assert!(!dir.path().join("a.json").exists());
     new("2s").assert_code(0);
     dir.anachron("catalogue a.json --max-seeds 2").run().assert_code(0);
+}
+
+mod slow {
+    use super::*;
+
+    #[test]
+    fn shrunk_failure_of_any_search_passes() {
+        const NOTHING_TO_SHRINK: i32 = 5;
+        const SUBJECTS: [&str; 9] = [
+            "--strategy lamport --jitter 8ms --operations 10",
+            "--strategy abd --inject-bug abd-writer-skips-query --jitter 8ms --operations 10",
+            "--strategy raft --faults partition --set strategy.options.heartbeat_interval=2s --loss 60% --operations 10",
+            "--strategy lamport --chaos",
+            "--strategy abd --inject-bug abd-writer-skips-query --chaos",
+            "--strategy raft --inject-bug raft-half-is-majority --nodes 4 --chaos",
+            "swarm-abd-SEED+abd-writer-skips-query",
+            "swarm-raft-read-index-SEED+raft-no-no-op",
+            "full-raft-log-SEED+raft-vote-not-persisted",
+        ];
+        let mut saved = 0;
+        for seed in seeds(3 * SUBJECTS.len() as u64) {
+            let mut random = Random(seed);
+            let run = random.below(60).to_string();
+            let subject =
+                SUBJECTS[usize::try_from(seed).expect("a small seed") % SUBJECTS.len()].replace("SEED", &run);
+            let command =
+                format!("shrink {subject} --seed {run} --max-runs {} --out s.json", random.choose(&[3, 30]));
+
+            let dir = TestDir::new();
+            let output = dir.anachron(&command).run();
+            if output.code != NOTHING_TO_SHRINK {
+                output.assert_code(0);
+                assert_passes(&dir, "s.json", &command);
+                saved += 1;
+            }
+        }
+        assert!(saved >= 8, "only {saved} runs failed");
+    }
+
+    #[test]
+    fn scenario_from_the_page_passes() {
+        let mut completed = 0;
+        for seed in seeds(8) {
+            let edited = edited_in_page(&mut Random(seed));
+            let saved = save(edited.clone());
+            completed += usize::from(saved != edited);
+
+            let dir = TestDir::new();
+            dir.write("edited.json", edited.to_string()).write("saved.json", saved.to_string());
+            assert_passes(&dir, "saved.json", &format!("seed {seed}"));
+            assert_eq!(fingerprint(&dir, "saved.json"), fingerprint(&dir, "edited.json"), "seed {seed}");
+        }
+        assert!(completed >= 2, "only {completed} scenarios needed a change");
+    }
 }

@@ -37,36 +37,6 @@ fn has_cue(trace: &[Json], at: u64, cue: &str) -> bool {
 }
 
 #[test]
-fn each_fault_of_an_ambush_follows_its_cue_in_the_trace() {
-    let seeds = cases(8, 100);
-    let mut cues: BTreeMap<String, u64> = BTreeMap::new();
-    for mode in ["raft-log", "leaderless-majorities", "chain", "viewstamped"] {
-        let (entry, found) = find(mode).unwrap();
-        let runner = Runner::new(entry, found, None, Generator::Chaos).unwrap();
-        let is_ambush = |&seed: &u64| {
-            runner.case(seed).scenario.faults.iter().any(|fault| fault.label.contains(" after "))
-        };
-        for seed in (0..seeds).filter(is_ambush) {
-            let dir = TestDir::new();
-            dir.anachron(&format!("run chaos-{mode}-{seed} --trace t.jsonl --output jsonl"))
-                .run()
-                .assert_code(0);
-            let trace: Vec<Json> =
-                dir.read("t.jsonl").lines().map(|line| serde_json::from_str(line).unwrap()).collect();
-            for fault in trace.iter().filter(|event| event["what"] == "fault-begins") {
-                let Some((_, cue)) = fault["label"].as_str().unwrap().split_once(" after ") else { continue };
-                assert!(
-                    has_cue(&trace, fault["at_ns"].as_u64().unwrap() - 1, cue),
-                    "{mode}, seed {seed}: {fault}"
-                );
-                *cues.entry(cue.split(' ').nth(1).unwrap().to_owned()).or_default() += 1;
-            }
-        }
-    }
-    assert!(cues["acknowledges"] >= 10 && cues["sends"] >= 10 && cues.len() >= 3, "{cues:?}");
-}
-
-#[test]
 fn about_two_fifths_of_the_seeds_are_ambushes() {
     let (entry, mode) = find("multi-paxos").unwrap();
     let runner = Runner::new(entry, mode, None, Generator::Chaos).unwrap();
@@ -190,54 +160,6 @@ fn a_failing_ambush_replays_from_a_file_and_shrinks() {
 }
 
 #[test]
-fn features_are_drawn_with_what_they_need_and_listed() {
-    let output =
-        anachron("campaign lamport-majorities --chaos --seed-count 150 --strict -v").run().assert_code(0);
-    for state in [
-        "deletes with purges and a restart",
-        "sloppy quorums with a partition",
-        "ambush after an acknowledged update",
-    ] {
-        assert!(output.stdout.contains(state), "{}", output.stdout);
-    }
-    for bug in ["dynamo-sloppy-quorum", "leaderless-unknown-reported-as-failed", "tombstone-gc-early"] {
-        let command =
-            format!("campaign lamport-majorities --chaos --inject-bug {bug} --seed-count 400 --fail-fast");
-        anachron(&command).run().assert_code(1);
-    }
-
-    // A feature that the user's values rule out is not missing.
-    let output = anachron(
-        "campaign lamport-majorities --chaos --keys 1 --set strategy.options.n=3 --seed-count 100 --strict -v",
-    )
-    .run();
-    let output = output.assert_code(0);
-    assert!(!output.stdout.contains("sloppy") && !output.stdout.contains("purges"), "{}", output.stdout);
-}
-
-#[test]
-fn an_observation_has_a_replay_command_whose_run_explains_it() {
-    let source = plain_register::source("silent", "waits-for-all", false);
-    let mut options = Options::default();
-    (options.chaos, options.criterion, options.seeds) = (true, Criterion::Guarantees, Some(0..60));
-    let results = Sweep::new(&source, &options).unwrap().run().unwrap();
-    let row = results.rows().next().unwrap();
-    assert_eq!(row.broken_guarantees(), Some(0));
-
-    let seed = row.coverage().observed_seed().unwrap();
-    assert!(
-        results.replay_commands()[0].contains(&format!("--chaos --seed {seed} ")),
-        "{:?}",
-        results.replay_commands()
-    );
-    let drawn = source.with_chaos(source.variant(None).unwrap(), seed).unwrap();
-    let interrupt = AtomicBool::new(false);
-    let report =
-        anachron::runs::Runner::new(&drawn, drawn.variant(None).unwrap()).unwrap().run(&interrupt).unwrap();
-    assert!(report.to_string().contains("observed, but not claimed"), "{report}");
-}
-
-#[test]
 fn accepting_a_warning_keeps_the_runs() {
     let fingerprints = |flags: &str| {
         let records =
@@ -250,4 +172,91 @@ fn accepting_a_warning_keeps_the_runs() {
     let accepting = fingerprints("abd --chaos --set allow_idle.states=few");
     assert_eq!(accepting, fingerprints("abd --chaos"));
     assert_eq!(accepting.len(), 3);
+}
+
+mod slow {
+    use super::*;
+
+    #[test]
+    fn each_fault_of_an_ambush_follows_its_cue_in_the_trace() {
+        let seeds = cases(8, 100);
+        let mut cues: BTreeMap<String, u64> = BTreeMap::new();
+        for mode in ["raft-log", "leaderless-majorities", "chain", "viewstamped"] {
+            let (entry, found) = find(mode).unwrap();
+            let runner = Runner::new(entry, found, None, Generator::Chaos).unwrap();
+            let is_ambush = |&seed: &u64| {
+                runner.case(seed).scenario.faults.iter().any(|fault| fault.label.contains(" after "))
+            };
+            for seed in (0..seeds).filter(is_ambush) {
+                let dir = TestDir::new();
+                dir.anachron(&format!("run chaos-{mode}-{seed} --trace t.jsonl --output jsonl"))
+                    .run()
+                    .assert_code(0);
+                let trace: Vec<Json> =
+                    dir.read("t.jsonl").lines().map(|line| serde_json::from_str(line).unwrap()).collect();
+                for fault in trace.iter().filter(|event| event["what"] == "fault-begins") {
+                    let Some((_, cue)) = fault["label"].as_str().unwrap().split_once(" after ") else {
+                        continue;
+                    };
+                    assert!(
+                        has_cue(&trace, fault["at_ns"].as_u64().unwrap() - 1, cue),
+                        "{mode}, seed {seed}: {fault}"
+                    );
+                    *cues.entry(cue.split(' ').nth(1).unwrap().to_owned()).or_default() += 1;
+                }
+            }
+        }
+        assert!(cues["acknowledges"] >= 10 && cues["sends"] >= 10 && cues.len() >= 3, "{cues:?}");
+    }
+
+    #[test]
+    fn features_are_drawn_with_what_they_need_and_listed() {
+        let output =
+            anachron("campaign lamport-majorities --chaos --seed-count 150 --strict -v").run().assert_code(0);
+        for state in [
+            "deletes with purges and a restart",
+            "sloppy quorums with a partition",
+            "ambush after an acknowledged update",
+        ] {
+            assert!(output.stdout.contains(state), "{}", output.stdout);
+        }
+        for bug in ["dynamo-sloppy-quorum", "leaderless-unknown-reported-as-failed", "tombstone-gc-early"] {
+            let command = format!(
+                "campaign lamport-majorities --chaos --inject-bug {bug} --seed-count 400 --fail-fast"
+            );
+            anachron(&command).run().assert_code(1);
+        }
+
+        // A feature that the user's values rule out is not missing.
+        let output = anachron(
+        "campaign lamport-majorities --chaos --keys 1 --set strategy.options.n=3 --seed-count 100 --strict -v",
+    )
+    .run();
+        let output = output.assert_code(0);
+        assert!(!output.stdout.contains("sloppy") && !output.stdout.contains("purges"), "{}", output.stdout);
+    }
+
+    #[test]
+    fn an_observation_has_a_replay_command_whose_run_explains_it() {
+        let source = plain_register::source("silent", "waits-for-all", false);
+        let mut options = Options::default();
+        (options.chaos, options.criterion, options.seeds) = (true, Criterion::Guarantees, Some(0..60));
+        let results = Sweep::new(&source, &options).unwrap().run().unwrap();
+        let row = results.rows().next().unwrap();
+        assert_eq!(row.broken_guarantees(), Some(0));
+
+        let seed = row.coverage().observed_seed().unwrap();
+        assert!(
+            results.replay_commands()[0].contains(&format!("--chaos --seed {seed} ")),
+            "{:?}",
+            results.replay_commands()
+        );
+        let drawn = source.with_chaos(source.variant(None).unwrap(), seed).unwrap();
+        let interrupt = AtomicBool::new(false);
+        let report = anachron::runs::Runner::new(&drawn, drawn.variant(None).unwrap())
+            .unwrap()
+            .run(&interrupt)
+            .unwrap();
+        assert!(report.to_string().contains("observed, but not claimed"), "{report}");
+    }
 }

@@ -67,15 +67,6 @@ fn disk_errors_have_partial_effects() {
 }
 
 #[test]
-fn only_a_writeback_journal_exposes_unwritten_data() {
-    let cases = [("append", "{ at = '2s', lasting = '1s', crash = HOST, unsynced = 'torn' }"); 8];
-    for (journal, has_zeros) in [("ordered", false), ("writeback", true)] {
-        let Some(log) = assert_cases(&format!("journal = '{journal}'"), &cases) else { return };
-        assert_eq!(results(&log).contains(&"zeros"), has_zeros, "{log}");
-    }
-}
-
-#[test]
 fn stalls_and_short_sends_occur_only_when_scheduled() {
     let plain = [("race", ""), ("sends", "")];
     let faulty = [
@@ -88,21 +79,6 @@ fn stalls_and_short_sends_occur_only_when_scheduled() {
         found.sort_unstable();
         assert_eq!(found, expected);
     }
-}
-
-#[test]
-fn random_kills_find_a_reply_that_precedes_its_write() {
-    let server = servers("store", "", &format!("exec {}", python("early_reply.py")));
-    let clients = "[clients]\npython = 'early_reply.py:Store'\ncount = 2\nrate = 20";
-    let dir = cluster(&["duration = '6s'\nfaults = ['kill']\nenv.REPLY = 'late'", &server, clients]);
-    let Some(output) = run(&dir, "--seed-count 40 --env REPLY=early --shrink small.toml --output jsonl")
-    else {
-        return;
-    };
-    let seed = summary(&output.assert_code(1))["seed"].clone();
-    run(&dir, &format!("--seed {seed}")).unwrap().assert_code(0);
-    assert!(std::fs::read_to_string(dir.path().join("small.toml")).unwrap().contains(" on = "));
-    run_file(&dir, "small.toml", "").unwrap().assert_code(1);
 }
 
 #[test]
@@ -197,4 +173,32 @@ fn a_fault_targets_the_leader_that_the_client_names() {
     assert!(!log.contains("FAULT") && stderr.contains("no leader was known"), "{log}{stderr}");
     let sweep = run(&cluster(&[schedule, &hosts, &client("")]), "--seed-count 2").unwrap();
     sweep.assert_stdout_has("Runs whose faults found no leader to target: 2");
+}
+
+mod slow {
+    use super::*;
+
+    #[test]
+    fn only_a_writeback_journal_exposes_unwritten_data() {
+        let cases = [("append", "{ at = '2s', lasting = '1s', crash = HOST, unsynced = 'torn' }"); 8];
+        for (journal, has_zeros) in [("ordered", false), ("writeback", true)] {
+            let Some(log) = assert_cases(&format!("journal = '{journal}'"), &cases) else { return };
+            assert_eq!(results(&log).contains(&"zeros"), has_zeros, "{log}");
+        }
+    }
+
+    #[test]
+    fn random_kills_find_a_reply_that_precedes_its_write() {
+        let server = servers("store", "", &format!("exec {}", python("early_reply.py")));
+        let clients = "[clients]\npython = 'early_reply.py:Store'\ncount = 2\nrate = 20";
+        let dir = cluster(&["duration = '6s'\nfaults = ['kill']\nenv.REPLY = 'late'", &server, clients]);
+        let Some(output) = run(&dir, "--seed-count 40 --env REPLY=early --shrink small.toml --output jsonl")
+        else {
+            return;
+        };
+        let seed = summary(&output.assert_code(1))["seed"].clone();
+        run(&dir, &format!("--seed {seed}")).unwrap().assert_code(0);
+        assert!(std::fs::read_to_string(dir.path().join("small.toml")).unwrap().contains(" on = "));
+        run_file(&dir, "small.toml", "").unwrap().assert_code(1);
+    }
 }

@@ -12,39 +12,6 @@ pub(super) const FAILS_TO_RESTART: &str =
 const CRASH: &str = "schedule = [{ at = '1s', lasting = '1s', crash = 'a' }]";
 
 #[test]
-fn a_lost_write_is_a_violation_unless_it_is_synced() {
-    let dir = cluster(&[
-        "duration = '2s'\nenv.SYNC = 'on'\nschedule = [{ at = '1s', lasting = '200ms', crash = 'store' }]",
-        &servers("store", "", &python("register.py")),
-        "[clients]\npython = 'register.py:Store'\ncount = 2\nrate = 20",
-    ]);
-    let Some(output) = run(&dir, "") else { return };
-    output.assert_code(0);
-
-    let flags = "--env SYNC=off --output jsonl --history history.jsonl --report report.html";
-    let output = run(&dir, flags).unwrap().assert_code(1);
-    let record = summary(&output);
-    assert_eq!(record["status"], "violation");
-    assert_eq!(record["faults"][0]["label"], "store loses power");
-    assert_replays(&dir, &output);
-    dir.anachron("check history.jsonl").run().assert_code(1);
-    assert!(dir.read("report.html").to_lowercase().starts_with("<!doctype html>"));
-
-    let text = run(&dir, "--env SYNC=off --log log").unwrap().assert_code(1).stdout;
-    let (_, cause) = text.split_once("Cause (from the trace):").expect("a cause");
-    for part in
-        ["store acknowledged op", "store served op", "store loses power", "1.000 s  store loses bytes 0.."]
-    {
-        assert!(cause.contains(part), "no `{part}` in:\n{text}");
-    }
-    assert!(
-        dir.read("log").contains("1.000 s  FAULT   store loses the creation of log"),
-        "{}",
-        dir.read("log")
-    );
-}
-
-#[test]
 fn hints_name_the_fields_of_the_cluster_file() {
     let read = r#"printf '{"process":1,"type":"%s","f":"read","value":5}\n' invoke ok"#;
     for (field, code) in [("", 1), ("initial = 5", 0)] {
@@ -251,4 +218,44 @@ fn a_failed_start_shows_its_first_error_and_what_is_not_simulated() {
         return;
     };
     output.assert_code(2).assert_stderr_has("FATAL: no lock").assert_stderr_has("not simulated");
+}
+
+mod slow {
+    use super::*;
+
+    #[test]
+    fn a_lost_write_is_a_violation_unless_it_is_synced() {
+        let dir = cluster(&[
+            "duration = '2s'\nenv.SYNC = 'on'\nschedule = [{ at = '1s', lasting = '200ms', crash = 'store' }]",
+            &servers("store", "", &python("register.py")),
+            "[clients]\npython = 'register.py:Store'\ncount = 2\nrate = 20",
+        ]);
+        let Some(output) = run(&dir, "") else { return };
+        output.assert_code(0);
+
+        let flags = "--env SYNC=off --output jsonl --history history.jsonl --report report.html";
+        let output = run(&dir, flags).unwrap().assert_code(1);
+        let record = summary(&output);
+        assert_eq!(record["status"], "violation");
+        assert_eq!(record["faults"][0]["label"], "store loses power");
+        assert_replays(&dir, &output);
+        dir.anachron("check history.jsonl").run().assert_code(1);
+        assert!(dir.read("report.html").to_lowercase().starts_with("<!doctype html>"));
+
+        let text = run(&dir, "--env SYNC=off --log log").unwrap().assert_code(1).stdout;
+        let (_, cause) = text.split_once("Cause (from the trace):").expect("a cause");
+        for part in [
+            "store acknowledged op",
+            "store served op",
+            "store loses power",
+            "1.000 s  store loses bytes 0..",
+        ] {
+            assert!(cause.contains(part), "no `{part}` in:\n{text}");
+        }
+        assert!(
+            dir.read("log").contains("1.000 s  FAULT   store loses the creation of log"),
+            "{}",
+            dir.read("log")
+        );
+    }
 }

@@ -10,19 +10,6 @@ fn objects(output: &TestOutput, kind: &str) -> Vec<Json> {
 }
 
 #[test]
-fn a_deep_bug_in_a_silent_server_is_found_saved_and_shrunk() {
-    let Some(dir) = planted_bug("reserve") else { return };
-    let Some(output) = run(&dir, "--guided --seed-count 400 --shrink small.toml --output jsonl") else {
-        return;
-    };
-    let output = output.assert_code(1).assert_stderr_has("is saved as cluster-runs/test-");
-    assert_replays(&dir, &output);
-    run_file(&dir, "small.toml", "").unwrap().assert_code(1);
-    let saved = &objects(&output, "saved")[0];
-    run_file(&dir, saved["file"].as_str().unwrap(), "--env BUG=0").unwrap().assert_code(0);
-}
-
-#[test]
 fn a_search_does_not_depend_on_threads_or_interruptions() {
     let record = r#"{"antithesis_assert":{"assert_type":"reachability","message":"boot %s","hit":true,"must_hit":true}}"#;
     let server = format!("echo >> boots; set -- $(wc -l < boots); printf '{record}\\n' $1; {IDLE}");
@@ -58,4 +45,21 @@ fn a_search_needs_random_faults() {
     let dir = cluster(&["schedule = []", &servers("a", "", IDLE), &client("")]);
     let Some(output) = run(&dir, "--guided") else { return };
     output.assert_code(2).assert_stderr_has("hint: list some in `faults`");
+}
+
+mod slow {
+    use super::*;
+
+    #[test]
+    fn a_deep_bug_in_a_silent_server_is_found_saved_and_shrunk() {
+        let Some(dir) = planted_bug("reserve") else { return };
+        let Some(output) = run(&dir, "--guided --seed-count 400 --shrink small.toml --output jsonl") else {
+            return;
+        };
+        let output = output.assert_code(1).assert_stderr_has("is saved as cluster-runs/test-");
+        assert_replays(&dir, &output);
+        run_file(&dir, "small.toml", "").unwrap().assert_code(1);
+        let saved = &objects(&output, "saved")[0];
+        run_file(&dir, saved["file"].as_str().unwrap(), "--env BUG=0").unwrap().assert_code(0);
+    }
 }

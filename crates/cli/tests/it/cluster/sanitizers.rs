@@ -13,44 +13,6 @@ fn print_sample(name: &str) -> String {
 }
 
 #[test]
-fn a_sanitized_program_exits_and_reports_as_it_does_natively() {
-    let dir = TestDir::new();
-    let (source, program) =
-        (concat!(env!("CARGO_MANIFEST_DIR"), "/tests/data/clusters/sanitized.c"), dir.path().join("a"));
-    let mut compiler = Command::new("cc");
-    compiler.args(["-O1", "-pthread", "-fsanitize=address,undefined", source, "-o"]).arg(&program);
-    if !compiler.status().is_ok_and(|status| status.success()) {
-        return report_skip("cc with sanitizers not found");
-    }
-    let setup = format!("cache_setup = true\nsetup = '\"{}\" $SETUP'", program.display());
-    let server = format!(
-        "\"{}\" $RUN; \"{0}\" $HIDDEN >> server.log 2>&1; echo exit code $?; {IDLE}",
-        program.display()
-    );
-    write_cluster(
-        &dir,
-        &[
-            "duration = '1s'\nschedule = []\nenv = { SETUP = 'none', RUN = 'none', HIDDEN = 'none', ASAN_OPTIONS = '' }",
-            &servers("a", &setup, &server),
-            &client(""),
-        ],
-    );
-    let Some(output) = run(&dir, "--log log") else { return };
-    assert!(!output.assert_code(0).stderr.contains("ptrace") && dir.read("log").contains("exit code 0"));
-    for (setting, text) in [
-        ("RUN=leak", "LeakSanitizer: detected memory leaks"),
-        ("SETUP=overflow", "signed integer overflow"),
-        ("HIDDEN=overflow", "signed integer overflow"),
-        ("HIDDEN=leak", "detected memory leaks"),
-    ] {
-        let output = run(&dir, &format!("--env {setting}")).unwrap().assert_code(6);
-        output.assert_stdout_has("a reported a sanitizer error").assert_stdout_has(text);
-    }
-    run(&dir, "--env ASAN_OPTIONS=log_path=report").unwrap().assert_code(0);
-    run(&dir, "--env ASAN_OPTIONS=log_path=report --env RUN=leak").unwrap().assert_code(6);
-}
-
-#[test]
 fn a_data_race_fails_a_run_and_a_mention_does_not() {
     let server = format!(
         "echo WARNING: ThreadSanitizer: is on; [ $RACE = 0 ] || {}; {IDLE}",
@@ -87,4 +49,46 @@ fn an_unfinished_line_is_logged_when_its_program_is_killed() {
     let Some(output) = run(&dir, "--log log") else { return };
     output.assert_code(0);
     assert_eq!(dir.read("log").matches("waiting...\n").count(), 3, "{}", dir.read("log"));
+}
+
+mod slow {
+    use super::*;
+
+    #[test]
+    fn a_sanitized_program_exits_and_reports_as_it_does_natively() {
+        let dir = TestDir::new();
+        let (source, program) =
+            (concat!(env!("CARGO_MANIFEST_DIR"), "/tests/data/clusters/sanitized.c"), dir.path().join("a"));
+        let mut compiler = Command::new("cc");
+        compiler.args(["-O1", "-pthread", "-fsanitize=address,undefined", source, "-o"]).arg(&program);
+        if !compiler.status().is_ok_and(|status| status.success()) {
+            return report_skip("cc with sanitizers not found");
+        }
+        let setup = format!("cache_setup = true\nsetup = '\"{}\" $SETUP'", program.display());
+        let server = format!(
+            "\"{}\" $RUN; \"{0}\" $HIDDEN >> server.log 2>&1; echo exit code $?; {IDLE}",
+            program.display()
+        );
+        write_cluster(
+            &dir,
+            &[
+                "duration = '1s'\nschedule = []\nenv = { SETUP = 'none', RUN = 'none', HIDDEN = 'none', ASAN_OPTIONS = '' }",
+                &servers("a", &setup, &server),
+                &client(""),
+            ],
+        );
+        let Some(output) = run(&dir, "--log log") else { return };
+        assert!(!output.assert_code(0).stderr.contains("ptrace") && dir.read("log").contains("exit code 0"));
+        for (setting, text) in [
+            ("RUN=leak", "LeakSanitizer: detected memory leaks"),
+            ("SETUP=overflow", "signed integer overflow"),
+            ("HIDDEN=overflow", "signed integer overflow"),
+            ("HIDDEN=leak", "detected memory leaks"),
+        ] {
+            let output = run(&dir, &format!("--env {setting}")).unwrap().assert_code(6);
+            output.assert_stdout_has("a reported a sanitizer error").assert_stdout_has(text);
+        }
+        run(&dir, "--env ASAN_OPTIONS=log_path=report").unwrap().assert_code(0);
+        run(&dir, "--env ASAN_OPTIONS=log_path=report --env RUN=leak").unwrap().assert_code(6);
+    }
 }

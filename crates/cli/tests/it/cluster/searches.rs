@@ -28,22 +28,6 @@ fn saved_file(dir: &TestDir) -> Option<String> {
 }
 
 #[test]
-fn a_merged_guided_search_replays_a_branch_on_another_machine() {
-    // Only a branch has this many kills.
-    let dir = fails_at_boot(6);
-    let Some(first) = run(&dir, "--guided --seeds 0..4 --out a.jsonl") else { return };
-    first.assert_code(0);
-    run(&dir, "--guided --seeds 4..34 --out b.jsonl").unwrap().assert_code(6);
-    fs::remove_dir_all(dir.path().join("cluster-runs")).unwrap();
-    let merged = dir.anachron("merge a.jsonl b.jsonl --out all.jsonl --strict").run().assert_code(6);
-    let merged = merged.assert_stderr_has("`--resume`");
-    assert_replays(&dir, &run(&dir, "--guided --resume all.jsonl --output jsonl").unwrap().assert_code(6));
-    let (_, file) = merged.find_line("Replay of seed").rsplit_once(' ').unwrap();
-    run_file(&dir, file, "").unwrap().assert_code(6);
-    run_file(&dir, file, "--env BOOT=0").unwrap().assert_code(0);
-}
-
-#[test]
 fn a_merged_random_search_replays_without_its_saved_files() {
     let dir = fails_at_boot(2);
     let Some(shard) = run(&dir, "--seeds 0..3 --shard 1/1 --out a.jsonl") else { return };
@@ -118,4 +102,27 @@ fn a_failure_that_cannot_be_saved_keeps_its_summary() {
     dir.write("cluster-runs", "a file");
     let Some(output) = run(&dir, "--seed-count 2 --keep-going") else { return };
     output.assert_code(70).assert_stderr_has("error: cannot save").assert_stdout_has("Replay: ");
+}
+
+mod slow {
+    use super::*;
+
+    #[test]
+    fn a_merged_guided_search_replays_a_branch_on_another_machine() {
+        // Only a branch has this many kills.
+        let dir = fails_at_boot(6);
+        let Some(first) = run(&dir, "--guided --seeds 0..4 --out a.jsonl") else { return };
+        first.assert_code(0);
+        run(&dir, "--guided --seeds 4..34 --out b.jsonl").unwrap().assert_code(6);
+        fs::remove_dir_all(dir.path().join("cluster-runs")).unwrap();
+        let merged = dir.anachron("merge a.jsonl b.jsonl --out all.jsonl --strict").run().assert_code(6);
+        let merged = merged.assert_stderr_has("`--resume`");
+        assert_replays(
+            &dir,
+            &run(&dir, "--guided --resume all.jsonl --output jsonl").unwrap().assert_code(6),
+        );
+        let (_, file) = merged.find_line("Replay of seed").rsplit_once(' ').unwrap();
+        run_file(&dir, file, "").unwrap().assert_code(6);
+        run_file(&dir, file, "--env BOOT=0").unwrap().assert_code(0);
+    }
 }

@@ -36,15 +36,6 @@ fn some_client_must_be_able_to_write_again() {
 }
 
 #[test]
-fn no_overwrite_hides_a_write_that_was_lost_in_an_outage() {
-    let dir = in_memory("Register", "");
-    let flags = "--env BUG=lost --seed-count 6 --keep-going --threads 1 --output jsonl";
-    let Some(output) = run(&dir, flags) else { return };
-    let objects = output.assert_code(1).json_objects();
-    assert_eq!(objects.iter().find(|object| object["kind"] == "sweep").unwrap()["violations"], 6);
-}
-
-#[test]
 fn the_seed_chooses_the_number_of_keys_unless_the_file_does() {
     let keys = |settings, seed: u64| {
         let dir = in_memory("Register", settings);
@@ -152,4 +143,17 @@ fn a_pass_says_what_it_covered() {
         "{coverage}"
     );
     assert!(coverage["operations"]["write"].as_u64() > Some(2), "{coverage}");
+}
+
+mod slow {
+    use super::*;
+
+    #[test]
+    fn no_overwrite_hides_a_write_that_was_lost_in_an_outage() {
+        let dir = in_memory("Register", "");
+        let flags = "--env BUG=lost --seed-count 6 --keep-going --threads 1 --output jsonl";
+        let Some(output) = run(&dir, flags) else { return };
+        let objects = output.assert_code(1).json_objects();
+        assert_eq!(objects.iter().find(|object| object["kind"] == "sweep").unwrap()["violations"], 6);
+    }
 }

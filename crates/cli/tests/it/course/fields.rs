@@ -102,59 +102,6 @@ fn fields_of(kind: &str, objects: &[Json]) -> Vec<String> {
     fields.filter(|field| seen.insert(field.as_str())).cloned().collect()
 }
 
-#[test]
-fn every_json_field_and_csv_column_is_documented() {
-    let (meanings, dir) = (Meanings::load(), TestDir::new());
-    let Sample { mut objects, csv_headers, commands, has_programs } = Sample::collect(&dir);
-
-    // A new command or kind must join the sample, or its fields would pass unseen.
-    if has_programs {
-        let welcome = objects.iter().find(|object| object["kind"] == "welcome").expect("a list of commands");
-        let names = welcome["commands"].as_array().expect("a list").iter().filter_map(Json::as_str);
-        let not_run: Vec<&str> = names.filter(|name| !commands.contains(*name)).collect();
-        assert!(not_run.is_empty(), "add these commands to fields/sample.rs: {not_run:?}");
-
-        let documented = meanings.0["objects"].as_object().expect("a map").keys();
-        let is_written = |kind: &str| objects.iter().any(|object| object["kind"] == kind);
-        let unseen: Vec<&String> =
-            documented.filter(|kind| !is_written(kind) && !RARE_KINDS.contains(&kind.as_str())).collect();
-        assert!(unseen.is_empty(), "no command in fields/sample.rs writes these kinds: {unseen:?}");
-    }
-
-    for file in files_below("crates/cli/tests/golden") {
-        objects.extend(parse_objects(&fs::read_to_string(root().join(file)).unwrap_or_default()));
-    }
-    let missing: BTreeSet<String> = objects.iter().flat_map(|object| meanings.undocumented(object)).collect();
-    assert!(missing.is_empty(), "describe these fields in docs/output-fields.json: {missing:#?}");
-
-    assert!(csv_headers.len() >= 5, "only these CSV files were written: {csv_headers:?}");
-    for (file, header) in &csv_headers {
-        assert!(meanings.cover_columns(header), "{file} has an undocumented column: {header}");
-    }
-
-    let tables = [
-        ("run", "run", fields_of("run", &objects)),
-        ("expectation", "expectation", fields_of("expectation", &objects)),
-        ("catalogue", "catalogue", fields_of("catalogue", &objects)),
-        ("csv-summary", "sweep", csv_columns(&dir, "--chaos")),
-        ("csv-run", "seed", csv_columns(&dir, "--every-run")),
-    ];
-    let path = root().join("docs/output.md");
-    let mut page = fs::read_to_string(&path).expect("the page on output");
-    for (table, kind, fields) in tables {
-        let mut rows = String::new();
-        // These two have their own paragraphs, because they are in many objects.
-        for name in fields.iter().filter(|name| !["notices", "coverage"].contains(&name.as_str())) {
-            let meaning = meanings
-                .of_column(kind, name)
-                .unwrap_or_else(|| panic!("the column `{name}` has no meaning"));
-            writeln!(rows, "| `{name}` | {meaning} |").expect("writing to a String cannot fail");
-        }
-        page = replace_table(&page, table, &rows);
-    }
-    expect_test::expect_file![path].assert_eq(&page);
-}
-
 /// Covers the kinds that only a rare event or a slow command writes.
 #[test]
 fn every_kind_in_the_source_is_documented() {
@@ -183,4 +130,63 @@ fn an_unknown_field_is_reported() {
     assert!(meanings.cover_columns("variant,loss,seed,verdict"));
     assert!(!meanings.cover_columns("variant,seed,colour"));
     assert!(!meanings.cover_columns("measure,variant,value,rate"));
+}
+
+mod slow {
+    use super::*;
+
+    #[test]
+    fn every_json_field_and_csv_column_is_documented() {
+        let (meanings, dir) = (Meanings::load(), TestDir::new());
+        let Sample { mut objects, csv_headers, commands, has_programs } = Sample::collect(&dir);
+
+        // A new command or kind must join the sample, or its fields would pass unseen.
+        if has_programs {
+            let welcome =
+                objects.iter().find(|object| object["kind"] == "welcome").expect("a list of commands");
+            let names = welcome["commands"].as_array().expect("a list").iter().filter_map(Json::as_str);
+            let not_run: Vec<&str> = names.filter(|name| !commands.contains(*name)).collect();
+            assert!(not_run.is_empty(), "add these commands to fields/sample.rs: {not_run:?}");
+
+            let documented = meanings.0["objects"].as_object().expect("a map").keys();
+            let is_written = |kind: &str| objects.iter().any(|object| object["kind"] == kind);
+            let unseen: Vec<&String> =
+                documented.filter(|kind| !is_written(kind) && !RARE_KINDS.contains(&kind.as_str())).collect();
+            assert!(unseen.is_empty(), "no command in fields/sample.rs writes these kinds: {unseen:?}");
+        }
+
+        for file in files_below("crates/cli/tests/golden") {
+            objects.extend(parse_objects(&fs::read_to_string(root().join(file)).unwrap_or_default()));
+        }
+        let missing: BTreeSet<String> =
+            objects.iter().flat_map(|object| meanings.undocumented(object)).collect();
+        assert!(missing.is_empty(), "describe these fields in docs/output-fields.json: {missing:#?}");
+
+        assert!(csv_headers.len() >= 5, "only these CSV files were written: {csv_headers:?}");
+        for (file, header) in &csv_headers {
+            assert!(meanings.cover_columns(header), "{file} has an undocumented column: {header}");
+        }
+
+        let tables = [
+            ("run", "run", fields_of("run", &objects)),
+            ("expectation", "expectation", fields_of("expectation", &objects)),
+            ("catalogue", "catalogue", fields_of("catalogue", &objects)),
+            ("csv-summary", "sweep", csv_columns(&dir, "--chaos")),
+            ("csv-run", "seed", csv_columns(&dir, "--every-run")),
+        ];
+        let path = root().join("docs/output.md");
+        let mut page = fs::read_to_string(&path).expect("the page on output");
+        for (table, kind, fields) in tables {
+            let mut rows = String::new();
+            // These two have their own paragraphs, because they are in many objects.
+            for name in fields.iter().filter(|name| !["notices", "coverage"].contains(&name.as_str())) {
+                let meaning = meanings
+                    .of_column(kind, name)
+                    .unwrap_or_else(|| panic!("the column `{name}` has no meaning"));
+                writeln!(rows, "| `{name}` | {meaning} |").expect("writing to a String cannot fail");
+            }
+            page = replace_table(&page, table, &rows);
+        }
+        expect_test::expect_file![path].assert_eq(&page);
+    }
 }

@@ -146,26 +146,6 @@ fn names_in_page(page: &str, help: &Help) -> BTreeSet<Name> {
 }
 
 #[test]
-fn the_binary_knows_every_name() {
-    let help = Help::load();
-    // That page describes a command with further strategies, and its own tests run it.
-    let paths = pages()
-        .into_iter()
-        .filter(|path| !path.ends_with(TESTED_ELSEWHERE))
-        .chain(markdown_files(&["reports"]));
-    let mut first_use = BTreeMap::new();
-    for path in paths {
-        let page = fs::read_to_string(root().join(&path)).expect("a page");
-        for name in names_in_page(&page, &help) {
-            first_use.entry(name).or_insert_with(|| path.clone());
-        }
-    }
-    assert!(first_use.len() > 200, "only {} names were found", first_use.len());
-    first_use.retain(|name, _| !help.knows(name));
-    assert!(first_use.is_empty(), "the binary does not know these names: {first_use:#?}");
-}
-
-#[test]
 fn a_wrong_name_is_reported() {
     let help = Help::load();
     let page = "Run `anachron swep`, `anachron run lecture-7-failovr --seed 1` or `merge --chaos`, with `--strcit` or \
@@ -183,4 +163,28 @@ fn a_wrong_name_is_reported() {
         Name::Scenario("lecture-7-failovr".into()),
     ];
     assert_eq!(unknown, expected);
+}
+
+mod slow {
+    use super::*;
+
+    #[test]
+    fn the_binary_knows_every_name() {
+        let help = Help::load();
+        // That page describes a command with further strategies, and its own tests run it.
+        let paths = pages()
+            .into_iter()
+            .filter(|path| !path.ends_with(TESTED_ELSEWHERE))
+            .chain(markdown_files(&["reports"]));
+        let mut first_use = BTreeMap::new();
+        for path in paths {
+            let page = fs::read_to_string(root().join(&path)).expect("a page");
+            for name in names_in_page(&page, &help) {
+                first_use.entry(name).or_insert_with(|| path.clone());
+            }
+        }
+        assert!(first_use.len() > 200, "only {} names were found", first_use.len());
+        first_use.retain(|name, _| !help.knows(name));
+        assert!(first_use.is_empty(), "the binary does not know these names: {first_use:#?}");
+    }
 }

@@ -327,11 +327,6 @@ fn stored_artefact_is_reproduced() {
     assert_results_are_kept("artefact.md");
 }
 
-#[test]
-fn stored_models_suites_and_clusters_keep_their_results() {
-    assert_results_are_kept("programs.md");
-}
-
 /// An output replaces only a file that it recognizes as Anachron's, by a ledger, a checksum or a mark. Earlier releases wrote none.
 #[test]
 fn stored_outputs_can_be_replaced() {
@@ -379,4 +374,13 @@ fn another_exit_code_or_value_is_a_difference() {
     assert_eq!(count("not-linearizable", 1), 0);
     assert_eq!(count("not-linearizable", 0), 1);
     assert_eq!(count("linearizable", 1), 1);
+}
+
+mod slow {
+    use super::*;
+
+    #[test]
+    fn stored_models_suites_and_clusters_keep_their_results() {
+        assert_results_are_kept("programs.md");
+    }
 }

@@ -49,38 +49,42 @@ fn has_answered(trace: &Trace, node: &str, at: u64) -> bool {
     })
 }
 
-#[test]
-fn explanations_agree_with_the_trace_if_optional_methods_say_little() {
-    let mut statements = 0;
-    let protocols = [("silent", false), ("silent", true), ("terse", true), ("terse", false)];
-    let bugs = ["ignores-last-answer", "confirms-early", "loses-timer"];
-    for (index, (strategy, shows_values)) in protocols.into_iter().enumerate() {
-        // In the sample, each bug meets both strategies, once with values and once without.
-        for bug in bugs.into_iter().skip(cases(index % 2, 0)).step_by(cases(2, 1)) {
-            let mut failing =
-                (0..400).filter_map(|seed| Some((seed, failing_run(strategy, bug, shows_values, seed)?)));
-            let (seed, (records, file)) = failing.next().unwrap_or_else(|| panic!("{bug} is not found"));
-            let name = format!("{strategy} with {bug} and values={shows_values}, seed {seed}");
+mod slow {
+    use super::*;
 
-            let failure = records.iter().find(|record| record["kind"] == "failure").expect(&name).clone();
-            let trace = Trace::new(&file, number(&failure["state_at_ns"]));
-            let explained = Explained { failure, trace };
-            statements += explained.check().unwrap_or_else(|error| panic!("{name}: {error}"));
+    #[test]
+    fn explanations_agree_with_the_trace_if_optional_methods_say_little() {
+        let mut statements = 0;
+        let protocols = [("silent", false), ("silent", true), ("terse", true), ("terse", false)];
+        let bugs = ["ignores-last-answer", "confirms-early", "loses-timer"];
+        for (index, (strategy, shows_values)) in protocols.into_iter().enumerate() {
+            // In the sample, each bug meets both strategies, once with values and once without.
+            for bug in bugs.into_iter().skip(cases(index % 2, 0)).step_by(cases(2, 1)) {
+                let mut failing =
+                    (0..400).filter_map(|seed| Some((seed, failing_run(strategy, bug, shows_values, seed)?)));
+                let (seed, (records, file)) = failing.next().unwrap_or_else(|| panic!("{bug} is not found"));
+                let name = format!("{strategy} with {bug} and values={shows_values}, seed {seed}");
 
-            let causes = records.iter().filter_map(|record| record["story"].as_array());
-            for line in causes.flatten() {
-                let sentence = text(&line["text"]);
-                assert!(DENIALS.iter().all(|denial| !sentence.contains(denial)), "{name}: {sentence}");
-                if let Some((start, _)) = sentence.split_once(" did not answer in time") {
-                    let node = start.rsplit(' ').next().unwrap();
-                    assert!(
-                        !has_answered(&explained.trace, node, number(&line["at_ns"])),
-                        "{name}: {sentence}"
-                    );
+                let failure = records.iter().find(|record| record["kind"] == "failure").expect(&name).clone();
+                let trace = Trace::new(&file, number(&failure["state_at_ns"]));
+                let explained = Explained { failure, trace };
+                statements += explained.check().unwrap_or_else(|error| panic!("{name}: {error}"));
+
+                let causes = records.iter().filter_map(|record| record["story"].as_array());
+                for line in causes.flatten() {
+                    let sentence = text(&line["text"]);
+                    assert!(DENIALS.iter().all(|denial| !sentence.contains(denial)), "{name}: {sentence}");
+                    if let Some((start, _)) = sentence.split_once(" did not answer in time") {
+                        let node = start.rsplit(' ').next().unwrap();
+                        assert!(
+                            !has_answered(&explained.trace, node, number(&line["at_ns"])),
+                            "{name}: {sentence}"
+                        );
+                    }
+                    statements += 1;
                 }
-                statements += 1;
             }
         }
+        assert!(statements >= cases(150, 300), "{statements} statements");
     }
-    assert!(statements >= cases(150, 300), "{statements} statements");
 }

@@ -31,24 +31,6 @@ fn partition_lengths(options: &str) -> Vec<u64> {
 }
 
 #[test]
-fn a_length_is_exact_unless_it_is_called_a_mean() {
-    for options in [
-        "--faults partition:100ms",
-        "--faults partition:100ms --latency 30ms --duration 8s",
-        "--faults partition:100ms --chaos --duration 8s",
-        "--faults partition --set fault_plan.kinds.partition.lasting.constant=100ms",
-    ] {
-        let lengths = partition_lengths(options);
-        assert!(lengths.iter().all(|&length| length == 100), "{options}: {lengths:?}");
-    }
-    let lengths = partition_lengths("--faults partition:mean_lasting=100ms");
-    assert!(
-        lengths.iter().any(|&length| length < 90) && lengths.iter().any(|&length| length > 110),
-        "{lengths:?}"
-    );
-}
-
-#[test]
 fn every_size_of_every_fault_changes_its_field() {
     let dir = TestDir::new();
     for fault in records(&dir, "list faults", "fault-type") {
@@ -129,5 +111,27 @@ fn mistakes_in_sizes_are_explained() {
             .run()
             .assert_code(2)
             .assert_stderr_has(message);
+    }
+}
+
+mod slow {
+    use super::*;
+
+    #[test]
+    fn a_length_is_exact_unless_it_is_called_a_mean() {
+        for options in [
+            "--faults partition:100ms",
+            "--faults partition:100ms --latency 30ms --duration 8s",
+            "--faults partition:100ms --chaos --duration 8s",
+            "--faults partition --set fault_plan.kinds.partition.lasting.constant=100ms",
+        ] {
+            let lengths = partition_lengths(options);
+            assert!(lengths.iter().all(|&length| length == 100), "{options}: {lengths:?}");
+        }
+        let lengths = partition_lengths("--faults partition:mean_lasting=100ms");
+        assert!(
+            lengths.iter().any(|&length| length < 90) && lengths.iter().any(|&length| length > 110),
+            "{lengths:?}"
+        );
     }
 }

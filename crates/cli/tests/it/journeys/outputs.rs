@@ -328,47 +328,6 @@ fn draw_command(random: &mut Random) -> String {
 }
 
 #[test]
-fn every_output_of_a_command_says_the_same() {
-    let shell = Shell::new(standard_executable(), "");
-    for (name, text) in HISTORIES {
-        shell.dir.write(name, text);
-    }
-    shell.dir.write("missing-anomaly.steps", "A writes X=1\nexpect stale-read");
-    let mut random = Random::new(7);
-    let drawn: Vec<String> = (0..cases(3, 300)).map(|_| draw_command(&mut random)).collect();
-    let provocations = PROVOCATIONS.iter().copied().filter(|command| {
-        cfg!(all(target_os = "linux", target_arch = "x86_64")) || !command.contains("--bin")
-    });
-    let plain = provocations.map(str::to_owned).chain(drawn);
-
-    let mut cells = Cells::default();
-    let unfinished = "sweep --strategy abd --seed-count 100000 --time 300ms".to_owned();
-    for command in plain.chain([unfinished]).flat_map(|command| [with_options(&command, "--strict"), command])
-    {
-        let options = options_of(command.split(' ').next().unwrap());
-        if command.contains("--strict") && !options.iter().any(|option| option == "strict") {
-            continue;
-        }
-        let before = cells.wrong.len();
-        let is_search = command.contains("--seed-count") && options.iter().any(|option| option == "resume");
-        if is_search && !command.contains("--strict") && !command.contains("--time ") {
-            compare_saved(&shell, &command, &mut cells).unwrap_or_else(|breach| panic!("{}", breach.text));
-        }
-        let result = compare(&shell, &command, !command.contains("--time "), &mut cells);
-        let output = result.unwrap_or_else(|breach| panic!("{}", breach.text));
-        assert!(
-            output.code != 2 || command.contains("--strict"),
-            "`{command}` is refused: {}",
-            output.stderr
-        );
-        cells.wrong[before..].iter().for_each(|problem| println!("{command}: {problem}"));
-    }
-    println!("{} cells agree, and {} do not", cells.agreeing, cells.wrong.len());
-    assert!(cells.wrong.is_empty(), "the messages above name the cells");
-    assert!(cells.agreeing > 500, "too few facts were provoked");
-}
-
-#[test]
 fn a_history_without_a_verdict_is_in_every_output() {
     let shell = Shell::new(standard_executable(), "");
     shell.dir.write("stale.jsonl", HISTORIES[0].1);
@@ -399,4 +358,52 @@ fn comparison_of_outputs_notices_an_omission_and_a_bare_pass() {
     Execution { output, files }.compare_files(false, &mut cells);
     assert_eq!(cells.wrong, ["JUnit lacks `raft: no fault occurred`", "JUnit contradicts the exit code"]);
     assert_eq!(cells.agreeing, 2);
+}
+
+mod slow {
+    use super::*;
+
+    #[test]
+    fn every_output_of_a_command_says_the_same() {
+        let shell = Shell::new(standard_executable(), "");
+        for (name, text) in HISTORIES {
+            shell.dir.write(name, text);
+        }
+        shell.dir.write("missing-anomaly.steps", "A writes X=1\nexpect stale-read");
+        let mut random = Random::new(7);
+        let drawn: Vec<String> = (0..cases(3, 300)).map(|_| draw_command(&mut random)).collect();
+        let provocations = PROVOCATIONS.iter().copied().filter(|command| {
+            cfg!(all(target_os = "linux", target_arch = "x86_64")) || !command.contains("--bin")
+        });
+        let plain = provocations.map(str::to_owned).chain(drawn);
+
+        let mut cells = Cells::default();
+        let unfinished = "sweep --strategy abd --seed-count 100000 --time 300ms".to_owned();
+        for command in
+            plain.chain([unfinished]).flat_map(|command| [with_options(&command, "--strict"), command])
+        {
+            let options = options_of(command.split(' ').next().unwrap());
+            if command.contains("--strict") && !options.iter().any(|option| option == "strict") {
+                continue;
+            }
+            let before = cells.wrong.len();
+            let is_search =
+                command.contains("--seed-count") && options.iter().any(|option| option == "resume");
+            if is_search && !command.contains("--strict") && !command.contains("--time ") {
+                compare_saved(&shell, &command, &mut cells)
+                    .unwrap_or_else(|breach| panic!("{}", breach.text));
+            }
+            let result = compare(&shell, &command, !command.contains("--time "), &mut cells);
+            let output = result.unwrap_or_else(|breach| panic!("{}", breach.text));
+            assert!(
+                output.code != 2 || command.contains("--strict"),
+                "`{command}` is refused: {}",
+                output.stderr
+            );
+            cells.wrong[before..].iter().for_each(|problem| println!("{command}: {problem}"));
+        }
+        println!("{} cells agree, and {} do not", cells.agreeing, cells.wrong.len());
+        assert!(cells.wrong.is_empty(), "the messages above name the cells");
+        assert!(cells.agreeing > 500, "too few facts were provoked");
+    }
 }

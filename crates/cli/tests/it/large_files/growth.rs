@@ -129,48 +129,53 @@ impl Meter {
 /// The flags that explain, count, certify and draw every object.
 const EVERYTHING: &str = "--verify --certificate certificate.json --report report.html --output jsonl";
 
-#[test]
-fn work_is_linear_for_every_model() {
-    let Some(mut meter) = Meter::new() else { return };
-    for model in Model::ALL.into_iter().filter(|&model| runs_all_cases() || model == Model::Register) {
-        for fails in [false, true] {
-            meter.measure_model(model, fails, EVERYTHING, &[fails.into()]);
-        }
-    }
-    meter.finish();
-}
+mod slow {
+    use super::*;
 
-/// The levels that depend on each client's order, and therefore `--levels`, are left out unless the history is
-/// linearizable. `docs/models.md` says how they grow.
-#[test]
-fn work_is_linear_for_every_flag() {
-    let Some(mut meter) = Meter::new() else { return };
-    // A failing history also has passing keys.
-    for &fails in cases(&[true][..], &[false, true]) {
-        meter.measure_model(Model::Register, fails, "--initial any", &[0, fails.into()]);
-    }
-    let levels = Guarantee::standard().filter(|level| level.applies_to(Model::Register));
-    for level in levels.filter(|level| runs_all_cases() || level.name() == "regular") {
-        let flags = format!("--expect {level}");
-        if runs_all_cases() {
-            meter.measure_model(Model::Register, false, &flags, &[0]);
+    #[test]
+    fn work_is_linear_for_every_model() {
+        let Some(mut meter) = Meter::new() else { return };
+        for model in Model::ALL.into_iter().filter(|&model| runs_all_cases() || model == Model::Register) {
+            for fails in [false, true] {
+                meter.measure_model(model, fails, EVERYTHING, &[fails.into()]);
+            }
         }
-        if matches!(level.name(), "linearizable" | "regular" | "safe" | "k-atomic") {
-            meter.measure_model(Model::Register, true, &flags, &[0, 1]);
-        }
+        meter.finish();
     }
-    meter.finish();
-}
 
-#[test]
-fn work_is_linear_for_a_drawing() {
-    let Some(mut meter) = Meter::new() else { return };
-    let endings = [("|-Rx1-|", 1), ("|-Wx0-|", 0)];
-    for &(last, code) in cases(&endings[..1], &endings) {
-        meter.measure("drawing", "", &[code], |scale| {
-            let spans = (1..200 * scale).fold(String::new(), |line, value| line + &format!("|-Wx{value}-"));
-            format!("C1: {spans}| {last}\n").into_bytes()
-        });
+    /// The levels that depend on each client's order, and therefore `--levels`, are left out unless the history is
+    /// linearizable. `docs/models.md` says how they grow.
+    #[test]
+    fn work_is_linear_for_every_flag() {
+        let Some(mut meter) = Meter::new() else { return };
+        // A failing history also has passing keys.
+        for &fails in cases(&[true][..], &[false, true]) {
+            meter.measure_model(Model::Register, fails, "--initial any", &[0, fails.into()]);
+        }
+        let levels = Guarantee::standard().filter(|level| level.applies_to(Model::Register));
+        for level in levels.filter(|level| runs_all_cases() || level.name() == "regular") {
+            let flags = format!("--expect {level}");
+            if runs_all_cases() {
+                meter.measure_model(Model::Register, false, &flags, &[0]);
+            }
+            if matches!(level.name(), "linearizable" | "regular" | "safe" | "k-atomic") {
+                meter.measure_model(Model::Register, true, &flags, &[0, 1]);
+            }
+        }
+        meter.finish();
     }
-    meter.finish();
+
+    #[test]
+    fn work_is_linear_for_a_drawing() {
+        let Some(mut meter) = Meter::new() else { return };
+        let endings = [("|-Rx1-|", 1), ("|-Wx0-|", 0)];
+        for &(last, code) in cases(&endings[..1], &endings) {
+            meter.measure("drawing", "", &[code], |scale| {
+                let spans =
+                    (1..200 * scale).fold(String::new(), |line, value| line + &format!("|-Wx{value}-"));
+                format!("C1: {spans}| {last}\n").into_bytes()
+            });
+        }
+        meter.finish();
+    }
 }

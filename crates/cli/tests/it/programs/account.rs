@@ -38,27 +38,36 @@ fn a_wrapper_that_hides_sanitizer_reports_causes_a_warning() {
     }
 }
 
-#[test]
-#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
-fn nodes_fit_in_limited_memory() {
-    let dir = template();
-    // The writes are small, so the node is preempted many times before it reaches the limit on its output.
-    let endless = "def handle(body):\n    while True: sys.stderr.write('x\\n' * 1000)";
-    dir.write("loop.py", dir.read("node.py").replace("def handle(body):", endless));
-    for (limit, flags, code) in [
-        ("-d 750000", "--nodes 1 -- -S loop.py", 6),
-        ("-d 750000", "--nodes 1 --lockstep -- -S loop.py", 6),
-        ("-v 1000000", "--nodes 9 --lockstep -- -S node.py", 0),
-    ] {
-        let script = format!(
-            "ulimit {limit}; exec \"$0\" test -w lin-kv --time-limit 2 --no-store --bin \"$1\" {flags}"
-        );
-        let mut shell = Command::new("sh");
-        let output = shell
-            .args(["-c", &script, env!("CARGO_BIN_EXE_anachron"), &PYTHON])
-            .current_dir(dir.path())
-            .output()
-            .unwrap();
-        assert_eq!(output.status.code(), Some(code), "{script}\n{}", String::from_utf8_lossy(&output.stderr));
+mod slow {
+    use super::*;
+
+    #[test]
+    #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+    fn nodes_fit_in_limited_memory() {
+        let dir = template();
+        // The writes are small, so the node is preempted many times before it reaches the limit on its output.
+        let endless = "def handle(body):\n    while True: sys.stderr.write('x\\n' * 1000)";
+        dir.write("loop.py", dir.read("node.py").replace("def handle(body):", endless));
+        for (limit, flags, code) in [
+            ("-d 750000", "--nodes 1 -- -S loop.py", 6),
+            ("-d 750000", "--nodes 1 --lockstep -- -S loop.py", 6),
+            ("-v 1000000", "--nodes 9 --lockstep -- -S node.py", 0),
+        ] {
+            let script = format!(
+                "ulimit {limit}; exec \"$0\" test -w lin-kv --time-limit 2 --no-store --bin \"$1\" {flags}"
+            );
+            let mut shell = Command::new("sh");
+            let output = shell
+                .args(["-c", &script, env!("CARGO_BIN_EXE_anachron"), &PYTHON])
+                .current_dir(dir.path())
+                .output()
+                .unwrap();
+            assert_eq!(
+                output.status.code(),
+                Some(code),
+                "{script}\n{}",
+                String::from_utf8_lossy(&output.stderr)
+            );
+        }
     }
 }

@@ -182,36 +182,6 @@ fn each_assignment_has_a_copy_of_the_runtime() {
 }
 
 #[test]
-fn generated_scenarios_are_up_to_date() {
-    let mut checked = 0;
-    let dir = TestDir::new();
-    let generator = root().join("assignments/generate_scenarios.py");
-    let status = Command::new(&*PYTHON).arg("-B").arg(generator).arg(dir.path()).status();
-    assert!(status.expect("Python runs").success());
-    for scenarios in ["abd/scenarios", "primary-backup/scenarios", "raft/scenarios"] {
-        for file in fs::read_dir(dir.path().join(scenarios)).expect("a directory") {
-            checked += 1;
-            let file = file.expect("a file");
-            let committed = root().join("assignments").join(scenarios).join(file.file_name());
-            let [expected, actual] =
-                [file.path(), committed].map(|path| fs::read_to_string(path).expect("a scenario"));
-            assert!(expected.lines().eq(actual.lines()), "run assignments/generate_scenarios.py");
-        }
-    }
-    assert!(checked >= 3, "only {checked} cases were checked");
-}
-
-#[test]
-fn starters_run_but_score_nothing() {
-    for assignment in ["primary-backup", "abd", "raft"] {
-        let starter = format!("assignments/{assignment}/{}.py", assignment.replace('-', "_"));
-        let Some(cases) = grade(assignment, Cases::Sample, "", Path::new(&starter), "") else { return };
-        // A node that crashes gets no hint.
-        assert!(cases.iter().all(|case| case["score"] == 0 && case["hint"].is_string()), "{cases:#?}");
-    }
-}
-
-#[test]
 fn primary_backup_solution_gets_full_marks() {
     assert_full_marks("primary-backup");
 }
@@ -238,16 +208,6 @@ fn other_correct_designs_pass() {
             assert!(cases.iter().all(|case| case["passed"] == true), "{assignment} {mode}: {cases:#?}");
         }
     }
-}
-
-#[test]
-fn primary_backup_mutants_lose_points() {
-    assert_mutants_lose_points("primary-backup", |_| true);
-}
-
-#[test]
-fn abd_mutants_lose_points() {
-    assert_mutants_lose_points("abd", |_| true);
 }
 
 /// The parts of Raft's solution that have tests of their own, as prefixes of the names of functions.
@@ -367,38 +327,6 @@ const WRONG_DESIGNS: [(&str, &str, &str, &str); 18] = [
 ];
 
 #[test]
-fn wrong_designs_lose_points_without_reporting_their_state() {
-    for (assignment, old, new, case) in WRONG_DESIGNS {
-        let dir = TestDir::new();
-        let program = edited(assignment, &dir, old, new);
-        let Some(cases) = grade(assignment, Cases::Named(&[case]), "", &program, "quiet") else { return };
-        assert!(
-            cases[0]["message"].as_str().is_some_and(|text| text.contains("NOT LINEARIZABLE")),
-            "{new}: {cases:#?}"
-        );
-    }
-}
-
-#[test]
-fn a_read_during_a_takeover_is_caught_with_any_failure_timeout() {
-    let early = ["dict.fromkeys(self.peers, -1)", "dict.fromkeys(self.peers, 0)"];
-    for (timeout, case, arguments) in [("1.0", 1000, "quiet"), ("0.75", 800, "quiet"), ("1.17", 1500, "")] {
-        let dir = TestDir::new();
-        let correct =
-            edited("primary-backup", &dir, "FAILURE_TIMEOUT = 0.5", &format!("FAILURE_TIMEOUT = {timeout}"));
-        let broken =
-            dir.write("early.py", dir.read("node.py").replace(early[0], early[1])).path().join("early.py");
-        for (program, passes) in [(broken, false), (correct, true)] {
-            let case = format!("read-after-{case}");
-            let Some(cases) = grade("primary-backup", Cases::Named(&[&case]), "", &program, arguments) else {
-                return;
-            };
-            assert_eq!(cases[0]["passed"], passes, "{timeout}: {cases:#?}");
-        }
-    }
-}
-
-#[test]
 fn timestamps_that_cannot_be_compared_cause_one_warning_and_no_failure() {
     let dir = TestDir::new();
     let packed = format!("({NEXT_COUNTER}) + (1 << 70)");
@@ -498,4 +426,88 @@ Joining().run()";
     let program = edited("abd", &dir, "Abd().run()", new);
     let Some(cases) = grade("abd", Cases::Named(&["old-news"]), "--lockstep", &program, "") else { return };
     assert!(cases[0]["hint"].as_str().is_some_and(|text| text.contains("Freshness")), "{cases:#?}");
+}
+
+mod slow {
+    use super::*;
+
+    #[test]
+    fn generated_scenarios_are_up_to_date() {
+        let mut checked = 0;
+        let dir = TestDir::new();
+        let generator = root().join("assignments/generate_scenarios.py");
+        let status = Command::new(&*PYTHON).arg("-B").arg(generator).arg(dir.path()).status();
+        assert!(status.expect("Python runs").success());
+        for scenarios in ["abd/scenarios", "primary-backup/scenarios", "raft/scenarios"] {
+            for file in fs::read_dir(dir.path().join(scenarios)).expect("a directory") {
+                checked += 1;
+                let file = file.expect("a file");
+                let committed = root().join("assignments").join(scenarios).join(file.file_name());
+                let [expected, actual] =
+                    [file.path(), committed].map(|path| fs::read_to_string(path).expect("a scenario"));
+                assert!(expected.lines().eq(actual.lines()), "run assignments/generate_scenarios.py");
+            }
+        }
+        assert!(checked >= 3, "only {checked} cases were checked");
+    }
+
+    #[test]
+    fn starters_run_but_score_nothing() {
+        for assignment in ["primary-backup", "abd", "raft"] {
+            let starter = format!("assignments/{assignment}/{}.py", assignment.replace('-', "_"));
+            let Some(cases) = grade(assignment, Cases::Sample, "", Path::new(&starter), "") else { return };
+            // A node that crashes gets no hint.
+            assert!(cases.iter().all(|case| case["score"] == 0 && case["hint"].is_string()), "{cases:#?}");
+        }
+    }
+
+    #[test]
+    fn primary_backup_mutants_lose_points() {
+        assert_mutants_lose_points("primary-backup", |_| true);
+    }
+
+    #[test]
+    fn abd_mutants_lose_points() {
+        assert_mutants_lose_points("abd", |_| true);
+    }
+
+    #[test]
+    fn wrong_designs_lose_points_without_reporting_their_state() {
+        for (assignment, old, new, case) in WRONG_DESIGNS {
+            let dir = TestDir::new();
+            let program = edited(assignment, &dir, old, new);
+            let Some(cases) = grade(assignment, Cases::Named(&[case]), "", &program, "quiet") else { return };
+            assert!(
+                cases[0]["message"].as_str().is_some_and(|text| text.contains("NOT LINEARIZABLE")),
+                "{new}: {cases:#?}"
+            );
+        }
+    }
+
+    #[test]
+    fn a_read_during_a_takeover_is_caught_with_any_failure_timeout() {
+        let early = ["dict.fromkeys(self.peers, -1)", "dict.fromkeys(self.peers, 0)"];
+        for (timeout, case, arguments) in [("1.0", 1000, "quiet"), ("0.75", 800, "quiet"), ("1.17", 1500, "")]
+        {
+            let dir = TestDir::new();
+            let correct = edited(
+                "primary-backup",
+                &dir,
+                "FAILURE_TIMEOUT = 0.5",
+                &format!("FAILURE_TIMEOUT = {timeout}"),
+            );
+            let broken = dir
+                .write("early.py", dir.read("node.py").replace(early[0], early[1]))
+                .path()
+                .join("early.py");
+            for (program, passes) in [(broken, false), (correct, true)] {
+                let case = format!("read-after-{case}");
+                let Some(cases) = grade("primary-backup", Cases::Named(&[&case]), "", &program, arguments)
+                else {
+                    return;
+                };
+                assert_eq!(cases[0]["passed"], passes, "{timeout}: {cases:#?}");
+            }
+        }
+    }
 }

@@ -126,14 +126,18 @@ fn race_detector_report_fails_the_test() {
     command.arg("race").env("TSAN_OPTIONS", "log_path=report").run().assert_code(6);
 }
 
-#[test]
-fn endless_loop_is_reported_in_a_threaded_node() {
-    let program = compile(&["cc", "-O1", "-pthread"], "threads.c");
-    let flags = "-w echo --nodes 2 --time-limit 1";
-    let Some(finite) = test_binary(&program, flags, "chain") else { return };
-    finite.assert_code(0);
-    test_binary(&program, flags, "loop")
-        .expect("the first run was not skipped")
-        .assert_code(6)
-        .assert_stdout_has("endless loop of `ping` messages");
+mod slow {
+    use super::*;
+
+    #[test]
+    fn endless_loop_is_reported_in_a_threaded_node() {
+        let program = compile(&["cc", "-O1", "-pthread"], "threads.c");
+        let flags = "-w echo --nodes 2 --time-limit 1";
+        let Some(finite) = test_binary(&program, flags, "chain") else { return };
+        finite.assert_code(0);
+        test_binary(&program, flags, "loop")
+            .expect("the first run was not skipped")
+            .assert_code(6)
+            .assert_stdout_has("endless loop of `ping` messages");
+    }
 }

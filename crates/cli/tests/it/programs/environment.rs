@@ -22,27 +22,6 @@ fn test_ids(dir: &TestDir, setup: &str, flags: &str) -> (i32, String) {
 }
 
 #[test]
-fn thread_races_replay_in_another_shell() {
-    let dir = TestDir::new();
-    let wanted = cases(1, 30);
-    // The search starts at a seed that is known to fail.
-    let failures = (9..1000).filter_map(|seed| {
-        let flags = format!("--no-store --clean-env --seed {seed}");
-        let (code, output) = test_ids(&dir, ":", &flags);
-        let identity = output.split_whitespace().skip_while(|word| *word != "--expect-run").nth(1);
-        (code == 1).then(|| format!("{flags} --expect-run {}", identity.expect(&output)))
-    });
-    let failures: Vec<String> = failures.take(wanted).collect();
-    assert_eq!(failures.len(), wanted);
-    for flags in &failures {
-        let (code, output) = test_ids(&dir, OTHER_SHELL, flags);
-        assert_eq!(code, 1, "{output}");
-    }
-    let (code, output) = test_ids(&dir, OTHER_SHELL, &failures[0].replace("--clean-env", ""));
-    assert!(code == 4 && output.contains("`--clean-env`"), "{output}");
-}
-
-#[test]
 fn nodes_get_the_named_variables_and_no_inherited_value_is_saved() {
     for (flags, expected) in [
         ("", "sees True None False"),
@@ -54,5 +33,30 @@ fn nodes_get_the_named_variables_and_no_inherited_value_is_saved() {
         assert!(dir.read("log.txt").contains(expected), "{flags}");
         let search = Command::new("grep").args(["-rq", "hunter2", "store"]).current_dir(dir.path()).status();
         assert!(search.unwrap().code() == Some(1) && !output.contains("hunter2"), "{flags}");
+    }
+}
+
+mod slow {
+    use super::*;
+
+    #[test]
+    fn thread_races_replay_in_another_shell() {
+        let dir = TestDir::new();
+        let wanted = cases(1, 30);
+        // The search starts at a seed that is known to fail.
+        let failures = (9..1000).filter_map(|seed| {
+            let flags = format!("--no-store --clean-env --seed {seed}");
+            let (code, output) = test_ids(&dir, ":", &flags);
+            let identity = output.split_whitespace().skip_while(|word| *word != "--expect-run").nth(1);
+            (code == 1).then(|| format!("{flags} --expect-run {}", identity.expect(&output)))
+        });
+        let failures: Vec<String> = failures.take(wanted).collect();
+        assert_eq!(failures.len(), wanted);
+        for flags in &failures {
+            let (code, output) = test_ids(&dir, OTHER_SHELL, flags);
+            assert_eq!(code, 1, "{output}");
+        }
+        let (code, output) = test_ids(&dir, OTHER_SHELL, &failures[0].replace("--clean-env", ""));
+        assert!(code == 4 && output.contains("`--clean-env`"), "{output}");
     }
 }

@@ -75,15 +75,6 @@ fn slow_echo_gets_its_full_timeout() {
 }
 
 #[test]
-fn clients_of_a_slow_node_share_keys_with_the_others() {
-    let flags = "-w txn-list-append --nodes 2 --time-limit 8 --rate 60 --key-count 1";
-    assert_verdict(flags, "slow", 0, "more operations not sent");
-    assert_verdict(flags, "slow-and-stale", 1, "✗");
-    // The second run would end before the request at which the node exits.
-    assert_verdict(flags, "slow-and-exits", 6, "exited");
-}
-
-#[test]
 fn last_write_to_a_key_is_read() {
     let flags = "-w txn-list-append --nodes 1 --time-limit 5 --max-writes-per-key 1";
     assert_verdict(&format!("{flags} --output jsonl"), "stores-nothing", 1, r#""anomaly":""#);
@@ -165,13 +156,6 @@ fn gossip_waits_for_the_topology_after_a_restart() {
 }
 
 #[test]
-fn node_may_spin_while_another_is_paused() {
-    let mut scenario = Scenario::echoes([&[], &[]], json!([{"at": "1s", "until": "6500ms", "pause": "n2"}]));
-    scenario.operations[0].push(json!({"at": "2s", "f": "contains", "arg": "lock"}));
-    scenario.assert_verdict("spins", 0, "✓");
-}
-
-#[test]
 fn outage_excuses_only_the_echoes_of_its_node() {
     let scenario =
         |node| Scenario::echoes([&[1, 3], &[]], json!([{"at": "2s", "until": "9s", "pause": node}]));
@@ -210,19 +194,44 @@ while read -r line; do
 done
 "#;
 
-#[test]
-fn swarm_is_the_default_unless_a_maelstrom_option_fixes_the_faults() {
-    let fingerprint = |flags: &str| {
-        let flags = format!("-w echo --nodes 3 --time-limit 2 --output jsonl {flags}");
-        let output = run_node(&TestDir::new(), &flags, "")?.assert_code(0);
-        output.json_objects().iter().find_map(|object| object["fingerprint"].as_str().map(str::to_owned))
-    };
-    let Some(default) = fingerprint("--nemesis partition,kill") else { return };
-    assert_eq!(fingerprint("--nemesis partition,kill --generator swarm --seed 0"), Some(default.clone()));
-    let classic = fingerprint("--nemesis partition,kill --generator classic");
-    assert_ne!(classic, Some(default));
-    assert_eq!(fingerprint("--nemesis partition,kill --nemesis-interval 10"), classic);
-    assert_eq!(fingerprint("--nemesis partition"), fingerprint("--nemesis partition --generator classic"));
-    let conflict = run_node(&TestDir::new(), "-w echo --generator swarm --nemesis-interval 1", "").unwrap();
-    conflict.assert_code(2).assert_stderr_has("cannot be combined");
+mod slow {
+    use super::*;
+
+    #[test]
+    fn clients_of_a_slow_node_share_keys_with_the_others() {
+        let flags = "-w txn-list-append --nodes 2 --time-limit 8 --rate 60 --key-count 1";
+        assert_verdict(flags, "slow", 0, "more operations not sent");
+        assert_verdict(flags, "slow-and-stale", 1, "✗");
+        // The second run would end before the request at which the node exits.
+        assert_verdict(flags, "slow-and-exits", 6, "exited");
+    }
+
+    #[test]
+    fn node_may_spin_while_another_is_paused() {
+        let mut scenario =
+            Scenario::echoes([&[], &[]], json!([{"at": "1s", "until": "6500ms", "pause": "n2"}]));
+        scenario.operations[0].push(json!({"at": "2s", "f": "contains", "arg": "lock"}));
+        scenario.assert_verdict("spins", 0, "✓");
+    }
+
+    #[test]
+    fn swarm_is_the_default_unless_a_maelstrom_option_fixes_the_faults() {
+        let fingerprint = |flags: &str| {
+            let flags = format!("-w echo --nodes 3 --time-limit 2 --output jsonl {flags}");
+            let output = run_node(&TestDir::new(), &flags, "")?.assert_code(0);
+            output.json_objects().iter().find_map(|object| object["fingerprint"].as_str().map(str::to_owned))
+        };
+        let Some(default) = fingerprint("--nemesis partition,kill") else { return };
+        assert_eq!(fingerprint("--nemesis partition,kill --generator swarm --seed 0"), Some(default.clone()));
+        let classic = fingerprint("--nemesis partition,kill --generator classic");
+        assert_ne!(classic, Some(default));
+        assert_eq!(fingerprint("--nemesis partition,kill --nemesis-interval 10"), classic);
+        assert_eq!(
+            fingerprint("--nemesis partition"),
+            fingerprint("--nemesis partition --generator classic")
+        );
+        let conflict =
+            run_node(&TestDir::new(), "-w echo --generator swarm --nemesis-interval 1", "").unwrap();
+        conflict.assert_code(2).assert_stderr_has("cannot be combined");
+    }
 }

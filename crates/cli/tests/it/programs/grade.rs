@@ -150,15 +150,6 @@ fn missing_key_errors_do_not_excuse_malformed_reads() {
 }
 
 #[test]
-fn submission_that_hangs_at_startup_runs_only_once() {
-    let dir = directory();
-    let command = "grade suite.json --no-store --threads 1 --timeout 1h --gradescope results.json";
-    let Some(output) = run(&dir, command, "init") else { return };
-    output.assert_code(1);
-    assert_zero(&dir, ["without blocking", "hangs at startup, as `one-node` shows"]);
-}
-
-#[test]
 fn reported_state_does_not_affect_the_score() {
     let dir = directory();
     let test = r#"{"nodes": 2, "time_limit": 1, "operations": ["write"]}"#;
@@ -277,4 +268,17 @@ fn every_error_in_a_suite_is_reported() {
         &commands.map(|args| dir.anachron(&format!("grade {args} --bin ./node")).run().assert_code(2)),
     );
     assert!(!dir.path().join("results.json").exists());
+}
+
+mod slow {
+    use super::*;
+
+    #[test]
+    fn submission_that_hangs_at_startup_runs_only_once() {
+        let dir = directory();
+        let command = "grade suite.json --no-store --threads 1 --timeout 1h --gradescope results.json";
+        let Some(output) = run(&dir, command, "init") else { return };
+        output.assert_code(1);
+        assert_zero(&dir, ["without blocking", "hangs at startup, as `one-node` shows"]);
+    }
 }

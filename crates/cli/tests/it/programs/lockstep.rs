@@ -127,21 +127,6 @@ fn log_lines_belong_to_their_step() {
 }
 
 #[test]
-fn failures_of_a_node_are_explained() {
-    for (start, explanation) in [
-        ("{}['missing']", "KeyError: 'missing'"),
-        ("print('hello', end='')", "wrote an invalid message"),
-        ("print('@idle soon')", "only a whole number of nanoseconds may follow"),
-        ("threading.Timer(5, log).start()", "threads cannot run in lockstep"),
-        ("any(log('x' * 1_000_000) for _ in iter(int, 1))", "more than 64 MiB"),
-    ] {
-        let dir = node("import threading", &format!("def start(self): self.after(0.2, lambda: {start})"));
-        let text = unwrapped(&lockstep(&dir, "").assert_code(6).stdout);
-        assert!(text.contains(explanation) && text.contains("--lockstep"), "{text}");
-    }
-}
-
-#[test]
 fn watchdog_kills_a_node_that_never_becomes_idle() {
     let dir = node("", "def start(self): self.after(0.2, lambda: (log('waiting'), os.read(0, 1)))");
     let suite =
@@ -227,4 +212,23 @@ fn timeout_of_a_case_ends_a_step_in_progress() {
     run(&dir, "grade suite.json --no-store --lockstep --timeout 500ms")
         .assert_code(1)
         .assert_stdout_has("was stopped after");
+}
+
+mod slow {
+    use super::*;
+
+    #[test]
+    fn failures_of_a_node_are_explained() {
+        for (start, explanation) in [
+            ("{}['missing']", "KeyError: 'missing'"),
+            ("print('hello', end='')", "wrote an invalid message"),
+            ("print('@idle soon')", "only a whole number of nanoseconds may follow"),
+            ("threading.Timer(5, log).start()", "threads cannot run in lockstep"),
+            ("any(log('x' * 1_000_000) for _ in iter(int, 1))", "more than 64 MiB"),
+        ] {
+            let dir = node("import threading", &format!("def start(self): self.after(0.2, lambda: {start})"));
+            let text = unwrapped(&lockstep(&dir, "").assert_code(6).stdout);
+            assert!(text.contains(explanation) && text.contains("--lockstep"), "{text}");
+        }
+    }
 }

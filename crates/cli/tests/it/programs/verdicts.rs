@@ -52,32 +52,6 @@ fn assert_one_finding(dir: &TestDir, workload: &str, flags: &str, bugs: &str, co
 }
 
 #[test]
-fn every_workload_has_one_finding() {
-    for workload in Workload::ALL {
-        let flags = "--nodes 1 --time-limit 1 --rate 12 --key-count 1 --consistency-models strong-session-serializable";
-        assert_one_finding(&directory(), workload.name(), flags, "forgets", 1);
-    }
-}
-
-#[test]
-fn liveness_and_availability_failures_have_one_finding() {
-    let dir = directory();
-    assert_one_finding(&dir, "lin-kv", SLOW_TEST, "slow no-cas", 6);
-    let operations =
-        [json!({"at": "1s", "f": "write", "arg": 1}), json!({"at": "2s", "f": "cas", "arg": [1, 2]})];
-    let mut scenario = json!({
-        "strategy": "program", "model": "cas-register", "cluster": {"nodes": 1}, "duration": "4s", "recovery": {"heal": false},
-        "clients": (["A", "B", "C"].map(|name| json!({"name": name, "node": "n1", "operations": operations}))),
-    });
-    dir.write("given.json", scenario.to_string());
-    assert_one_finding(&dir, "lin-kv", "--scenario given.json --availability total", "no-cas", 6);
-    let interval = json!({"clients": ["C"], "from": "1s", "by": "3s", "completes": "all"});
-    scenario["expect"] = json!({"verdict": "linearizable", "available": [interval]});
-    dir.write("given.json", scenario.to_string());
-    assert_one_finding(&dir, "lin-kv", "--scenario given.json", "no-cas", 6);
-}
-
-#[test]
 fn a_rerun_with_fewer_operations_hides_no_failure() {
     let (dir, flags) = (directory(), format!("{SLOW_TEST} --seeds 5..8 --keep-going"));
     let Some(correct) = run_or_skip(test(&dir, "lin-kv", &flags, "slow")) else { return };
@@ -125,4 +99,34 @@ fn a_search_can_be_sharded_and_resumed() {
     assert_eq!(dir.read("merged.jsonl"), dir.read("all.jsonl"));
     dir.write("node.py", dir.read("node.py") + "# edited");
     run("--resume all.jsonl").run().assert_code(2);
+}
+
+mod slow {
+    use super::*;
+
+    #[test]
+    fn every_workload_has_one_finding() {
+        for workload in Workload::ALL {
+            let flags = "--nodes 1 --time-limit 1 --rate 12 --key-count 1 --consistency-models strong-session-serializable";
+            assert_one_finding(&directory(), workload.name(), flags, "forgets", 1);
+        }
+    }
+
+    #[test]
+    fn liveness_and_availability_failures_have_one_finding() {
+        let dir = directory();
+        assert_one_finding(&dir, "lin-kv", SLOW_TEST, "slow no-cas", 6);
+        let operations =
+            [json!({"at": "1s", "f": "write", "arg": 1}), json!({"at": "2s", "f": "cas", "arg": [1, 2]})];
+        let mut scenario = json!({
+            "strategy": "program", "model": "cas-register", "cluster": {"nodes": 1}, "duration": "4s", "recovery": {"heal": false},
+            "clients": (["A", "B", "C"].map(|name| json!({"name": name, "node": "n1", "operations": operations}))),
+        });
+        dir.write("given.json", scenario.to_string());
+        assert_one_finding(&dir, "lin-kv", "--scenario given.json --availability total", "no-cas", 6);
+        let interval = json!({"clients": ["C"], "from": "1s", "by": "3s", "completes": "all"});
+        scenario["expect"] = json!({"verdict": "linearizable", "available": [interval]});
+        dir.write("given.json", scenario.to_string());
+        assert_one_finding(&dir, "lin-kv", "--scenario given.json", "no-cas", 6);
+    }
 }

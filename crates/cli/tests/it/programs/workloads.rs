@@ -143,12 +143,16 @@ fn requests_arrive_together() {
     assert_verdict(flags, "needs-serial-requests", 1, "Duplicate ID 0");
 }
 
-#[test]
-fn endless_loops_are_reported() {
-    let flags = "-w echo --node-count 2 --time-limit 60";
-    assert_verdict(flags, "retries-forever", 6, "endless loop of `read` messages");
-    // `endless_loop_is_reported_in_a_threaded_node` also has a loop between two nodes.
-    if runs_all_cases() {
-        assert_verdict(flags, "ping-pong", 6, "endless loop of `ping` messages");
+mod slow {
+    use super::*;
+
+    #[test]
+    fn endless_loops_are_reported() {
+        let flags = "-w echo --node-count 2 --time-limit 60";
+        assert_verdict(flags, "retries-forever", 6, "endless loop of `read` messages");
+        // `endless_loop_is_reported_in_a_threaded_node` also has a loop between two nodes.
+        if runs_all_cases() {
+            assert_verdict(flags, "ping-pong", 6, "endless loop of `ping` messages");
+        }
     }
 }

@@ -3,23 +3,6 @@
 use super::{assert_has, shipped};
 use crate::harness::{TestDir, anachron, runs_all_cases};
 
-#[test]
-fn every_script_of_the_lecture_holds_under_its_fix() {
-    let listing = anachron("list lecture").run();
-    let names: Vec<&str> =
-        listing.stdout.split_whitespace().filter(|word| word.starts_with("lecture-")).collect();
-    assert_eq!(names.len(), 11);
-
-    for name in names {
-        let text = shipped(name);
-        let mut fixes = text.lines().filter_map(|line| line.strip_prefix("expect linearizable under "));
-        // Total order broadcast has more states than all the other fixes together, so the sample takes the script's next fix.
-        let fix = fixes.find(|&fix| runs_all_cases() || fix != "total-order").expect("a stated fix");
-        let output = anachron(&format!("explore {name} --variant {fix}")).run();
-        assert_has(&output.assert_code(0), "no violation in any order of");
-    }
-}
-
 /// A new leader of Raft may not yet have applied what its predecessor has committed (section 8 of the paper).
 #[test]
 fn reads_from_memory_only_seem_to_fix_the_failover() {
@@ -69,4 +52,25 @@ fn counterexample_of_a_timed_scenario_is_a_script() {
     let output = dir.anachron("explore new-old-inversion-strict-quorum --out found.steps").run();
     output.assert_code(1).assert_stdout_has("  expect stale-read");
     dir.anachron("catalogue found.steps --strict").run().assert_code(0);
+}
+
+mod slow {
+    use super::*;
+
+    #[test]
+    fn every_script_of_the_lecture_holds_under_its_fix() {
+        let listing = anachron("list lecture").run();
+        let names: Vec<&str> =
+            listing.stdout.split_whitespace().filter(|word| word.starts_with("lecture-")).collect();
+        assert_eq!(names.len(), 11);
+
+        for name in names {
+            let text = shipped(name);
+            let mut fixes = text.lines().filter_map(|line| line.strip_prefix("expect linearizable under "));
+            // Total order broadcast has more states than all the other fixes together, so the sample takes the script's next fix.
+            let fix = fixes.find(|&fix| runs_all_cases() || fix != "total-order").expect("a stated fix");
+            let output = anachron(&format!("explore {name} --variant {fix}")).run();
+            assert_has(&output.assert_code(0), "no violation in any order of");
+        }
+    }
 }

@@ -207,43 +207,6 @@ fn fault_acts_only_on_what_it_names() {
 }
 
 #[test]
-fn bad_line_has_a_position_and_a_suggestion() {
-    for (line, position, hint) in [
-        ("A wrties X=5", "3:3", "did you mean `A writes X=5`?"),
-        ("crahs n1", "3:1", "did you mean `crash n1`?"),
-        ("n1 crashs", "3:4", "did you mean `crash n1`?"),
-        ("n1 sends m to n2", "3:4", "the strategy sends the messages"),
-        ("A reads X -> 5", "3:11", "did you mean `A reads X: returns 5`?"),
-        ("A acquires L", "3:1", "a write takes the lock itself"),
-        ("everything explodes", "3:1", "the other steps are crash"),
-        ("A writes X", "3:11", "for example, `A writes X=5`"),
-        ("A reads X at n7", "3:14", "`nodes 5`"),
-        ("A reads X reachign n1", "3:11", "did you mean `A reads X reaching n1`?"),
-        ("A writes é=\"5", "3:12", "the quote is not closed"),
-        ("restart n2", "3:9", "add `crash n2`"),
-        ("deliver n1", "3:11", "for example, `deliver n1 to n2`"),
-        ("wait 2", "3:6", "hint:"),
-        ("wait 1m", "3:6", "no known unit"),
-        ("A writes X=5: ok", "3:15", "`stays open`"),
-        ("expect no stale read", "3:8", "did you mean `expect linearizable`?"),
-        ("wait 10h", "3:6", "in total"),
-        ("Z retries", "3:1", "no earlier operation"),
-        ("log n1 1", "3:1", "before the first step"),
-        ("strategy rafft", "3:10", "did you mean `raft`?"),
-        ("strategy raft raeds=lease", "3:15", "did you mean `reads`?"),
-        ("expect stale-raed", "3:8", "did you mean `stale-read`?"),
-    ] {
-        for ending in ["\n", "\r\n", "\r"] {
-            let script = ["# A title", "A writes X=1", line].join(ending);
-            run(script, "")
-                .assert_code(2)
-                .assert_stderr_has(&format!("test.steps:{position}"))
-                .assert_stderr_has(hint);
-        }
-    }
-}
-
-#[test]
 fn impossible_logs_are_refused() {
     run("log n1 2 1\nshow", "").assert_code(2).assert_stderr_has("cannot decrease");
     run("log n1 1 3\nlog n2 2 3\nshow", "").assert_code(2).assert_stderr_has("Log Matching");
@@ -380,4 +343,45 @@ fn json_scenario_gives_steps_variants_and_expectations() {
 
     let parsed = anachron::Scenario::parse(&scenario.to_string()).expect("a valid scenario");
     assert_eq!(anachron::Scenario::parse(&parsed.to_json().expect("a scenario can be saved")), Ok(parsed));
+}
+
+mod slow {
+    use super::*;
+
+    #[test]
+    fn bad_line_has_a_position_and_a_suggestion() {
+        for (line, position, hint) in [
+            ("A wrties X=5", "3:3", "did you mean `A writes X=5`?"),
+            ("crahs n1", "3:1", "did you mean `crash n1`?"),
+            ("n1 crashs", "3:4", "did you mean `crash n1`?"),
+            ("n1 sends m to n2", "3:4", "the strategy sends the messages"),
+            ("A reads X -> 5", "3:11", "did you mean `A reads X: returns 5`?"),
+            ("A acquires L", "3:1", "a write takes the lock itself"),
+            ("everything explodes", "3:1", "the other steps are crash"),
+            ("A writes X", "3:11", "for example, `A writes X=5`"),
+            ("A reads X at n7", "3:14", "`nodes 5`"),
+            ("A reads X reachign n1", "3:11", "did you mean `A reads X reaching n1`?"),
+            ("A writes é=\"5", "3:12", "the quote is not closed"),
+            ("restart n2", "3:9", "add `crash n2`"),
+            ("deliver n1", "3:11", "for example, `deliver n1 to n2`"),
+            ("wait 2", "3:6", "hint:"),
+            ("wait 1m", "3:6", "no known unit"),
+            ("A writes X=5: ok", "3:15", "`stays open`"),
+            ("expect no stale read", "3:8", "did you mean `expect linearizable`?"),
+            ("wait 10h", "3:6", "in total"),
+            ("Z retries", "3:1", "no earlier operation"),
+            ("log n1 1", "3:1", "before the first step"),
+            ("strategy rafft", "3:10", "did you mean `raft`?"),
+            ("strategy raft raeds=lease", "3:15", "did you mean `reads`?"),
+            ("expect stale-raed", "3:8", "did you mean `stale-read`?"),
+        ] {
+            for ending in ["\n", "\r\n", "\r"] {
+                let script = ["# A title", "A writes X=1", line].join(ending);
+                run(script, "")
+                    .assert_code(2)
+                    .assert_stderr_has(&format!("test.steps:{position}"))
+                    .assert_stderr_has(hint);
+            }
+        }
+    }
 }

@@ -190,19 +190,6 @@ fn run_scripts(strategy: &str) -> Vec<(String, Severity, String)> {
 }
 
 #[test]
-fn random_scripts_never_accuse_a_linearizable_strategy() {
-    for strategy in LINEARIZABLE {
-        let runs = run_scripts(strategy);
-        for (script, status, output) in &runs {
-            assert!(matches!(status, Severity::Pass | Severity::Empty), "{script}\n{output}");
-        }
-
-        let passes = runs.iter().filter(|(_, status, _)| *status == Severity::Pass).count();
-        assert!(2 * passes > runs.len(), "{strategy}: only {passes} scripts had a successful operation");
-    }
-}
-
-#[test]
 fn random_scripts_expose_weaker_strategies() {
     let options = [
         "single-leader replication=synchronous after_promotion=serve-alone reads=any",
@@ -211,4 +198,21 @@ fn random_scripts_expose_weaker_strategies() {
     let runs: Vec<_> = WEAKER.into_iter().chain(options).flat_map(run_scripts).collect();
     let violations = runs.iter().filter(|(_, status, _)| *status == Severity::Violation).count();
     assert!(10 * violations > runs.len(), "only {violations} of {} scripts had a violation", runs.len());
+}
+
+mod slow {
+    use super::*;
+
+    #[test]
+    fn random_scripts_never_accuse_a_linearizable_strategy() {
+        for strategy in LINEARIZABLE {
+            let runs = run_scripts(strategy);
+            for (script, status, output) in &runs {
+                assert!(matches!(status, Severity::Pass | Severity::Empty), "{script}\n{output}");
+            }
+
+            let passes = runs.iter().filter(|(_, status, _)| *status == Severity::Pass).count();
+            assert!(2 * passes > runs.len(), "{strategy}: only {passes} scripts had a successful operation");
+        }
+    }
 }

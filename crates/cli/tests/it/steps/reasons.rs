@@ -257,53 +257,6 @@ fn lecture() -> Vec<String> {
 }
 
 #[test]
-fn removing_a_named_obstacle_lets_the_step_complete() {
-    let seeds =
-        std::env::var("ANACHRON_SCRIPTS").map_or(cases(1, 10), |count| count.parse().expect("a number"));
-    let menu = built_in_strategies().iter().map(|entry| entry.name);
-    let mut tally: BTreeMap<&str, usize> = BTreeMap::new();
-    let mut failures = Vec::new();
-
-    for (number, strategy) in (0..).zip(menu.chain(VARIANTS)) {
-        let generated = (0..seeds).map(|seed| random::script(strategy, &mut Random(number * 1_000 + seed)));
-        let mut scripts = 0;
-        // In the sample, the strategies take turns with the scripts of the lecture.
-        let stride = cases(3, 1);
-        let shipped = lecture().into_iter().zip(number..).filter(|(_, turn)| turn % stride == 0);
-        for text in shipped.map(|(text, _)| text).chain(generated) {
-            let case = Case::new(&text, strategy);
-            let Some(accounts) = case.accounts() else { continue };
-            scripts += 1;
-
-            // An election has no operation that a replay could complete.
-            for (index, account) in
-                accounts.iter().enumerate().filter(|(_, account)| account.is_read.is_some())
-            {
-                let Some(obstacle) = &account.obstacle else {
-                    *tally.entry("open without a reason").or_default() +=
-                        usize::from(account.clauses[0].contains("stays open"));
-                    continue;
-                };
-                let prefix = Case { steps: case.steps[..=index].to_vec(), ..case.clone() };
-                match replay(&prefix, obstacle) {
-                    Ok(remedy) => *tally.entry(remedy).or_default() += 1,
-                    Err(refutation) => failures.push(format!("step {}, {obstacle}: {refutation}", index + 1)),
-                }
-            }
-        }
-        assert!(scripts >= cases(0, 4) + seeds, "{strategy} has run only {scripts} scripts");
-        *tally.entry("scripts").or_default() += usize::try_from(scripts).expect("a small number");
-    }
-
-    println!("{tally:#?}");
-    assert!(failures.is_empty(), "{} reasons are refuted:\n\n{}", failures.len(), failures.join("\n\n"));
-    assert!(tally["one link"] >= cases(30, 100) && tally["asking the leader"] >= cases(10, 30), "{tally:#?}");
-    let untested =
-        [EARLIER_ATTEMPT, "no leader is left to ask", "not replayed"].map(|key| tally.get(key).unwrap_or(&0));
-    assert!(5 * untested.into_iter().sum::<usize>() < tally["one link"], "{tally:#?}");
-}
-
-#[test]
 fn replays_refute_a_wrong_obstacle() {
     for (strategy, steps, right, wrong) in [
         ("raft", "A writes X=1 reaching n1", "n1 waits for n2 or n3", "n1 waits for n2 and n3"),
@@ -368,4 +321,61 @@ fn a_sibling_that_arrives_again_is_not_called_older() {
     let output = run(script, "");
     assert_has(&output, "siblings");
     assert!(!output.stdout.contains("ignores"), "{}", output.stdout);
+}
+
+mod slow {
+    use super::*;
+
+    #[test]
+    fn removing_a_named_obstacle_lets_the_step_complete() {
+        let seeds =
+            std::env::var("ANACHRON_SCRIPTS").map_or(cases(1, 10), |count| count.parse().expect("a number"));
+        let menu = built_in_strategies().iter().map(|entry| entry.name);
+        let mut tally: BTreeMap<&str, usize> = BTreeMap::new();
+        let mut failures = Vec::new();
+
+        for (number, strategy) in (0..).zip(menu.chain(VARIANTS)) {
+            let generated =
+                (0..seeds).map(|seed| random::script(strategy, &mut Random(number * 1_000 + seed)));
+            let mut scripts = 0;
+            // In the sample, the strategies take turns with the scripts of the lecture.
+            let stride = cases(3, 1);
+            let shipped = lecture().into_iter().zip(number..).filter(|(_, turn)| turn % stride == 0);
+            for text in shipped.map(|(text, _)| text).chain(generated) {
+                let case = Case::new(&text, strategy);
+                let Some(accounts) = case.accounts() else { continue };
+                scripts += 1;
+
+                // An election has no operation that a replay could complete.
+                for (index, account) in
+                    accounts.iter().enumerate().filter(|(_, account)| account.is_read.is_some())
+                {
+                    let Some(obstacle) = &account.obstacle else {
+                        *tally.entry("open without a reason").or_default() +=
+                            usize::from(account.clauses[0].contains("stays open"));
+                        continue;
+                    };
+                    let prefix = Case { steps: case.steps[..=index].to_vec(), ..case.clone() };
+                    match replay(&prefix, obstacle) {
+                        Ok(remedy) => *tally.entry(remedy).or_default() += 1,
+                        Err(refutation) => {
+                            failures.push(format!("step {}, {obstacle}: {refutation}", index + 1));
+                        }
+                    }
+                }
+            }
+            assert!(scripts >= cases(0, 4) + seeds, "{strategy} has run only {scripts} scripts");
+            *tally.entry("scripts").or_default() += usize::try_from(scripts).expect("a small number");
+        }
+
+        println!("{tally:#?}");
+        assert!(failures.is_empty(), "{} reasons are refuted:\n\n{}", failures.len(), failures.join("\n\n"));
+        assert!(
+            tally["one link"] >= cases(30, 100) && tally["asking the leader"] >= cases(10, 30),
+            "{tally:#?}"
+        );
+        let untested = [EARLIER_ATTEMPT, "no leader is left to ask", "not replayed"]
+            .map(|key| tally.get(key).unwrap_or(&0));
+        assert!(5 * untested.into_iter().sum::<usize>() < tally["one link"], "{tally:#?}");
+    }
 }

@@ -12,28 +12,6 @@ fn first_failure(dir: &TestDir, flags: &str) -> (String, TestOutput) {
 }
 
 #[test]
-fn failures_of_sweeps_become_short_scripts_with_the_same_anomaly() {
-    for flags in [
-        "--strategy single-leader --faults partition,crash",
-        "--strategy lamport-majorities --faults crash --loss 0.1",
-        "--strategy multi-leader-wall-clock --faults partition",
-        "--strategy raft-local --faults pause",
-    ] {
-        let dir = TestDir::new();
-        let (arguments, original) = first_failure(&dir, flags);
-        dir.anachron(&format!("shrink {arguments} --out bug.steps")).run().assert_code(0);
-        dir.anachron("catalogue bug.steps --strict").run().assert_code(0);
-
-        let (text, replay) = (dir.read("bug.steps"), dir.anachron("run bug.steps").run());
-        assert_eq!(replay.find_line("✗ NOT"), original.find_line("✗ NOT"), "{text}");
-        assert!(
-            text.starts_with("# ") && text.contains(": returns ") && text.lines().count() <= 14,
-            "{text}"
-        );
-    }
-}
-
-#[test]
 fn script_keeps_the_options_that_make_its_strategy_stronger() {
     let dir = TestDir::new();
     let (arguments, _) = first_failure(&dir, "--strategy lamport-majorities --loss 0.1");
@@ -88,4 +66,30 @@ fn failure_that_no_script_can_have_is_offered_as_json() {
         .assert_stderr_has("liveness or convergence")
         .assert_stderr_has("--out bug.json");
     shrink("bug.json").assert_code(0);
+}
+
+mod slow {
+    use super::*;
+
+    #[test]
+    fn failures_of_sweeps_become_short_scripts_with_the_same_anomaly() {
+        for flags in [
+            "--strategy single-leader --faults partition,crash",
+            "--strategy lamport-majorities --faults crash --loss 0.1",
+            "--strategy multi-leader-wall-clock --faults partition",
+            "--strategy raft-local --faults pause",
+        ] {
+            let dir = TestDir::new();
+            let (arguments, original) = first_failure(&dir, flags);
+            dir.anachron(&format!("shrink {arguments} --out bug.steps")).run().assert_code(0);
+            dir.anachron("catalogue bug.steps --strict").run().assert_code(0);
+
+            let (text, replay) = (dir.read("bug.steps"), dir.anachron("run bug.steps").run());
+            assert_eq!(replay.find_line("✗ NOT"), original.find_line("✗ NOT"), "{text}");
+            assert!(
+                text.starts_with("# ") && text.contains(": returns ") && text.lines().count() <= 14,
+                "{text}"
+            );
+        }
+    }
 }

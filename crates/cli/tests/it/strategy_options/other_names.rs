@@ -74,18 +74,6 @@ fn faulty(entry: &StrategyEntry, table: &'static [StrategyEntry]) -> Source {
 }
 
 #[test]
-fn a_run_is_the_same() {
-    let seeds = if runs_all_cases() { 10 } else { 1 };
-    let texts = assert_same_text(|entry, table| {
-        let sources = [from_flags(entry.name, table), faulty(entry, table)];
-        let runs = sources.iter().flat_map(|source| (0..seeds).map(move |seed| runner(source).seed(seed)));
-        runs.map(|runner| runner.run(&NEVER).unwrap().to_string()).collect()
-    });
-    assert!(texts.iter().any(|text| text.contains("NOT LINEARIZABLE")));
-    assert!(texts.iter().any(|text| text.contains("has no effect")));
-}
-
-#[test]
 fn a_script_is_the_same() {
     let dir = TestDir::new();
     let texts = assert_same_text(|entry, table| {
@@ -100,20 +88,6 @@ fn a_script_is_the_same() {
         runner(&source).run(&NEVER).unwrap().to_string()
     });
     assert!(texts.iter().any(|text| text.contains("does not promise")));
-}
-
-#[test]
-fn a_shrunk_scenario_is_the_same() {
-    let max_runs = cases(20, 3_000);
-    let texts = assert_same_text(|entry, table| {
-        let source = faulty(entry, table);
-        let fails =
-            |&seed: &u64| runner(&source).seed(seed).run(&NEVER).unwrap().status() == Severity::Violation;
-        let Some(seed) = (0..4).find(fails) else { return String::new() };
-        let shrunk = runner(&source).seed(seed).shrink(Some(max_runs), &NEVER, &|_| ()).unwrap();
-        shrunk.scenario.to_json().unwrap()
-    });
-    assert!(texts.iter().filter(|text| !text.is_empty()).count() >= 6);
 }
 
 #[test]
@@ -155,5 +129,36 @@ fn the_help_text_of_a_choice_lists_the_values_that_it_accepts() {
             let option_type = entry.option_type(option.name).expect(option.name);
             assert_eq!(option_type.words(), documented, "{} of {}", option.name, entry.name);
         }
+    }
+}
+
+mod slow {
+    use super::*;
+
+    #[test]
+    fn a_run_is_the_same() {
+        let seeds = if runs_all_cases() { 10 } else { 1 };
+        let texts = assert_same_text(|entry, table| {
+            let sources = [from_flags(entry.name, table), faulty(entry, table)];
+            let runs =
+                sources.iter().flat_map(|source| (0..seeds).map(move |seed| runner(source).seed(seed)));
+            runs.map(|runner| runner.run(&NEVER).unwrap().to_string()).collect()
+        });
+        assert!(texts.iter().any(|text| text.contains("NOT LINEARIZABLE")));
+        assert!(texts.iter().any(|text| text.contains("has no effect")));
+    }
+
+    #[test]
+    fn a_shrunk_scenario_is_the_same() {
+        let max_runs = cases(20, 3_000);
+        let texts = assert_same_text(|entry, table| {
+            let source = faulty(entry, table);
+            let fails =
+                |&seed: &u64| runner(&source).seed(seed).run(&NEVER).unwrap().status() == Severity::Violation;
+            let Some(seed) = (0..4).find(fails) else { return String::new() };
+            let shrunk = runner(&source).seed(seed).shrink(Some(max_runs), &NEVER, &|_| ()).unwrap();
+            shrunk.scenario.to_json().unwrap()
+        });
+        assert!(texts.iter().filter(|text| !text.is_empty()).count() >= 6);
     }
 }

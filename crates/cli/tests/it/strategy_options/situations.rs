@@ -35,48 +35,6 @@ fn account(entry: &StrategyEntry, command: &str) -> [usize; 2] {
 }
 
 #[test]
-fn every_situation_is_reached_or_named() {
-    let mut searches: Vec<_> =
-        modes_in(built_in_strategies()).map(|(entry, mode)| (entry, mode.name.to_owned())).collect();
-    for entry in built_in_strategies() {
-        for option in entry.options {
-            let values = values(entry, option);
-            searches
-                .extend(values.iter().map(|value| (entry, format!("{}{}", entry.name, set(option, value)))));
-        }
-    }
-
-    let (step, seeds) = cases((13, 3), (1, 20));
-    let mut totals = [0, 0];
-    for (index, (entry, arguments)) in searches.iter().enumerate().step_by(step) {
-        let first = index * seeds;
-        let [reached, named] =
-            account(entry, &format!("campaign {arguments} --chaos --seeds {first}..{}", first + seeds));
-        totals = [totals[0] + reached, totals[1] + named];
-    }
-    assert!(totals[0] >= 200 / step && totals[1] >= 20 / step, "{totals:?}");
-}
-
-#[test]
-fn each_situation_is_reachable_in_some_mode() {
-    for entry in built_in_strategies() {
-        let mode = entry.modes.last().unwrap().name;
-        let options = match entry.name {
-            "raft" => " --set strategy.options.snapshot_after=3",
-            _ => "",
-        };
-        let is_complete = |seeds: &u64| {
-            account(entry, &format!("campaign {mode}{options} --chaos --seed-count {seeds}"))[1] == 0
-        };
-        assert!(
-            !entry.declared().situation_names().is_empty() && [10, 150].iter().any(is_complete),
-            "{}",
-            entry.name
-        );
-    }
-}
-
-#[test]
 fn a_short_search_passes_strict_and_lists_only_its_gaps() {
     let (code, output) = run("campaign leaderless-majorities --chaos --seed-count 1 --strict");
     assert!(
@@ -158,4 +116,51 @@ fn a_pass_says_if_no_seed_has_tested_the_answers() {
     let notes = |seed| run(&format!("campaign viewstamped --chaos --seed {seed}")).1;
     assert!(notes(10).contains(note));
     assert!(!notes(11).contains(note));
+}
+
+mod slow {
+    use super::*;
+
+    #[test]
+    fn every_situation_is_reached_or_named() {
+        let mut searches: Vec<_> =
+            modes_in(built_in_strategies()).map(|(entry, mode)| (entry, mode.name.to_owned())).collect();
+        for entry in built_in_strategies() {
+            for option in entry.options {
+                let values = values(entry, option);
+                searches.extend(
+                    values.iter().map(|value| (entry, format!("{}{}", entry.name, set(option, value)))),
+                );
+            }
+        }
+
+        let (step, seeds) = cases((13, 3), (1, 20));
+        let mut totals = [0, 0];
+        for (index, (entry, arguments)) in searches.iter().enumerate().step_by(step) {
+            let first = index * seeds;
+            let [reached, named] =
+                account(entry, &format!("campaign {arguments} --chaos --seeds {first}..{}", first + seeds));
+            totals = [totals[0] + reached, totals[1] + named];
+        }
+        assert!(totals[0] >= 200 / step && totals[1] >= 20 / step, "{totals:?}");
+    }
+
+    #[test]
+    fn each_situation_is_reachable_in_some_mode() {
+        for entry in built_in_strategies() {
+            let mode = entry.modes.last().unwrap().name;
+            let options = match entry.name {
+                "raft" => " --set strategy.options.snapshot_after=3",
+                _ => "",
+            };
+            let is_complete = |seeds: &u64| {
+                account(entry, &format!("campaign {mode}{options} --chaos --seed-count {seeds}"))[1] == 0
+            };
+            assert!(
+                !entry.declared().situation_names().is_empty() && [10, 150].iter().any(is_complete),
+                "{}",
+                entry.name
+            );
+        }
+    }
 }

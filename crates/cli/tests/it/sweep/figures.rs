@@ -283,55 +283,6 @@ fn dots_are_at_their_values() {
 }
 
 #[test]
-fn distributions_follow_their_exported_steps() {
-    check_random_plots(
-        "--vary cluster.clock_skew=0ms,100ms,400ms --metric latency.write.ok",
-        |dir, random, plot| {
-            let axis = Axis::random(random, 50.0);
-            let options = format!("--distribution {}", axis.option("latency"));
-            let svg = plot(&options);
-            let figure = Figure::new(&svg);
-            let x_at = axis.calibrate(figure.ticks(false));
-            let y_at = Axis::LINEAR.calibrate(figure.ticks(true));
-
-            let records = records(dir, "latency.write.ok.cdf");
-            let mut medians = Vec::new();
-            for row in records.chunk_by(|a, b| a["cluster.clock_skew"] == b["cluster.clock_skew"]) {
-                let steps: Vec<_> = row
-                    .iter()
-                    .map(|it| (number(it, "value"), 100.0 * number(it, "cumulative_share")))
-                    .collect();
-                let median =
-                    steps.iter().find(|(_, share)| *share >= 50.0).filter(|(value, _)| axis.includes(*value));
-                medians.extend(median.map(|(value, share)| vec![x_at(*value), y_at(*share)]));
-
-                // The colour stands for the variant, and the dash pattern for the value.
-                let (colour, _) = figure.style(&row[0]["variant"]);
-                let (_, dashes) = figure.style(&format!("clock skew {}ms", row[0]["cluster.clock_skew"]));
-                let mut lines = figure.elements(&format!("line {colour}"));
-                lines.retain(|line| attribute(line, "stroke-dasharray") == dashes);
-                assert!(
-                    lines.len() == 1 || steps.iter().all(|(value, _)| !axis.includes(*value)),
-                    "{options}"
-                );
-                let height_at = |x: f64| {
-                    y_at(steps.iter().rfind(|(value, _)| x_at(*value) <= x).map_or(0.0, |step| step.1))
-                };
-                for vertex in
-                    lines.iter().flat_map(|line| numbers(attribute(line, "d"))).collect::<Vec<_>>().chunks(2)
-                {
-                    let range = height_at(vertex[0] + TOLERANCE) - TOLERANCE
-                        ..=height_at(vertex[0] - TOLERANCE) + TOLERANCE;
-                    assert!(range.contains(&vertex[1]), "{options}: {vertex:?} is not on the curve");
-                }
-            }
-            assert_markers(figure.markers("mark"), &medians, &options);
-            records.iter().any(|record| !axis.includes(number(record, "value")))
-        },
-    );
-}
-
-#[test]
 fn plot_shows_what_made_the_sweep_fail() {
     let dir = TestDir::new();
     dir.write("s.json", SCENARIO);
@@ -373,5 +324,63 @@ fn saved_sweep_plots_the_counts_of_its_table() {
     }
     for missing in ["stale-reads", "broken-guarantees"] {
         dir.anachron(&format!("merge all.jsonl --metric {missing}")).run().assert_code(2);
+    }
+}
+
+mod slow {
+    use super::*;
+
+    #[test]
+    fn distributions_follow_their_exported_steps() {
+        check_random_plots(
+            "--vary cluster.clock_skew=0ms,100ms,400ms --metric latency.write.ok",
+            |dir, random, plot| {
+                let axis = Axis::random(random, 50.0);
+                let options = format!("--distribution {}", axis.option("latency"));
+                let svg = plot(&options);
+                let figure = Figure::new(&svg);
+                let x_at = axis.calibrate(figure.ticks(false));
+                let y_at = Axis::LINEAR.calibrate(figure.ticks(true));
+
+                let records = records(dir, "latency.write.ok.cdf");
+                let mut medians = Vec::new();
+                for row in records.chunk_by(|a, b| a["cluster.clock_skew"] == b["cluster.clock_skew"]) {
+                    let steps: Vec<_> = row
+                        .iter()
+                        .map(|it| (number(it, "value"), 100.0 * number(it, "cumulative_share")))
+                        .collect();
+                    let median = steps
+                        .iter()
+                        .find(|(_, share)| *share >= 50.0)
+                        .filter(|(value, _)| axis.includes(*value));
+                    medians.extend(median.map(|(value, share)| vec![x_at(*value), y_at(*share)]));
+
+                    // The colour stands for the variant, and the dash pattern for the value.
+                    let (colour, _) = figure.style(&row[0]["variant"]);
+                    let (_, dashes) = figure.style(&format!("clock skew {}ms", row[0]["cluster.clock_skew"]));
+                    let mut lines = figure.elements(&format!("line {colour}"));
+                    lines.retain(|line| attribute(line, "stroke-dasharray") == dashes);
+                    assert!(
+                        lines.len() == 1 || steps.iter().all(|(value, _)| !axis.includes(*value)),
+                        "{options}"
+                    );
+                    let height_at = |x: f64| {
+                        y_at(steps.iter().rfind(|(value, _)| x_at(*value) <= x).map_or(0.0, |step| step.1))
+                    };
+                    for vertex in lines
+                        .iter()
+                        .flat_map(|line| numbers(attribute(line, "d")))
+                        .collect::<Vec<_>>()
+                        .chunks(2)
+                    {
+                        let range = height_at(vertex[0] + TOLERANCE) - TOLERANCE
+                            ..=height_at(vertex[0] - TOLERANCE) + TOLERANCE;
+                        assert!(range.contains(&vertex[1]), "{options}: {vertex:?} is not on the curve");
+                    }
+                }
+                assert_markers(figure.markers("mark"), &medians, &options);
+                records.iter().any(|record| !axis.includes(number(record, "value")))
+            },
+        );
     }
 }

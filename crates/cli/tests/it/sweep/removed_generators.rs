@@ -49,32 +49,6 @@ fn the_files_merge_and_plot() {
 }
 
 #[test]
-fn their_seeds_are_refused() {
-    for (name, command, version) in FILES {
-        let dir = TestDir::new();
-        let text = data(&format!("sweeps-by-release/{name}"));
-        dir.write("old.jsonl", &text);
-        let subcommand = command.split(' ').next().unwrap();
-        for refused in [
-            "run old.jsonl --seed 1".to_owned(),
-            "shrink old.jsonl --seed 1".to_owned(),
-            format!("{subcommand} --resume old.jsonl --seeds 0..5"),
-            format!("{command} --chaos --resume old.jsonl --seeds 0..5"),
-            format!("{command} --chaos={version}"),
-        ] {
-            assert_refused(dir.anachron(&refused).run(), &format!("`--chaos={version}`"));
-        }
-
-        dir.anachron(&format!("{command} --chaos --seeds 0..3 --out old.jsonl")).run().assert_code(2);
-        dir.anachron(&format!("{command} --chaos --seeds 3..4 --out new.jsonl")).run();
-        dir.anachron("merge old.jsonl new.jsonl").run().assert_code(2).assert_stderr_has("cannot merge");
-        assert_eq!(dir.read("old.jsonl"), text);
-    }
-    assert_refused(anachron("run chaos1-abd-3").run(), "`--chaos=1`");
-    assert_refused(anachron("shrink chaos2-abd-3+abd-writer-skips-query").run(), "`--chaos=2`");
-}
-
-#[test]
 fn an_unknown_generator_is_kept_as_data() {
     for (name, subcommand, known, unknown, option) in [
         ("78a96d8f-chaos.jsonl", "sweep", r#""chaos":3"#, r#""chaos":9"#, "`--chaos=9`"),
@@ -123,4 +97,34 @@ fn an_artefact_compares_the_figures_that_need_no_removed_generator() {
         .assert_stdout_has("A case: not compared")
         .assert_stdout_has("1 of 4 figures reproduced, 3 not compared")
         .assert_code(3);
+}
+
+mod slow {
+    use super::*;
+
+    #[test]
+    fn their_seeds_are_refused() {
+        for (name, command, version) in FILES {
+            let dir = TestDir::new();
+            let text = data(&format!("sweeps-by-release/{name}"));
+            dir.write("old.jsonl", &text);
+            let subcommand = command.split(' ').next().unwrap();
+            for refused in [
+                "run old.jsonl --seed 1".to_owned(),
+                "shrink old.jsonl --seed 1".to_owned(),
+                format!("{subcommand} --resume old.jsonl --seeds 0..5"),
+                format!("{command} --chaos --resume old.jsonl --seeds 0..5"),
+                format!("{command} --chaos={version}"),
+            ] {
+                assert_refused(dir.anachron(&refused).run(), &format!("`--chaos={version}`"));
+            }
+
+            dir.anachron(&format!("{command} --chaos --seeds 0..3 --out old.jsonl")).run().assert_code(2);
+            dir.anachron(&format!("{command} --chaos --seeds 3..4 --out new.jsonl")).run();
+            dir.anachron("merge old.jsonl new.jsonl").run().assert_code(2).assert_stderr_has("cannot merge");
+            assert_eq!(dir.read("old.jsonl"), text);
+        }
+        assert_refused(anachron("run chaos1-abd-3").run(), "`--chaos=1`");
+        assert_refused(anachron("shrink chaos2-abd-3+abd-writer-skips-query").run(), "`--chaos=2`");
+    }
 }

@@ -136,40 +136,6 @@ fn each_field_can_be_the_axis_the_curves_or_the_panels() {
 }
 
 #[test]
-fn no_label_is_cut_or_overlaps_another() {
-    let dir = saved_sweeps();
-    for seed in 0..if runs_all_cases() { 600 } else { 48 } {
-        let mut random = Random::new(seed);
-        let [first, second, third] = random_fields(&mut random).map(|field| field.name);
-        let (metric, options) = match seed % 6 {
-            0 => (METRIC, format!("--x-axis {first} --panels {second}")),
-            1 => (METRIC, format!("--x-axis {first} --curves {second} --heatmap")),
-            2 => (METRIC, format!("--panels {first},{second},{third}")),
-            3 => ("latency.write.ok", format!("--distribution --panels {first}")),
-            4 => ("every-200ms:throughput", format!("--panels {first}")),
-            _ => ("completed.overall", format!("--x-axis {first} --curves {second},{third}")),
-        };
-        let [width, height] = [200, 140].map(|least| least + random.below(300));
-        let size =
-            [String::new(), format!("--plot-size {width}pt"), format!("--plot-size {width}x{height}pt")];
-        let line =
-            format!("merge all.jsonl --plot p.svg --metric {metric} {options} {}", size[random.below(3)]);
-
-        let mut texts = vec![random_label(&mut random, "Title", 6)];
-        let mut command = dir.anachron(line.trim_end()).arg("--title").arg(&texts[0]);
-        for name in FIELDS.iter().flat_map(|field| field.values).chain(metric.rsplit(':').next()) {
-            // An axis of numbers leaves out the labels that have no room.
-            let text = random_label(&mut random, name, if name.len() == 1 { 0 } else { 5 });
-            command = command.arg("--label").arg(&format!("{name}={text}"));
-            texts.push(text);
-        }
-        command.run().assert_code(0);
-        let expected: Vec<&str> = texts.iter().map(String::as_str).collect();
-        assert_eq!(find_defect(&dir.read("p.svg"), &expected), None, "seed {seed}: {line}");
-    }
-}
-
-#[test]
 fn roles_change_no_data_file_and_are_the_same_in_sweep_and_merge() {
     let dir = TestDir::new();
     dir.write("s.json", SCENARIO);
@@ -218,5 +184,43 @@ fn invalid_roles_are_refused_before_any_run() {
     ] {
         let output = dir.anachron(&format!("sweep --strategy abd --nodes 3,5 --plot p.svg {roles}")).run();
         assert_eq!(output.assert_code(2).assert_stderr_has(message).stdout, "");
+    }
+}
+
+mod slow {
+    use super::*;
+
+    #[test]
+    fn no_label_is_cut_or_overlaps_another() {
+        let dir = saved_sweeps();
+        for seed in 0..if runs_all_cases() { 600 } else { 48 } {
+            let mut random = Random::new(seed);
+            let [first, second, third] = random_fields(&mut random).map(|field| field.name);
+            let (metric, options) = match seed % 6 {
+                0 => (METRIC, format!("--x-axis {first} --panels {second}")),
+                1 => (METRIC, format!("--x-axis {first} --curves {second} --heatmap")),
+                2 => (METRIC, format!("--panels {first},{second},{third}")),
+                3 => ("latency.write.ok", format!("--distribution --panels {first}")),
+                4 => ("every-200ms:throughput", format!("--panels {first}")),
+                _ => ("completed.overall", format!("--x-axis {first} --curves {second},{third}")),
+            };
+            let [width, height] = [200, 140].map(|least| least + random.below(300));
+            let size =
+                [String::new(), format!("--plot-size {width}pt"), format!("--plot-size {width}x{height}pt")];
+            let line =
+                format!("merge all.jsonl --plot p.svg --metric {metric} {options} {}", size[random.below(3)]);
+
+            let mut texts = vec![random_label(&mut random, "Title", 6)];
+            let mut command = dir.anachron(line.trim_end()).arg("--title").arg(&texts[0]);
+            for name in FIELDS.iter().flat_map(|field| field.values).chain(metric.rsplit(':').next()) {
+                // An axis of numbers leaves out the labels that have no room.
+                let text = random_label(&mut random, name, if name.len() == 1 { 0 } else { 5 });
+                command = command.arg("--label").arg(&format!("{name}={text}"));
+                texts.push(text);
+            }
+            command.run().assert_code(0);
+            let expected: Vec<&str> = texts.iter().map(String::as_str).collect();
+            assert_eq!(find_defect(&dir.read("p.svg"), &expected), None, "seed {seed}: {line}");
+        }
     }
 }

@@ -13,38 +13,6 @@ fn summaries(output: &TestOutput) -> Vec<Json> {
 }
 
 #[test]
-fn resuming_needs_only_the_file() {
-    let inline = r#"{"id": "inline", "title": "It's $5",
-        "strategy": "abd", "clients": [{"name": "c", "workload": {"operations": 5}}]}"#;
-    for (command, scenario, options) in [
-        (
-            "sweep",
-            "rough.json",
-            "--variant weak --nodes 4 --set initial=1 --vary loss=0,0.10 --metric completed",
-        ),
-        ("sweep", "lamport-1-5-1", "--expect not-linearizable"),
-        ("sweep", inline, ""),
-        ("sweep", "--strategy=lamport,abd", "--chaos --keys 2"),
-        ("campaign", "abd", "--generator swarm --inject-bug abd-writer-skips-query"),
-        ("campaign", "lamport", "--chaos --nodes 3"),
-    ] {
-        let dir = TestDir::new();
-        dir.write("rough.json", SCENARIO);
-        let start = |more: &str| dir.anachron(&format!("{command} {options} {more}")).arg(scenario).run();
-        let whole = start("--seed-count 4 --out whole.jsonl");
-        start("--seed-count 2 --out part.jsonl");
-
-        // Neither a missing scenario nor an edited one matters.
-        dir.write("rough.json", "{}");
-        let resumed = dir.anachron(&format!("{command} --resume part.jsonl --seed-count 4")).run();
-        assert_eq!(resumed.code, whole.code, "{scenario}: {}", resumed.stderr);
-        assert_eq!(dir.read("part.jsonl"), dir.read("whole.jsonl"), "{scenario}");
-        let merged = dir.anachron("merge part.jsonl --report r.html").run().assert_code(whole.code);
-        assert!(dir.read("r.html").contains("<script id=\"engine\""), "{scenario}: {}", merged.stderr);
-    }
-}
-
-#[test]
 fn the_wrong_command_is_corrected() {
     let dir = TestDir::new();
     dir.anachron("sweep --strategy abd --seed-count 1 --out sweep.jsonl").run().assert_code(0);
@@ -119,36 +87,6 @@ fn save_with_hidden_bug(dir: &TestDir, command: &str, bug: &str, name: &str) {
     dir.write(name, format!("{}}}\n", without_checksum.replace(&format!("+{bug}\""), "\"")));
 }
 
-#[test]
-fn a_file_whose_runs_differ_is_refused() {
-    // In the second search, the bug changes the runs without making any of them fail.
-    let bug = "abd-writer-skips-query";
-    for command in [
-        "sweep --strategy abd",
-        "sweep --strategy abd --faults none --clients 1",
-        "sweep --strategy abd --chaos",
-        "campaign abd",
-    ] {
-        let dir = TestDir::new();
-        save_with_hidden_bug(&dir, &format!("{command} --seeds 0..3"), bug, "old.jsonl");
-        let before = dir.read("old.jsonl");
-        dir.anachron(&format!("{command} --seeds 3..5 --out new.jsonl")).run().assert_code(0);
-        for refused in [
-            format!("{command} --seeds 0..5 --resume old.jsonl"),
-            format!("{command} --seeds 0..3 --out old.jsonl"),
-            "merge old.jsonl new.jsonl --out all.jsonl".to_owned(),
-        ] {
-            dir.anachron(&refused)
-                .run()
-                .assert_code(2)
-                .assert_stderr_has("`old.jsonl`: seed 0 gives a different run");
-        }
-        assert_eq!(dir.read("old.jsonl"), before);
-        assert!(!dir.path().join("all.jsonl").exists());
-        dir.anachron("merge old.jsonl").run().assert_code(1);
-    }
-}
-
 /// Files of that release name their scenario's file, and have no copy of it.
 #[test]
 fn a_missing_file_is_replaced_only_by_the_same_built_in_scenario() {
@@ -169,62 +107,6 @@ fn a_missing_file_is_replaced_only_by_the_same_built_in_scenario() {
         .assert_stderr_has("hint: use the directory");
 }
 
-/// `commands.txt` lists each file, whose name starts with its release, and the command that ran seeds 0 to 2 for it.
-#[test]
-fn files_of_every_release_open_merge_and_resume() {
-    let root = std::path::Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/data/sweeps-by-release");
-    let mut files = 0;
-    for line in fs::read_to_string(root.join("commands.txt")).unwrap().lines() {
-        let (name, command) = line.split_once(' ').unwrap();
-        let dir = TestDir::new();
-        dir.write("s.json", fs::read(root.join("s.json")).unwrap());
-        dir.write("old.jsonl", fs::read(root.join(name)).unwrap());
-        let search = |options: &str| dir.anachron(&format!("{command} {options}")).run();
-        let totals = |file: &str| {
-            let merged = dir.anachron(&format!("merge {file} --output jsonl")).run();
-            let rows = summaries(&merged);
-            assert!(!rows.is_empty(), "{file} of {name}: {}", merged.stderr);
-            // A campaign of that release saved how many anomalies its mode permits, but not their seeds.
-            let has_first = !(name.starts_with("85231092") && command.starts_with("campaign"));
-            let first = if has_first { "first_violation" } else { "broken_guarantees" };
-            rows.iter()
-                .map(|row| ["variant", "judged", "violations", first].map(|field| row[field].clone()))
-                .collect::<Vec<_>>()
-        };
-        assert!(totals("old.jsonl").iter().all(|row| row[1] == 3), "{name}");
-        files += 1;
-        // That release had engine 2, whose runs no later build repeats.
-        if name.starts_with("75e585e") {
-            search("--seeds 0..5 --resume old.jsonl").assert_code(2).assert_stderr_has("engine version 2");
-            assert_eq!(dir.read("old.jsonl"), fs::read_to_string(root.join(name)).unwrap());
-            continue;
-        }
-
-        if name.ends_with("-flags.jsonl") {
-            // Flags build another workload than in those releases.
-            search("--seeds 0..5 --resume old.jsonl").assert_code(2).assert_stderr_has("different scenario");
-            assert_eq!(dir.read("old.jsonl"), fs::read_to_string(root.join(name)).unwrap());
-            continue;
-        }
-
-        if command.contains("--chaos") {
-            // The tests of removed generators cover the rest.
-            continue;
-        }
-
-        let whole = search("--seeds 0..5 --out whole.jsonl");
-        search("--seeds 3..5 --out new.jsonl");
-        assert_eq!(totals("old.jsonl new.jsonl"), totals("whole.jsonl"), "{name}");
-        let resumed = search("--seeds 0..5 --resume old.jsonl").assert_code(whole.code);
-        // The files of those releases name only their version, as does a build without optimization.
-        if !name.starts_with("85231092") && !name.starts_with("78a96d8f") {
-            resumed.assert_stderr_has("a sample of its seeds runs again");
-        }
-        assert_eq!(totals("old.jsonl"), totals("whole.jsonl"), "{name}");
-    }
-    assert_eq!(files, 23);
-}
-
 #[test]
 fn a_shard_that_saves_nothing_has_its_own_verdict() {
     let dir = TestDir::new();
@@ -239,4 +121,130 @@ fn a_shard_that_saves_nothing_has_its_own_verdict() {
     shard("--variant raft --strict --against raft")
         .assert_stderr_has("`--strict` has no effect")
         .assert_stderr_has("`--against` has no effect");
+}
+
+mod slow {
+    use super::*;
+
+    #[test]
+    fn resuming_needs_only_the_file() {
+        let inline = r#"{"id": "inline", "title": "It's $5",
+        "strategy": "abd", "clients": [{"name": "c", "workload": {"operations": 5}}]}"#;
+        for (command, scenario, options) in [
+            (
+                "sweep",
+                "rough.json",
+                "--variant weak --nodes 4 --set initial=1 --vary loss=0,0.10 --metric completed",
+            ),
+            ("sweep", "lamport-1-5-1", "--expect not-linearizable"),
+            ("sweep", inline, ""),
+            ("sweep", "--strategy=lamport,abd", "--chaos --keys 2"),
+            ("campaign", "abd", "--generator swarm --inject-bug abd-writer-skips-query"),
+            ("campaign", "lamport", "--chaos --nodes 3"),
+        ] {
+            let dir = TestDir::new();
+            dir.write("rough.json", SCENARIO);
+            let start = |more: &str| dir.anachron(&format!("{command} {options} {more}")).arg(scenario).run();
+            let whole = start("--seed-count 4 --out whole.jsonl");
+            start("--seed-count 2 --out part.jsonl");
+
+            // Neither a missing scenario nor an edited one matters.
+            dir.write("rough.json", "{}");
+            let resumed = dir.anachron(&format!("{command} --resume part.jsonl --seed-count 4")).run();
+            assert_eq!(resumed.code, whole.code, "{scenario}: {}", resumed.stderr);
+            assert_eq!(dir.read("part.jsonl"), dir.read("whole.jsonl"), "{scenario}");
+            let merged = dir.anachron("merge part.jsonl --report r.html").run().assert_code(whole.code);
+            assert!(dir.read("r.html").contains("<script id=\"engine\""), "{scenario}: {}", merged.stderr);
+        }
+    }
+
+    #[test]
+    fn a_file_whose_runs_differ_is_refused() {
+        // In the second search, the bug changes the runs without making any of them fail.
+        let bug = "abd-writer-skips-query";
+        for command in [
+            "sweep --strategy abd",
+            "sweep --strategy abd --faults none --clients 1",
+            "sweep --strategy abd --chaos",
+            "campaign abd",
+        ] {
+            let dir = TestDir::new();
+            save_with_hidden_bug(&dir, &format!("{command} --seeds 0..3"), bug, "old.jsonl");
+            let before = dir.read("old.jsonl");
+            dir.anachron(&format!("{command} --seeds 3..5 --out new.jsonl")).run().assert_code(0);
+            for refused in [
+                format!("{command} --seeds 0..5 --resume old.jsonl"),
+                format!("{command} --seeds 0..3 --out old.jsonl"),
+                "merge old.jsonl new.jsonl --out all.jsonl".to_owned(),
+            ] {
+                dir.anachron(&refused)
+                    .run()
+                    .assert_code(2)
+                    .assert_stderr_has("`old.jsonl`: seed 0 gives a different run");
+            }
+            assert_eq!(dir.read("old.jsonl"), before);
+            assert!(!dir.path().join("all.jsonl").exists());
+            dir.anachron("merge old.jsonl").run().assert_code(1);
+        }
+    }
+
+    /// `commands.txt` lists each file, whose name starts with its release, and the command that ran seeds 0 to 2 for it.
+    #[test]
+    fn files_of_every_release_open_merge_and_resume() {
+        let root = std::path::Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/data/sweeps-by-release");
+        let mut files = 0;
+        for line in fs::read_to_string(root.join("commands.txt")).unwrap().lines() {
+            let (name, command) = line.split_once(' ').unwrap();
+            let dir = TestDir::new();
+            dir.write("s.json", fs::read(root.join("s.json")).unwrap());
+            dir.write("old.jsonl", fs::read(root.join(name)).unwrap());
+            let search = |options: &str| dir.anachron(&format!("{command} {options}")).run();
+            let totals = |file: &str| {
+                let merged = dir.anachron(&format!("merge {file} --output jsonl")).run();
+                let rows = summaries(&merged);
+                assert!(!rows.is_empty(), "{file} of {name}: {}", merged.stderr);
+                // A campaign of that release saved how many anomalies its mode permits, but not their seeds.
+                let has_first = !(name.starts_with("85231092") && command.starts_with("campaign"));
+                let first = if has_first { "first_violation" } else { "broken_guarantees" };
+                rows.iter()
+                    .map(|row| ["variant", "judged", "violations", first].map(|field| row[field].clone()))
+                    .collect::<Vec<_>>()
+            };
+            assert!(totals("old.jsonl").iter().all(|row| row[1] == 3), "{name}");
+            files += 1;
+            // That release had engine 2, whose runs no later build repeats.
+            if name.starts_with("75e585e") {
+                search("--seeds 0..5 --resume old.jsonl")
+                    .assert_code(2)
+                    .assert_stderr_has("engine version 2");
+                assert_eq!(dir.read("old.jsonl"), fs::read_to_string(root.join(name)).unwrap());
+                continue;
+            }
+
+            if name.ends_with("-flags.jsonl") {
+                // Flags build another workload than in those releases.
+                search("--seeds 0..5 --resume old.jsonl")
+                    .assert_code(2)
+                    .assert_stderr_has("different scenario");
+                assert_eq!(dir.read("old.jsonl"), fs::read_to_string(root.join(name)).unwrap());
+                continue;
+            }
+
+            if command.contains("--chaos") {
+                // The tests of removed generators cover the rest.
+                continue;
+            }
+
+            let whole = search("--seeds 0..5 --out whole.jsonl");
+            search("--seeds 3..5 --out new.jsonl");
+            assert_eq!(totals("old.jsonl new.jsonl"), totals("whole.jsonl"), "{name}");
+            let resumed = search("--seeds 0..5 --resume old.jsonl").assert_code(whole.code);
+            // The files of those releases name only their version, as does a build without optimization.
+            if !name.starts_with("85231092") && !name.starts_with("78a96d8f") {
+                resumed.assert_stderr_has("a sample of its seeds runs again");
+            }
+            assert_eq!(totals("old.jsonl"), totals("whole.jsonl"), "{name}");
+        }
+        assert_eq!(files, 23);
+    }
 }

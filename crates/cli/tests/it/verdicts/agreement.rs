@@ -307,23 +307,28 @@ fn compare_commands(case: &Case) -> Vec<String> {
     commands.kinds()
 }
 
-#[test]
-fn every_command_reports_the_same_findings() {
-    let generated = cases(4, 500);
-    let mut seen: BTreeMap<String, u64> = BTreeMap::new();
-    let mut disagreements = 0;
-    for case in rare_cases().into_iter().chain((0..generated).map(generate)) {
-        match std::panic::catch_unwind(|| compare_commands(&case)) {
-            Ok(kinds) => kinds.into_iter().for_each(|kind| *seen.entry(kind).or_default() += 1),
-            Err(_) => disagreements += 1,
-        }
-    }
+mod slow {
+    use super::*;
 
-    assert_eq!(disagreements, 0, "the messages above name the cases");
-    println!("{seen:?}");
-    let codes = [0, 1, 3, 5, 6].map(|code| format!("exit {code}"));
-    let failures = ["broken-invariant", "silent", "incomplete", "diverged", "unanswered"].map(str::to_owned);
-    for kind in codes.iter().chain(&failures) {
-        assert!(seen.contains_key(kind), "no case has {kind}: {seen:?}");
+    #[test]
+    fn every_command_reports_the_same_findings() {
+        let generated = cases(4, 500);
+        let mut seen: BTreeMap<String, u64> = BTreeMap::new();
+        let mut disagreements = 0;
+        for case in rare_cases().into_iter().chain((0..generated).map(generate)) {
+            match std::panic::catch_unwind(|| compare_commands(&case)) {
+                Ok(kinds) => kinds.into_iter().for_each(|kind| *seen.entry(kind).or_default() += 1),
+                Err(_) => disagreements += 1,
+            }
+        }
+
+        assert_eq!(disagreements, 0, "the messages above name the cases");
+        println!("{seen:?}");
+        let codes = [0, 1, 3, 5, 6].map(|code| format!("exit {code}"));
+        let failures =
+            ["broken-invariant", "silent", "incomplete", "diverged", "unanswered"].map(str::to_owned);
+        for kind in codes.iter().chain(&failures) {
+            assert!(seen.contains_key(kind), "no case has {kind}: {seen:?}");
+        }
     }
 }

@@ -70,41 +70,6 @@ fn check_case(dir: &TestDir, file: &str, seed: usize) {
 }
 
 #[test]
-fn only_its_contents_decide_the_result_of_a_case_from_any_generator() {
-    let mut checked = 0;
-    // Saving a case takes seconds. The sample of the journeys has the other generators.
-    let generators = cases(&GENERATORS[..3], &GENERATORS);
-    for generator in generators {
-        let dir = TestDir::new();
-        let search =
-            "campaign abd --inject-bug abd-writer-skips-query --seeds 0..40 --fail-fast --cases cases";
-        dir.anachron(&format!("{search} {generator}")).run().assert_code(1);
-        for entry in fs::read_dir(dir.path().join("cases")).unwrap() {
-            check_case(&dir, &format!("cases/{}", entry.unwrap().file_name().display()), checked);
-            checked += 1;
-        }
-    }
-    assert_eq!(checked, generators.len());
-}
-
-#[test]
-fn a_shrunk_case_keeps_the_check_that_only_a_campaign_applies() {
-    // These break a promise, stall after healing, and violate an invariant in a mode that is not linearizable.
-    let runs = [
-        "full-raft-log-0+raft-vote-not-persisted --seed 0",
-        "swarm-raft-log-46+raft-vote-not-persisted --seed 46",
-        "--strategy raft --inject-bug raft-vote-not-persisted --chaos --seed 4",
-        "swarm-raft-read-index-4+raft-no-no-op --seed 4",
-        "full-leaderless-siblings-56+vv-actor-reuse --seed 56",
-    ];
-    for (seed, run) in runs.into_iter().enumerate() {
-        let dir = TestDir::new();
-        dir.anachron(&format!("shrink {run} --max-runs 40 --threads 1 --out case.json")).run().assert_code(0);
-        check_case(&dir, "case.json", seed);
-    }
-}
-
-#[test]
 fn the_id_of_an_older_case_still_implies_its_checks() {
     for (run, id) in [
         ("full-raft-log-0+raft-vote-not-persisted --seed 0", "full-raft-log-0-smallest"),
@@ -169,5 +134,46 @@ fn every_campaign_prints_the_same_columns() {
         let heading = output.stdout.lines().find(|line| line.contains("  seeds  ")).unwrap();
         let columns: Vec<&str> = heading.split_whitespace().skip(1).collect();
         assert_eq!(columns, ["seeds", "result"]);
+    }
+}
+
+mod slow {
+    use super::*;
+
+    #[test]
+    fn only_its_contents_decide_the_result_of_a_case_from_any_generator() {
+        let mut checked = 0;
+        // Saving a case takes seconds. The sample of the journeys has the other generators.
+        let generators = cases(&GENERATORS[..3], &GENERATORS);
+        for generator in generators {
+            let dir = TestDir::new();
+            let search =
+                "campaign abd --inject-bug abd-writer-skips-query --seeds 0..40 --fail-fast --cases cases";
+            dir.anachron(&format!("{search} {generator}")).run().assert_code(1);
+            for entry in fs::read_dir(dir.path().join("cases")).unwrap() {
+                check_case(&dir, &format!("cases/{}", entry.unwrap().file_name().display()), checked);
+                checked += 1;
+            }
+        }
+        assert_eq!(checked, generators.len());
+    }
+
+    #[test]
+    fn a_shrunk_case_keeps_the_check_that_only_a_campaign_applies() {
+        // These break a promise, stall after healing, and violate an invariant in a mode that is not linearizable.
+        let runs = [
+            "full-raft-log-0+raft-vote-not-persisted --seed 0",
+            "swarm-raft-log-46+raft-vote-not-persisted --seed 46",
+            "--strategy raft --inject-bug raft-vote-not-persisted --chaos --seed 4",
+            "swarm-raft-read-index-4+raft-no-no-op --seed 4",
+            "full-leaderless-siblings-56+vv-actor-reuse --seed 56",
+        ];
+        for (seed, run) in runs.into_iter().enumerate() {
+            let dir = TestDir::new();
+            dir.anachron(&format!("shrink {run} --max-runs 40 --threads 1 --out case.json"))
+                .run()
+                .assert_code(0);
+            check_case(&dir, "case.json", seed);
+        }
     }
 }

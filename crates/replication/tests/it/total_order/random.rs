@@ -180,7 +180,7 @@ mod slow {
                 }
                 InjectedBug::NoTransfer | InjectedBug::LongestOrder => assert_detected::<Sequencer>(bug),
                 InjectedBug::NoFifo | InjectedBug::MajorityAcknowledges => {
-                    assert_detected::<Lamport1978>(bug)
+                    assert_detected::<Lamport1978>(bug);
                 }
                 InjectedBug::NoDedup => {
                     assert_detected::<Sequencer>(bug);

@@ -158,52 +158,6 @@ fn file_that_does_not_load_is_not_compared() {
 }
 
 #[test]
-fn merge_of_two_branches_is_clean_or_is_repaired_without_loss() {
-    if Command::new("git").arg("--version").output().is_err() {
-        return report_skip("git not found");
-    }
-    let conflicts = std::cell::Cell::new(0);
-    assert_law(|dir, random| {
-        let base = draw_project(random);
-        let mut merged = base.clone();
-        for name in ["ours", "theirs"] {
-            // Neighbouring entries are those that Git cannot merge.
-            let added = (format!("c/new-{name}.steps"), random.below(1 << 30));
-            let mut branch = base.clone();
-            branch.extend([added.clone()]);
-            merged.extend([added]);
-            dir.write(name, record(dir, &branch));
-        }
-        let intact = record(dir, &merged);
-        dir.write("base", record(dir, &base));
-
-        let style = *random.choose(&["--no-diff3", "--diff3", "--union"]);
-        let mut git = Command::new("git");
-        let git = git.current_dir(dir.path()).args(["merge-file", "-p", style, "ours", "base", "theirs"]);
-        let merge = git.output().expect("git runs");
-        conflicts.set(conflicts.get() + usize::from(!merge.status.success()));
-        dir.write("baseline.txt", merge.stdout);
-
-        // The repair of one directory must not accept a loss, neither there nor in another.
-        let lost =
-            *random.choose(&base.keys().filter(|path| !path.ends_with("fixed.steps")).collect::<Vec<_>>());
-        let mut rest = merged.clone();
-        rest.remove(lost);
-        check_out(dir, &rest);
-        let (code, mut listed) = reported(&catalogue(dir, "c --update-baseline"));
-        listed.extend(reported(&catalogue(dir, "a c")).1);
-        // Keeping the lines of both sides leaves an entry without the lines that they share.
-        listed.retain(|(file, _)| style != "--union" || !file.starts_with("c/new-"));
-        require(style, &(code, listed), &(0, differences(&merged, &rest)))?;
-
-        check_out(dir, &merged);
-        catalogue(dir, "c --update-baseline").assert_code(0);
-        require("file", &dir.read("baseline.txt"), &intact)
-    });
-    assert!(conflicts.get() >= cases(2, 5), "only {} merges had a conflict", conflicts.get());
-}
-
-#[test]
 fn file_that_is_lost_with_the_renaming_of_its_directory_is_missing() {
     let dir = TestDir::new();
     check_out(&dir, &[("a/x.steps".to_owned(), 1), ("a/b/y.steps".to_owned(), 2)].into());
@@ -225,4 +179,54 @@ fn renamed_file_does_not_take_the_entry_of_its_twin_in_another_directory() {
     catalogue(&dir, "c").assert_code(0);
     catalogue(&dir, "c --update-baseline").assert_code(0);
     catalogue(&dir, "a c").assert_code(1).assert_stdout_has("a/twin.steps");
+}
+
+mod slow {
+    use super::*;
+
+    #[test]
+    fn merge_of_two_branches_is_clean_or_is_repaired_without_loss() {
+        if Command::new("git").arg("--version").output().is_err() {
+            return report_skip("git not found");
+        }
+        let conflicts = std::cell::Cell::new(0);
+        assert_law(|dir, random| {
+            let base = draw_project(random);
+            let mut merged = base.clone();
+            for name in ["ours", "theirs"] {
+                // Neighbouring entries are those that Git cannot merge.
+                let added = (format!("c/new-{name}.steps"), random.below(1 << 30));
+                let mut branch = base.clone();
+                branch.extend([added.clone()]);
+                merged.extend([added]);
+                dir.write(name, record(dir, &branch));
+            }
+            let intact = record(dir, &merged);
+            dir.write("base", record(dir, &base));
+
+            let style = *random.choose(&["--no-diff3", "--diff3", "--union"]);
+            let mut git = Command::new("git");
+            let git = git.current_dir(dir.path()).args(["merge-file", "-p", style, "ours", "base", "theirs"]);
+            let merge = git.output().expect("git runs");
+            conflicts.set(conflicts.get() + usize::from(!merge.status.success()));
+            dir.write("baseline.txt", merge.stdout);
+
+            // The repair of one directory must not accept a loss, neither there nor in another.
+            let lost = *random
+                .choose(&base.keys().filter(|path| !path.ends_with("fixed.steps")).collect::<Vec<_>>());
+            let mut rest = merged.clone();
+            rest.remove(lost);
+            check_out(dir, &rest);
+            let (code, mut listed) = reported(&catalogue(dir, "c --update-baseline"));
+            listed.extend(reported(&catalogue(dir, "a c")).1);
+            // Keeping the lines of both sides leaves an entry without the lines that they share.
+            listed.retain(|(file, _)| style != "--union" || !file.starts_with("c/new-"));
+            require(style, &(code, listed), &(0, differences(&merged, &rest)))?;
+
+            check_out(dir, &merged);
+            catalogue(dir, "c --update-baseline").assert_code(0);
+            require("file", &dir.read("baseline.txt"), &intact)
+        });
+        assert!(conflicts.get() >= cases(2, 5), "only {} merges had a conflict", conflicts.get());
+    }
 }

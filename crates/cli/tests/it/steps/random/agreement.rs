@@ -122,33 +122,6 @@ fn with_expectations(text: &str, has_terms: bool) -> (String, usize) {
 }
 
 #[test]
-fn what_a_step_says_about_a_node_can_be_expected() {
-    let (mut claims, mut errors) = (0, Vec::new());
-    for (number, strategy) in (0..).zip(LINEARIZABLE.into_iter().chain(WEAKER)) {
-        for seed in 0..if runs_all_cases() { 20 } else { 4 } {
-            let mut text = script(strategy, &mut Random(number * 100 + seed));
-            text = text.replace("A writes X=0\n", "show\nA writes X=0\n").replace("\nB ", "\nshow\nB ")
-                + "show\n";
-            if seed % 2 == 1 {
-                text = text.replacen("\nnodes ", "\ninitially X=77\nnodes ", 1);
-            }
-
-            let (extended, count) = with_expectations(
-                &text,
-                strategy.starts_with("raft") || strategy.starts_with("single-leader"),
-            );
-            claims += count;
-            let differences = descriptions(&extended).into_iter().flat_map(|(_, parts)| parts);
-            let differences = differences.filter(|part| part.contains("the script states"));
-            errors.extend(differences.map(|difference| format!("{strategy}, seed {seed}: {difference}")));
-        }
-    }
-
-    assert!(errors.is_empty(), "{} of {claims} claims:\n{}", errors.len(), errors.join("\n"));
-    assert!(claims >= 1000, "{claims} claims");
-}
-
-#[test]
 fn a_cut_off_follower_is_not_told_to_wait() {
     let script = "strategy raft\nA writes X=1\npartition n1 | n2 n3\nwait 50ms\nexpect X=1 at n2";
     let text = descriptions(script).remove(2).1.join(" ");
@@ -191,5 +164,36 @@ fn an_open_write_is_not_blamed_on_a_minority() {
         let steps = "A writes X=1 reaching nobody: stays open\ndrop all\ncrash n3\nB writes X=2";
         let output = crate::steps::run(format!("strategy {strategy}\n{steps}"), "");
         crate::steps::assert_has(&output, explanation);
+    }
+}
+
+mod slow {
+    use super::*;
+
+    #[test]
+    fn what_a_step_says_about_a_node_can_be_expected() {
+        let (mut claims, mut errors) = (0, Vec::new());
+        for (number, strategy) in (0..).zip(LINEARIZABLE.into_iter().chain(WEAKER)) {
+            for seed in 0..if runs_all_cases() { 20 } else { 4 } {
+                let mut text = script(strategy, &mut Random(number * 100 + seed));
+                text = text.replace("A writes X=0\n", "show\nA writes X=0\n").replace("\nB ", "\nshow\nB ")
+                    + "show\n";
+                if seed % 2 == 1 {
+                    text = text.replacen("\nnodes ", "\ninitially X=77\nnodes ", 1);
+                }
+
+                let (extended, count) = with_expectations(
+                    &text,
+                    strategy.starts_with("raft") || strategy.starts_with("single-leader"),
+                );
+                claims += count;
+                let differences = descriptions(&extended).into_iter().flat_map(|(_, parts)| parts);
+                let differences = differences.filter(|part| part.contains("the script states"));
+                errors.extend(differences.map(|difference| format!("{strategy}, seed {seed}: {difference}")));
+            }
+        }
+
+        assert!(errors.is_empty(), "{} of {claims} claims:\n{}", errors.len(), errors.join("\n"));
+        assert!(claims >= 1000, "{claims} claims");
     }
 }
