@@ -1,6 +1,6 @@
 //! Development tasks: `cargo xtask test`, `dist`, `bench`, `renew`, `engine` and `bless`.
 //!
-//! `cargo xtask test` runs the same checks locally and in CI. It names any missing tool, usually with an install
+//! `cargo xtask test --all` runs the same checks locally and in CI. It names any missing tool, usually with an install
 //! command. This crate has few dependencies, because it is the first thing that a new checkout builds.
 
 mod binary;

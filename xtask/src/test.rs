@@ -49,7 +49,8 @@ const PYTHON_HINT: &str = "see the section on the Python package in CONTRIBUTING
 
 const STARTER_HINT: &str = "the crate's templates are in crates/cli/src/commands/new";
 
-const LOCK_FILE_HINT: &str = "each separate workspace has its own Cargo.lock, which `cargo check` updates";
+const WORKSPACE_HINT: &str =
+    "run Cargo in the workspace's directory; it has its own Cargo.lock, which `cargo check` updates";
 
 const BUILD_STEPS: &[Step] = &[
     Step { name: "build", hint: "fix the compiler's errors", run: cargo_tests::build },
@@ -95,8 +96,8 @@ const LINT_STEPS: &[Step] = &[
         hint: "code that only checks histories must not use an optional dependency",
         run: |root| compatibility::check_features(root, &[""]),
     },
-    Step { name: "WebAssembly crate", hint: LOCK_FILE_HINT, run: compatibility::check_wasm },
-    Step { name: "tests of separate workspaces", hint: LOCK_FILE_HINT, run: compatibility::test_workspaces },
+    Step { name: "WebAssembly crate", hint: WORKSPACE_HINT, run: compatibility::check_wasm },
+    Step { name: "tests of separate workspaces", hint: WORKSPACE_HINT, run: compatibility::test_workspaces },
 ];
 
 const RUST_STEPS: &[Step] = &[Step {
@@ -184,7 +185,7 @@ const PACKAGE_STEPS: &[Step] = &[
     Step { name: "rustdoc", hint: "fix rustdoc's warnings", run: check_rustdoc },
     Step {
         name: "warnings in separate workspaces",
-        hint: LOCK_FILE_HINT,
+        hint: WORKSPACE_HINT,
         run: compatibility::lint_workspaces,
     },
     Step {

@@ -410,6 +410,7 @@ mod tests {
     }
 
     #[test]
+    #[cfg(all(feature = "programs", feature = "clusters"))]
     fn old_option_names_are_hidden_aliases() {
         for (command, old, new) in [
             ("run s @ b", "--weaken", "--inject-bug"),
@@ -467,6 +468,7 @@ mod tests {
     }
 
     #[test]
+    #[cfg(all(feature = "programs", feature = "clusters"))]
     fn equivalent_option_spellings_parse_identically() {
         for (command, left, right) in [
             ("matrix", "--seeds 0..50", "--seeds 50"),
@@ -495,6 +497,7 @@ mod tests {
     }
 
     #[test]
+    #[cfg(all(feature = "programs", feature = "clusters"))]
     fn maelstrom_options_are_accepted() {
         let line = "anachron test -w txn-list-append --bin b --node-count 3 --nodes n1,n2 --concurrency 2n --time-limit 10 \
                     --rate 100 --latency 5 --latency-dist uniform --nemesis partition --nemesis-interval 2 --topology line \

@@ -209,7 +209,8 @@ pub const CPU_LIMIT_SECS: u64 = 10;
 /// The maximum number of intercepted system calls in one call to [`Supervisor::run`]. A program on a host may make ten times
 /// as many.
 pub const MAX_SYSCALLS: u64 = 200_000;
-/// The maximum number of bytes that a program may write in one call to [`Supervisor::run`].
+/// The maximum number of bytes that a program may write in one call to [`Supervisor::run`]. Standard error also
+/// adds up over the calls in which the program busy-waits.
 pub const MAX_OUTPUT_BYTES: usize = 64 << 20;
 
 /// The least number of bytes with which a line counts towards [`MAX_OUTPUT_BYTES`], because it takes about that much memory.

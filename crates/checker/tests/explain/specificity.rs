@@ -5,7 +5,7 @@
 //! leader registers with five repeated values.
 //!
 //! Each cell of the table combines a model, a value range (unique values or five repeated ones), a kind of
-//! injected violation, and 5 or 20 clients. To print it, run `ANACHRON_FUZZ=6 cargo test -p anachron-checker
+//! injected violation, and 5 or 20 clients. To print it, run `ANACHRON_FUZZ=6 cargo test --profile ci -p anachron-checker
 //! --test explain specificity -- --nocapture`.
 //!
 //! - `ANACHRON_FUZZ=N` multiplies the number of histories by N.

@@ -44,7 +44,7 @@ fn keep_if_listed(option: Arg, names: &str) -> Arg {
     }
 }
 
-#[cfg(test)]
+#[cfg(all(test, feature = "artefacts", feature = "clusters", feature = "programs", feature = "site"))]
 mod tests {
     use super::*;
 

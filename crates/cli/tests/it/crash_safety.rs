@@ -2,7 +2,7 @@
 //! new contents, and a resumed sweep must produce the same bytes as an uninterrupted one.
 //!
 //! ```text
-//! ANACHRON_KILLS=200 cargo test -p anachron-cli random_kills -- --nocapture
+//! ANACHRON_KILLS=200 cargo test --profile ci -p anachron-cli random_kills -- --nocapture
 //! ```
 
 use std::collections::BTreeMap;
@@ -37,7 +37,7 @@ const fn simple_job(args: &'static str) -> Job {
 }
 
 /// The jobs. Unless `ANACHRON_KILLS` asks for more, each receives one signal, or every signal if all cases run.
-/// The last takes longest by far, so it runs only then.
+/// The last job takes longest by far, so only the release tier runs it.
 const JOBS: [Job; 20] = [
     Job {
         args: "sweep scenario.json --seeds 0..150 --threads 1 --out all.jsonl",

@@ -12,8 +12,8 @@
 //! The scenarios differ in one link that is down most of the time. Two candidates, leaders or coordinators
 //! then cannot reach each other, and both depend on the third node.
 //!
-//! The release tier tries the first and last message of each kind on each link, and other runs a seventh of those. `ALL_SENDS=1 cargo test --release -p
-//! anachron-experiment --test it crash_after_send` tries all of them.
+//! The release tier tries the first and last message of each kind on each link, and CI tries a seventh of those.
+//! `ALL_SENDS=1 cargo test --release -p anachron-experiment --test it crash_after_send` tries all of them.
 
 use std::collections::BTreeMap;
 use std::ops::ControlFlow;

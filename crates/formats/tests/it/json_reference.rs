@@ -371,7 +371,7 @@ fn any_line() -> impl Strategy<Value = String> {
     named.prop_shuffle().prop_map(|fields| format!("{{{}}}", fields.join(",")))
 }
 
-/// The number of cases per property: `ANACHRON_INPUTS`, or 5,000 by default.
+/// The number of cases per property: `ANACHRON_INPUTS`, if that is set.
 fn cases() -> u32 {
     std::env::var("ANACHRON_INPUTS").map_or(test_support::cases(2_000, 5_000), |number| {
         number.parse().expect("ANACHRON_INPUTS is a number")

@@ -1,6 +1,6 @@
 //! Randomized tests that Raft preserves its invariants and that every injected safety bug is detected.
 //!
-//! For a longer run: `RAFT_RUNS=1000000 cargo test -p anachron-replication --test raft preserves_invariants`.
+//! For a longer run: `RAFT_RUNS=1000000 cargo test --profile ci -p anachron-replication --test raft preserves_invariants`.
 
 use anachron_replication::raft::{InjectedBug, InjectedBugs};
 

@@ -31,7 +31,7 @@ pub(crate) struct Output {
     /// The incomplete last line.
     partial: Vec<u8>,
     lines: Vec<String>,
-    /// The number of bytes read in the current call to `Supervisor::run`, with each line as at least [`MIN_LINE_BYTES`].
+    /// The number of bytes that count towards the limit on output, with each line as at least [`MIN_LINE_BYTES`].
     pub(crate) bytes_read: usize,
 }
 

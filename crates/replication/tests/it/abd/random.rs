@@ -23,7 +23,7 @@ fn run(nodes: u16, bugs: InjectedBugs, seed: u64) -> (Option<String>, usize) {
 
 /// Returns the number of seeds to run.
 ///
-/// For a longer run: `ABD_RUNS=10000 cargo test -p anachron-replication --test it abd::random`.
+/// For a longer run: `ABD_RUNS=10000 cargo test --profile ci -p anachron-replication --test it abd::random`.
 #[allow(clippy::disallowed_methods)] // The number of runs does not affect any individual run.
 fn runs() -> u64 {
     std::env::var("ABD_RUNS").map_or(300, |text| text.parse().expect("ABD_RUNS is a number"))

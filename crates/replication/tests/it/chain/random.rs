@@ -50,7 +50,7 @@ fn run(reads: Reads, bugs: InjectedBugs, seed: u64) -> RunResult {
 
 /// Returns the number of seeds to run.
 ///
-/// For a longer run: `CHAIN_RUNS=10000 cargo test -p anachron-replication --test it chain::`.
+/// For a longer run: `CHAIN_RUNS=10000 cargo test --profile ci -p anachron-replication --test it chain::`.
 #[allow(clippy::disallowed_methods)] // The number of runs does not affect any individual run.
 fn runs() -> u64 {
     std::env::var("CHAIN_RUNS").map_or(200, |text| text.parse().expect("CHAIN_RUNS is a number"))

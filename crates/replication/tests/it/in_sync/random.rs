@@ -136,7 +136,7 @@ fn heal(cluster: &mut RandomDriver<InSync>, nodes: u16) -> Result<(), String> {
 
 /// Returns the number of seeds to run.
 ///
-/// For a longer run: `IN_SYNC_RUNS=10000 cargo test -p anachron-replication --test it in_sync`.
+/// For a longer run: `IN_SYNC_RUNS=10000 cargo test --profile ci -p anachron-replication --test it in_sync`.
 #[allow(clippy::disallowed_methods)] // The number of runs does not affect any individual run.
 fn runs() -> u64 {
     std::env::var("IN_SYNC_RUNS").map_or(200, |text| text.parse().expect("IN_SYNC_RUNS is a number"))

@@ -3,7 +3,7 @@
 //! Replicas must converge, and siblings must preserve every acknowledged write. Configurations that violate
 //! these properties must be detected.
 //!
-//! For a longer run: `LEADERLESS_RUNS=10000 cargo test -p anachron-replication --test it leaderless::`.
+//! For a longer run: `LEADERLESS_RUNS=10000 cargo test --profile ci -p anachron-replication --test it leaderless::`.
 
 use anachron_replication::common::{
     Actors, DottedVersions, HybridClock, LastWriterWins, VectorVersions, Versioning, WallClock,

@@ -4,7 +4,7 @@
 //! provide mutual exclusion while its assumptions about clocks and nodes hold. Every injected bug, and every
 //! fault that violates those assumptions, must be detected.
 //!
-//! For a longer run: `LOCKS_RUNS=100000 cargo test -p anachron-replication --test it locks::random`.
+//! For a longer run: `LOCKS_RUNS=100000 cargo test --profile ci -p anachron-replication --test it locks::random`.
 
 use anachron_node::Replica;
 use anachron_replication::locks::{

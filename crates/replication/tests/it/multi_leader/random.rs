@@ -1,7 +1,7 @@
 //! Randomized tests that leaders converge under every topology and delivery order, that siblings preserve
 //! every acknowledged write, and that unresolved conflicts are detected.
 //!
-//! For a longer run: `LEADERLESS_RUNS=10000 cargo test -p anachron-replication --test it multi_leader::`.
+//! For a longer run: `LEADERLESS_RUNS=10000 cargo test --profile ci -p anachron-replication --test it multi_leader::`.
 
 use anachron_replication::common::{
     DottedVersions, HybridClock, LamportClock, LastWriterWins, VectorVersions, Versioning,

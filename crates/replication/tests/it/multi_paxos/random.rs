@@ -1,7 +1,7 @@
 //! Randomized tests that Multi-Paxos preserves its invariants and makes progress after healing, and that
 //! every injected bug is detected.
 //!
-//! For a longer run: `PAXOS_RUNS=1000000 cargo test -p anachron-replication --test it multi_paxos::random`.
+//! For a longer run: `PAXOS_RUNS=1000000 cargo test --profile ci -p anachron-replication --test it multi_paxos::random`.
 
 use anachron_replication::multi_paxos::{Config, InjectedBug, InjectedBugs, MultiPaxos};
 

@@ -2,7 +2,7 @@
 //! and that every injected bug is detected. As the protocol assumes, at most a minority is down or recovering
 //! at any time.
 //!
-//! For a longer run: `VR_RUNS=1000000 cargo test -p anachron-replication --test it viewstamped::random`.
+//! For a longer run: `VR_RUNS=1000000 cargo test --profile ci -p anachron-replication --test it viewstamped::random`.
 
 use anachron_replication::viewstamped::{Config, InjectedBug, InjectedBugs, Viewstamped};
 
