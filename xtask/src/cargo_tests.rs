@@ -15,8 +15,9 @@ use crate::{binary, cargo, nested_build, tools};
 /// The environment variable that makes tests run all of their cases instead of a sample.
 pub(crate) const ALL_CASES_VAR: &str = "ANACHRON_ALL_CASES";
 
-/// The arguments of `cargo test` that leave out the slow tests. `.config/nextest.toml` has the same filter.
-const WITHOUT_SLOW_TESTS: [&str; 3] = ["--", "--skip", "slow::"];
+/// The arguments of `cargo test` that leave out the slow tests, and print a dot for each other one. `.config/nextest.toml` has the
+/// same filter.
+const WITHOUT_SLOW_TESTS: [&str; 4] = ["--", "--quiet", "--skip", "slow::"];
 
 /// Tests the core crates and a few whole commands, on the build of the README's first command.
 pub(crate) fn run_quick(root: &Path) -> Result<(), String> {
