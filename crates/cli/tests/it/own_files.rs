@@ -336,3 +336,14 @@ mod slow {
         }
     }
 }
+
+#[test]
+fn the_ledger_of_a_directory_only_grows() {
+    let dir = TestDir::new();
+    dir.anachron("run lecture-7-failover --slides slides").run().assert_code(1);
+    let first = dir.read("slides/.anachron-files");
+
+    dir.anachron("run lecture-7-failover --strategy raft --slides slides").run().assert_code(0);
+    let second = dir.read("slides/.anachron-files");
+    assert!(second.starts_with(&first) && second.len() > first.len(), "{first}\n{second}");
+}

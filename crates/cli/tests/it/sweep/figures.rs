@@ -384,3 +384,14 @@ mod slow {
         );
     }
 }
+
+#[test]
+fn a_plot_says_that_seeds_are_identical_only_if_they_are_in_every_row() {
+    for (losses, is_identical) in [("0", true), ("0,0.3", false)] {
+        let dir = TestDir::new();
+        let command =
+            format!("sweep lamport-1-5-1 --seeds 6 --vary cluster.network.drop={losses} --plot plot.svg");
+        dir.anachron(&command).run();
+        assert_eq!(dir.read("plot.svg").contains("Every seed produced"), is_identical, "{losses}");
+    }
+}
