@@ -216,12 +216,6 @@ fn runs_node_programs(page: &str) -> bool {
 }
 
 #[test]
-fn documented_commands_keep_their_exit_codes() {
-    let count = LATEST.assert_exit_codes_are_kept(|page| !runs_node_programs(page));
-    assert!(count > 100, "only {count} commands were found");
-}
-
-#[test]
 fn documented_commands_for_node_programs_keep_their_exit_codes() {
     let count = LATEST.assert_exit_codes_are_kept(runs_node_programs);
     assert!(count > 5, "only {count} commands were found");
@@ -382,5 +376,11 @@ mod slow {
     #[test]
     fn stored_models_suites_and_clusters_keep_their_results() {
         assert_results_are_kept("programs.md");
+    }
+
+    #[test]
+    fn documented_commands_keep_their_exit_codes() {
+        let count = LATEST.assert_exit_codes_are_kept(|page| !runs_node_programs(page));
+        assert!(count > 100, "only {count} commands were found");
     }
 }

@@ -181,56 +181,12 @@ fn each_assignment_has_a_copy_of_the_runtime() {
     }
 }
 
-#[test]
-fn primary_backup_solution_gets_full_marks() {
-    assert_full_marks("primary-backup");
-}
-
-#[test]
-fn abd_solution_gets_full_marks() {
-    assert_full_marks("abd");
-}
-
-#[test]
-fn raft_solution_gets_full_marks() {
-    assert_full_marks("raft");
-}
-
-#[test]
-fn other_correct_designs_pass() {
-    for (assignment, program, arguments) in [
-        ("primary-backup", solution("primary-backup"), "one-at-a-time"),
-        ("abd", solution("abd"), "messages-to-self fast-reads"),
-        ("raft", "examples/nodes/raft.py".into(), ""),
-    ] {
-        for mode in cases(&MODES[1..], &MODES) {
-            let Some(cases) = grade(assignment, Cases::Sample, mode, &program, arguments) else { return };
-            assert!(cases.iter().all(|case| case["passed"] == true), "{assignment} {mode}: {cases:#?}");
-        }
-    }
-}
-
 /// The parts of Raft's solution that have tests of their own, as prefixes of the names of functions.
 const RAFT_PARTS: [&str; 3] = ["on_append", "is_up_to_date", "on_vote"];
 
 #[test]
-fn raft_mutants_of_replication_lose_points() {
-    assert_mutants_lose_points("raft", |name| name.starts_with(RAFT_PARTS[0]));
-}
-
-#[test]
-fn raft_mutants_of_the_election_restriction_lose_points() {
-    assert_mutants_lose_points("raft", |name| name.starts_with(RAFT_PARTS[1]));
-}
-
-#[test]
 fn raft_mutants_of_vote_counting_lose_points() {
     assert_mutants_lose_points("raft", |name| name.starts_with(RAFT_PARTS[2]));
-}
-
-#[test]
-fn other_raft_mutants_lose_points() {
-    assert_mutants_lose_points("raft", |name| !RAFT_PARTS.iter().any(|part| name.starts_with(part)));
 }
 
 #[test]
@@ -509,5 +465,49 @@ mod slow {
                 assert_eq!(cases[0]["passed"], passes, "{timeout}: {cases:#?}");
             }
         }
+    }
+
+    #[test]
+    fn primary_backup_solution_gets_full_marks() {
+        assert_full_marks("primary-backup");
+    }
+
+    #[test]
+    fn abd_solution_gets_full_marks() {
+        assert_full_marks("abd");
+    }
+
+    #[test]
+    fn raft_solution_gets_full_marks() {
+        assert_full_marks("raft");
+    }
+
+    #[test]
+    fn other_correct_designs_pass() {
+        for (assignment, program, arguments) in [
+            ("primary-backup", solution("primary-backup"), "one-at-a-time"),
+            ("abd", solution("abd"), "messages-to-self fast-reads"),
+            ("raft", "examples/nodes/raft.py".into(), ""),
+        ] {
+            for mode in cases(&MODES[1..], &MODES) {
+                let Some(cases) = grade(assignment, Cases::Sample, mode, &program, arguments) else { return };
+                assert!(cases.iter().all(|case| case["passed"] == true), "{assignment} {mode}: {cases:#?}");
+            }
+        }
+    }
+
+    #[test]
+    fn raft_mutants_of_replication_lose_points() {
+        assert_mutants_lose_points("raft", |name| name.starts_with(RAFT_PARTS[0]));
+    }
+
+    #[test]
+    fn raft_mutants_of_the_election_restriction_lose_points() {
+        assert_mutants_lose_points("raft", |name| name.starts_with(RAFT_PARTS[1]));
+    }
+
+    #[test]
+    fn other_raft_mutants_lose_points() {
+        assert_mutants_lose_points("raft", |name| !RAFT_PARTS.iter().any(|part| name.starts_with(part)));
     }
 }
